@@ -5,7 +5,7 @@ import { runHaloServer } from '../dist/src/cli/halo-server/program.js';
 import { runHaloShadow } from '../dist/src/cli/halo-shadow/program.js';
 import { runHaloVerify } from '../dist/src/cli/halo-verify/program.js';
 import { runHalod } from '../dist/src/cli/halod/program.js';
-import { environmentName } from '../dist/src/terminal/option-table.js';
+import { environmentName } from '../dist/src/command-line/option-table.js';
 
 const PROGRAMS = {
   halo: runHalo,

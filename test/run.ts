@@ -30,12 +30,12 @@ const LONG = [
   'load/profiles-run.system',
   'load/profiles-scale.system',
   'load/profiles-calls.system',
-  'actors/audit/audit-export-server.system',
+  'actors/audit/export/server.system',
   'storage/file-crash.system',
   'server/evidence-rounds.system',
   'simulation/short-run.system',
   'server/random-rounds.system',
-  'actors/control/decisions-commands.system',
+  'actors/control/decisions/commands.system',
   'docs/readme.system',
   'server/thread-faults.system',
   'server/shutdown-bounds.system',
@@ -43,7 +43,7 @@ const LONG = [
   'console/journeys.system',
   'deploy/container.system',
   'storage/contract-file',
-  'actors/replicas/leader-servers',
+  'actors/replicas/leader/servers',
 ].map((name) => `${name}.test.js`);
 
 /** These test what an idle server can do, so they run last, with no other file. */
@@ -58,8 +58,8 @@ const ON_BOTH_FRONTS = [
   'http/raw-sockets',
   'http/frequent-requests',
   'http/shutdown',
-  'actors/control/push-protocol',
-  'actors/control/push-upgrade',
+  'actors/control/gateways/push/protocol',
+  'actors/control/gateways/push/upgrade',
 ].map((name) => `${name}.test.js`);
 
 const folder = fileURLToPath(new URL('./', import.meta.url));

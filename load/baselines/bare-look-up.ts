@@ -9,9 +9,9 @@
  */
 import uWS from 'uWebSockets.js';
 import { readFileSync } from 'node:fs';
+import { digestOf } from '../../src/credentials/secrets.js';
 import { RequestIds } from '../../src/http/request/request-id.js';
 import { systemRandom } from '../../src/runtime/random.js';
-import { digestOf } from '../../src/unit/secrets.js';
 import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
 
 /** One device as the map holds it, by its digest. */

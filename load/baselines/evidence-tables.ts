@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
-import { EMPTY_CHAIN, linkEvent, signRecord } from '../../src/evidence/chain.js';
-import type { SigningKey } from '../../src/evidence/keyring.js';
+import { EMPTY_CHAIN, linkEvent, signRecord } from '../../src/audit-format/chain.js';
+import type { SigningKey } from '../../src/audit-format/keyring.js';
 import type { EvidenceEvent } from '../../src/storage/evidence-store.js';
 import type { RunContext } from '../harness/run-context.js';
 import type { LoadDatabases } from '../servers/databases.js';

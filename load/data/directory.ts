@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BINDINGS_STREAM, bindingRecord } from '../../src/actors/identity/bindings/record.js';
 import {
   type KnownPerson,
   SCIM_STREAM,
@@ -10,7 +11,6 @@ import {
 import { DIRECTORY_STREAM, userIn, userRecord } from '../../src/actors/identity/directory/state.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import type { Format } from '../../src/storage/envelope.js';
-import { BINDINGS_STREAM, bindingRecord } from '../../src/unit/bindings/record.js';
 import type { HaloStorage } from '../servers/halo-servers.js';
 import { withStore } from '../servers/halo-store.js';
 

@@ -4,10 +4,10 @@ import {
   type Session,
   sessionRecord,
 } from '../../src/actors/identity/sessions/state.js';
+import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { systemRandom, uuidV7 } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import type { Format } from '../../src/storage/envelope.js';
-import { digestOf, mintSecret } from '../../src/unit/secrets.js';
 import { credentialHeader, type ExpectedResponse } from '../generators/generator.js';
 import type { HaloStorage } from '../servers/halo-servers.js';
 import { withStore } from '../servers/halo-store.js';

@@ -4,7 +4,7 @@
  * long a server's audit chainer takes to drain a burst.
  */
 import { auditChainerActor } from '../../src/actors/audit/chain/actor.js';
-import { parseKeyring } from '../../src/evidence/keyring.js';
+import { parseKeyring } from '../../src/audit-format/keyring.js';
 import { ActorHost } from '../../src/runtime/actors/actor-host.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';

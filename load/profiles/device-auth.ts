@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { digestOf } from '../../src/unit/secrets.js';
+import { digestOf } from '../../src/credentials/secrets.js';
 import {
   answerHeaders,
   checkedResponses,

@@ -3,7 +3,7 @@
  * actors' write queues would be, compared with one `INSERT` per transaction from as many clients on
  * the same PostgreSQL. Runs in one process, because it measures the capacity of one server thread.
  */
-import { parseKeyring } from '../../src/evidence/keyring.js';
+import { parseKeyring } from '../../src/audit-format/keyring.js';
 import { openEvidenceTables } from '../baselines/evidence-tables.js';
 import { type ClientsResult, runClients } from '../generators/clients-in-process.js';
 import type { LoadOptions } from '../harness/options.js';

@@ -4,7 +4,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { USES_MAX } from '../../src/actors/control/decisions/mandates/schemas.js';
-import { publicKeyOf } from '../../src/terminal/signing-key.js';
+import { publicKeyOf } from '../../src/command-line/signing-key.js';
 import {
   claimsOf,
   DEPLOY,

@@ -3,8 +3,8 @@
  * `--subjects` expired replay rows. Workload tokens are signed before each round's clock starts.
  */
 import { REPLAY_KIND } from '../../src/actors/identity/agents/replay.js';
+import { digestOf } from '../../src/credentials/secrets.js';
 import type { Store } from '../../src/storage/store.js';
-import { digestOf } from '../../src/unit/secrets.js';
 import { exchangeForm, type Form } from '../../test/fixtures/agents/issuer.js';
 import { PROVIDER_CLIENT } from '../../test/fixtures/agents/open-id-provider.js';
 import { agentSite } from '../../test/fixtures/agents/site.js';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
-import { digestOf } from '../../src/unit/secrets.js';
+import { digestOf } from '../../src/credentials/secrets.js';
 import { type PostgresServer, startPostgres } from '../../test/fixtures/postgres/server.js';
 import type { LoadDevice } from '../data/devices.js';
 import { treeCpuMs } from '../harness/process-usage.js';

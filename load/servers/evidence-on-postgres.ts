@@ -4,8 +4,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { signingKeyPem } from '../../src/audit-format/keyring.js';
 import { verifyChain } from '../../src/cli/halo-verify/verify-chain.js';
-import { signingKeyPem } from '../../src/evidence/keyring.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
@@ -14,7 +14,7 @@ import type { EvidenceEvent } from '../../src/storage/evidence-store.js';
 import { openStore } from '../../src/storage/open-store.js';
 import { migrate } from '../../src/storage/postgres/migration/migrate.js';
 import type { Store } from '../../src/storage/store.js';
-import { sharedEvidenceNumbers } from '../../src/unit/evidence-numbers.js';
+import { sharedEvidenceNumbers } from '../../src/writes/audit-counters.js';
 import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type Verdict, verdict } from '../report/report.js';
 import { LoadDatabases } from './databases.js';

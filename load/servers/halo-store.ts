@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEVICES_STREAM, type Device, toAppend } from '../../src/actors/identity/devices/state.js';
+import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { systemRandom, uuidV7 } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
@@ -13,7 +14,6 @@ import { startStorageThread } from '../../src/storage/file/client/storage-thread
 import { openStore } from '../../src/storage/open-store.js';
 import { migrate } from '../../src/storage/postgres/migration/migrate.js';
 import type { Store } from '../../src/storage/store.js';
-import { digestOf, mintSecret } from '../../src/unit/secrets.js';
 import { DEVICES_PER_USER, type LoadDevice } from '../data/devices.js';
 import type { LoadDatabases } from './databases.js';
 import type { HaloStorage } from './halo-servers.js';

@@ -3,10 +3,10 @@
  * the same options.
  */
 import { Command } from 'commander';
-import { runService } from '../../src/process/run-service.js';
+import { declareOptions, gatherOptions } from '../../src/command-line/option-table.js';
+import { runService } from '../../src/service/run-service.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
 import { ShadowService } from '../../src/shadow/shadow-service.js';
-import { declareOptions, gatherOptions } from '../../src/terminal/option-table.js';
 
 const command = new Command();
 declareOptions(command, SHADOW_OPTIONS);

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** The `halo-gateway` program: applies kills, budgets and policies to model calls. */
-import { processConsole } from '../terminal/console.js';
+import { processConsole } from '../command-line/console.js';
 import { runHaloGateway } from './halo-gateway/program.js';
 
 process.exitCode = await runHaloGateway(process.argv.slice(2), processConsole());

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** The `halod` program: enrolls this machine, reports its facts and rotates its credential. */
-import { processConsole } from '../terminal/console.js';
+import { processConsole } from '../command-line/console.js';
 import { runHalod } from './halod/program.js';
 
 /** Set by the bundler, because the bundle runs without its package. */

@@ -1,7 +1,7 @@
 /** The options of `halo-server migrate`. Pure: the URL is read later. */
-import { UsageError } from '../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../terminal/option-table.js';
-import { parsePath } from '../terminal/option-values.js';
+import { UsageError } from '../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
+import { parsePath } from '../command-line/option-values.js';
 
 /** What `migrate` is to do. */
 export type MigrateAction = 'migrate' | 'plan' | 'check' | 'finish' | 'new-epoch';

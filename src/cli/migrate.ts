@@ -2,6 +2,9 @@
  * `halo-server migrate`: runs the PostgreSQL backend's migration functions and prints the results.
  */
 import { SupersededKills } from '../actors/control/kill-list/superseded.js';
+import type { Console } from '../command-line/console.js';
+import { EXIT_DONE, exitCodeOf } from '../command-line/exit-codes.js';
+import { readDatabaseUrl } from '../command-line/private-file.js';
 import { CodedError } from '../runtime/failure.js';
 import { systemRandom } from '../runtime/random.js';
 import { FORMAT_NEWEST } from '../storage/envelope.js';
@@ -16,9 +19,6 @@ import {
   plan,
 } from '../storage/postgres/migration/migrate.js';
 import { StoreError } from '../storage/store-error.js';
-import type { Console } from '../terminal/console.js';
-import { EXIT_DONE, exitCodeOf } from '../terminal/exit-codes.js';
-import { readDatabaseUrl } from '../terminal/private-file.js';
 import type { MigrateOptions } from './migrate-options.js';
 
 /** What one action found: the value for `--json`, and the text for people. */

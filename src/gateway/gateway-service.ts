@@ -1,14 +1,15 @@
 /** `halo-gateway serve` as a process: its files, listeners and ready file. */
+
+import { readText, whyUnreadable } from '../command-line/private-file.js';
 import { MetricsListener } from '../http/metrics/exposition.js';
-import { removeReadyFile, writeReadyFile } from '../process/ready-file.js';
-import type { Service } from '../process/run-service.js';
 import { CodedError, describe } from '../runtime/failure.js';
 import type { Log } from '../runtime/log/log.js';
 import { systemRandom } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
 import { listenFailure } from '../runtime/threads/exclusive-port.js';
 import { systemClock, type Timer } from '../runtime/time/clock.js';
-import { readText, whyUnreadable } from '../terminal/private-file.js';
+import { removeReadyFile, writeReadyFile } from '../service/ready-file.js';
+import type { Service } from '../service/run-service.js';
 import { readGatewayConfig } from './config/config.js';
 import { watchKeyFiles } from './config/key-file.js';
 import { Gateway } from './gateway.js';

@@ -6,13 +6,13 @@ import {
   type Releases,
   type UsageEvent,
 } from '../client/gateway.js';
+import type { ListenAddress } from '../command-line/option-values.js';
+import { whyUnreadable } from '../command-line/private-file.js';
 import type { MetricFamily } from '../http/metrics/families.js';
 import { CodedError } from '../runtime/failure.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
 import { type Clock, delay, systemClock } from '../runtime/time/clock.js';
-import type { ListenAddress } from '../terminal/option-values.js';
-import { whyUnreadable } from '../terminal/private-file.js';
 import { Admission, KILL_LIST_AWAITED } from './admission/admission.js';
 import type { GatewayConfig } from './config/config.js';
 import { type Resolver, systemResolver } from './egress/destination.js';

@@ -1,13 +1,14 @@
 /** Parses the options of `halo-gateway serve` into a complete value or a `UsageError`. Pure. */
-import { LOG_LEVELS, type LogLevel, readPath } from '../process/backend-options.js';
-import { UsageError } from '../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../terminal/option-table.js';
+
+import { UsageError } from '../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import {
   type ListenAddress,
   parseChoice,
   parseDurationMs,
   parseListenAddress,
-} from '../terminal/option-values.js';
+} from '../command-line/option-values.js';
+import { LOG_LEVELS, type LogLevel, readPath } from '../service/backend-options.js';
 
 /** The checked options. */
 export interface GatewayOptions {

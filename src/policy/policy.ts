@@ -1,7 +1,7 @@
 /** Evaluates requests against a validated policy. Pure: the caller reads the files. */
 
 import type { EntityJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { JsonObject } from '../evidence/canonical-json.js';
+import type { JsonObject } from '../audit-format/canonical-json.js';
 import type { Clock } from '../runtime/time/clock.js';
 import { type Reach, reachedFrom } from './analysis/reachability.js';
 import { marksOfRequest } from './analysis/scopes.js';

@@ -3,10 +3,10 @@
  * million.
  */
 import { define, type Infer, object, optional, record } from 'superstruct';
+import { readText, whyUnreadable } from '../command-line/private-file.js';
 import { YamlReader } from '../policy/files/yaml-reader.js';
 import { name, wholeNumber } from '../policy/files/yaml-values.js';
 import type { PolicyIssue } from '../policy/validation/issue.js';
-import { readText, whyUnreadable } from '../terminal/private-file.js';
 
 const DOLLARS_MAX = 1_000;
 /** No model is this cheap, so a smaller figure is a price per token or per thousand tokens. */

@@ -3,7 +3,7 @@
  * access. Import it dynamically: the data is large, and only `init` needs it.
  */
 import { calcPrice, type ModelPrice } from '@pydantic/genai-prices';
-import { dependencyVersion } from '../terminal/version.js';
+import { dependencyVersion } from '../command-line/version.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 
 const PACKAGE = '@pydantic/genai-prices';

@@ -22,7 +22,7 @@ import {
 import { systemClock } from '../runtime/time/clock.js';
 import { openStore, type StoreSource } from '../storage/open-store.js';
 import { sweepRegularly } from '../storage/sweeper.js';
-import { AcceptedSettings, type SharedSettings } from '../unit/accepted-settings.js';
+import { AcceptedSettings, type SharedSettings } from '../writes/accepted-settings.js';
 import { actorDefinition } from './actors.js';
 import { type ThreadEvidenceData, threadEvidence } from './audit/thread-recorder.js';
 import { isActorWrite } from './contracts.js';

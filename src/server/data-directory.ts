@@ -1,11 +1,11 @@
 /** Checks the data directory before a server writes its keys into it. */
 import { accessSync, constants, readdirSync } from 'node:fs';
 import { relative, sep } from 'node:path';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../command-line/data-location.js';
 import { CodedError } from '../runtime/failure.js';
 import type { Log } from '../runtime/log/log.js';
 import { isStorageFile } from '../storage/file/directory/layout.js';
 import { makeFolder } from '../storage/file/directory/make-folder.js';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../terminal/data-location.js';
 import { ADMIN_TOKEN_NAME, type ServeOptions } from './options.js';
 
 /** What may lie in a directory that no server has used; a new file system has `lost+found`. */

@@ -1,7 +1,7 @@
 /** What HTTP threads need beyond the options: a port, and keys that all replicas share. */
 import { agentSettings } from '../actors/identity/agents/options.js';
 import { signInSettings } from '../actors/identity/sessions/sign-in/front-settings.js';
-import type { Keyring } from '../evidence/keyring.js';
+import type { Keyring } from '../audit-format/keyring.js';
 import { systemRandom } from '../runtime/random.js';
 import { proveFreePort } from '../runtime/threads/exclusive-port.js';
 import type { ServeOptions } from './options.js';

@@ -23,6 +23,7 @@ import { sessions } from '../actors/identity/sessions/contract.js';
 import { sessionProblems } from '../actors/identity/sessions/problems.js';
 import { SignIn } from '../actors/identity/sessions/sign-in/sign-in.js';
 import { limiter } from '../actors/replicas/limiter/contract.js';
+import type { ForgetCredentials } from '../credentials/auth-cache.js';
 import {
   adminAuthenticator,
   deviceAuthenticator,
@@ -56,7 +57,6 @@ import { openApiDocument } from '../http/routes/openapi.js';
 import type { Readiness } from '../http/routes/probe-routes.js';
 import type { Route } from '../http/routes/route.js';
 import { RouteServer } from '../http/routes/route-server.js';
-import type { ForgetCredentials } from '../unit/admission.js';
 import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import type { KnownTokens } from './token-files.js';

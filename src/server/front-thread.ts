@@ -15,7 +15,7 @@ import {
   threadStart,
 } from '../runtime/threads/thread-control.js';
 import { repeat, systemClock } from '../runtime/time/clock.js';
-import { AcceptedSettings, type SharedSettings } from '../unit/accepted-settings.js';
+import { AcceptedSettings, type SharedSettings } from '../writes/accepted-settings.js';
 import { isActorWrite } from './contracts.js';
 import { FrontServer, type ThreadSnapshot } from './front-server.js';
 import { ROUTES } from './routes.js';

@@ -15,7 +15,7 @@ import {
   type StoreEnvironment,
   type StoreSource,
 } from '../storage/open-store.js';
-import { CATCH_UP } from '../unit/stream.js';
+import { CATCH_UP } from '../writes/stream.js';
 import { notifiedStreamOf } from './contracts.js';
 
 /** Reaches every thread of this process, and no other process. */

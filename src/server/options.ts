@@ -19,19 +19,9 @@ import {
   SIGN_IN_OPTIONS,
   type SignInOptions,
 } from '../actors/identity/sessions/sign-in/options.js';
-import { FRONT_CHOICES, type FrontChoice } from '../http/front/choose-front.js';
-import {
-  BACKEND_OPTIONS,
-  type BackendOptions,
-  LOG_LEVELS,
-  type LogLevel,
-  readBackend,
-  readPath,
-} from '../process/backend-options.js';
-import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '../runtime/leases/lease.js';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../terminal/data-location.js';
-import { UsageError } from '../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../terminal/option-table.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../command-line/data-location.js';
+import { UsageError } from '../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import {
   type ListenAddress,
   parseChoice,
@@ -39,7 +29,17 @@ import {
   parseListenAddress,
   parseNetworks,
   parseWholeNumber,
-} from '../terminal/option-values.js';
+} from '../command-line/option-values.js';
+import { FRONT_CHOICES, type FrontChoice } from '../http/front/choose-front.js';
+import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '../runtime/leases/lease.js';
+import {
+  BACKEND_OPTIONS,
+  type BackendOptions,
+  LOG_LEVELS,
+  type LogLevel,
+  readBackend,
+  readPath,
+} from '../service/backend-options.js';
 
 /** Everything that `serve` needs to know, complete and checked. */
 export interface ServeOptions {

@@ -1,5 +1,5 @@
 /** `halo-server serve`: the main thread of a server. */
-import { runService } from '../process/run-service.js';
+import { runService } from '../service/run-service.js';
 import type { ServeOptions } from './options.js';
 import { Server } from './server.js';
 

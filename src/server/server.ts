@@ -12,12 +12,13 @@ import {
 } from '../actors/control/decisions/metrics.js';
 import { pushFamilies } from '../actors/control/gateways/push/metrics.js';
 import { releaseFamilies } from '../actors/control/releases/metrics.js';
+import { deliveriesOf, deliveryFamilies } from '../actors/delivery/outbox/status.js';
 import { directoryFamilies } from '../actors/identity/directory/metrics.js';
 import { fleetFamilies } from '../actors/identity/fleet/metrics.js';
 import { leader } from '../actors/replicas/leader/contract.js';
-import { deliveriesOf, deliveryFamilies } from '../actors/replicas/leader/delivery/status.js';
 import { leaderStatus, leaseFamilies } from '../actors/replicas/leader/metrics.js';
 import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
+import { packageVersion } from '../command-line/version.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
 import { type ChosenFront, chooseFront } from '../http/front/choose-front.js';
 import {
@@ -28,12 +29,6 @@ import {
   storeFamilies,
 } from '../http/metrics/families.js';
 import type { MetricsSnapshot } from '../http/metrics/text-format.js';
-import { openServerStorage } from '../process/backend.js';
-import { usableCores } from '../process/cores.js';
-import { threadHeapMaxMib, usableMemoryBytes } from '../process/heap.js';
-import type { ReadyFacts } from '../process/ready-file.js';
-import type { ServerStorage } from '../process/storage.js';
-import { type ReadinessHooks, ThreadedService } from '../process/threaded-service.js';
 import type { LeaseView } from '../runtime/leases/elector.js';
 import type { Log } from '../runtime/log/log.js';
 import { droppedLogLines } from '../runtime/log/pino-log.js';
@@ -42,8 +37,13 @@ import type { ThreadCounts } from '../runtime/threads/placement.js';
 import type { SupervisedThread } from '../runtime/threads/supervised-thread.js';
 import { type PlacedActor, Supervisor } from '../runtime/threads/supervisor.js';
 import { systemClock } from '../runtime/time/clock.js';
-import { packageVersion } from '../terminal/version.js';
-import { auditExportLease, CONTROLLER_LEASE } from '../unit/lease-names.js';
+import { openServerStorage } from '../service/backend.js';
+import { usableCores } from '../service/cores.js';
+import { threadHeapMaxMib, usableMemoryBytes } from '../service/heap.js';
+import type { ReadyFacts } from '../service/ready-file.js';
+import type { ServerStorage } from '../service/storage.js';
+import { type ReadinessHooks, ThreadedService } from '../service/threaded-service.js';
+import { auditExportLease, CONTROLLER_LEASE } from '../writes/lease-names.js';
 import { AdminTokenEvidence } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
@@ -286,7 +286,7 @@ async function readSinks(
 
 async function readForge({ forgeFile }: ServeOptions): Promise<ForgeSettings | undefined> {
   if (forgeFile === null) return undefined;
-  const { readForgeFile } = await import('../actors/replicas/leader/delivery/forge-file.js');
+  const { readForgeFile } = await import('../actors/delivery/pull-requests/forge-file.js');
   return await readForgeFile(forgeFile);
 }
 

@@ -8,7 +8,7 @@ import type { Ask } from '../runtime/actors/contract.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
-import type { AcceptedSettings } from '../unit/accepted-settings.js';
+import type { AcceptedSettings } from '../writes/accepted-settings.js';
 import type { KnownTokens } from './token-files.js';
 
 /** What does not change while a front server runs. */

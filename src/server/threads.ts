@@ -1,11 +1,11 @@
 /** A server's threads and the data passed to each. */
 import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
-import type { ServerStorage } from '../process/storage.js';
 import { type TermBoardData, termBoardData } from '../runtime/leases/term-board.js';
 import { programFile } from '../runtime/program-file.js';
 import { defaultThreadCounts, type ThreadCounts } from '../runtime/threads/placement.js';
 import type { ThreadSpec } from '../runtime/threads/supervised-thread.js';
 import type { ActorThreadSpec } from '../runtime/threads/supervisor.js';
+import type { ServerStorage } from '../service/storage.js';
 import type { ActorThreadData } from './actor-thread.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
 import { ACTOR_THREADS_MAX, placeActors } from './contracts.js';

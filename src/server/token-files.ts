@@ -1,9 +1,9 @@
 /** The admin and SCIM client token files, which are reloaded when they change. */
 import type { AdminToken } from '../http/callers/authorization.js';
-import { type AdminTokensWatch, watchAdminTokens } from '../process/admin-tokens.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
+import { type AdminTokensWatch, watchAdminTokens } from '../service/admin-tokens.js';
 import type { ServeOptions } from './options.js';
 
 /** The tokens in force. */

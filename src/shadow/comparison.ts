@@ -1,5 +1,5 @@
 /** Compares each candidate with production on the requests it received. Needs no encryption key. */
-import { type Column, tableText } from '../terminal/console.js';
+import { type Column, tableText } from '../command-line/console.js';
 import type { Side } from './pair.js';
 import type { FoundPair } from './stored-pairs.js';
 

@@ -15,14 +15,14 @@ import {
   string,
 } from 'superstruct';
 import { parseDollars } from '../actors/spending/budgets/dollars.js';
+import { parseDurationMs } from '../command-line/option-values.js';
+import { othersCanRead, readText, whyUnreadable } from '../command-line/private-file.js';
 import { YamlReader } from '../policy/files/yaml-reader.js';
 import { fraction, name, wholeNumber, word } from '../policy/files/yaml-values.js';
 import type { PolicyIssue } from '../policy/validation/issue.js';
 import { type PriceEntry, readPriceFile } from '../pricing/price-file.js';
 import { CodedError } from '../runtime/failure.js';
 import { onlySecret } from '../runtime/text/secret-lines.js';
-import { parseDurationMs } from '../terminal/option-values.js';
-import { othersCanRead, readText, whyUnreadable } from '../terminal/private-file.js';
 
 /** Each job may be asked of all of them: more is no comparison any more. */
 const CANDIDATES_MAX = 16;

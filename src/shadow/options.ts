@@ -1,4 +1,13 @@
 /** Parses the options of `halo-shadow serve` into a complete value or a `UsageError`. Pure. */
+
+import { UsageError } from '../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
+import {
+  type ListenAddress,
+  parseChoice,
+  parseDurationMs,
+  parseListenAddress,
+} from '../command-line/option-values.js';
 import { FRONT_CHOICES, type FrontChoice } from '../http/front/choose-front.js';
 import {
   BACKEND_OPTIONS,
@@ -7,15 +16,7 @@ import {
   type LogLevel,
   readBackend,
   readPath,
-} from '../process/backend-options.js';
-import { UsageError } from '../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../terminal/option-table.js';
-import {
-  type ListenAddress,
-  parseChoice,
-  parseDurationMs,
-  parseListenAddress,
-} from '../terminal/option-values.js';
+} from '../service/backend-options.js';
 
 /** Everything that a worker needs to know. */
 export interface ShadowOptions {

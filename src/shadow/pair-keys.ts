@@ -5,10 +5,10 @@
  */
 import { createCipheriv, createDecipheriv, hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { readText, whyUnreadable } from '../command-line/private-file.js';
 import { CodedError } from '../runtime/failure.js';
 import type { Random } from '../runtime/random.js';
 import { parseTokens } from '../runtime/text/secret-lines.js';
-import { readText, whyUnreadable } from '../terminal/private-file.js';
 
 const CIPHER = 'aes-256-gcm';
 const KEY_BYTES = 32;

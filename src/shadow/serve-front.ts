@@ -2,6 +2,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { limiter } from '../actors/replicas/limiter/contract.js';
 import { shadowBudget } from '../actors/spending/shadow-budget/contract.js';
+import { readText } from '../command-line/private-file.js';
 import type { AdminToken } from '../http/callers/authorization.js';
 import { type ChosenFront, openFront } from '../http/front/choose-front.js';
 import type { FrontSnapshot } from '../http/metrics/front-metrics.js';
@@ -16,7 +17,6 @@ import {
   threadStart,
 } from '../runtime/threads/thread-control.js';
 import { systemClock } from '../runtime/time/clock.js';
-import { readText } from '../terminal/private-file.js';
 import type { ShadowConfig } from './config.js';
 import type { ShadowSnapshot } from './counts.js';
 import { ShadowFront } from './front.js';

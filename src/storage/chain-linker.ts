@@ -9,12 +9,12 @@ import {
   linkEvent,
   sealRecord,
   signedBytes,
-} from '../evidence/chain.js';
-import { isOutboxMac } from '../evidence/event.js';
-import { KIND_KEY_ROTATED } from '../evidence/format.js';
-import { type Hmac, hmacSha256 } from '../evidence/hmac.js';
-import type { Keyring, SigningKey } from '../evidence/keyring.js';
-import type { Masking } from '../evidence/masking.js';
+} from '../audit-format/chain.js';
+import { isOutboxMac } from '../audit-format/event.js';
+import { KIND_KEY_ROTATED } from '../audit-format/format.js';
+import { type Hmac, hmacSha256 } from '../audit-format/hmac.js';
+import type { Keyring, SigningKey } from '../audit-format/keyring.js';
+import type { Masking } from '../audit-format/masking.js';
 import {
   checkpointEvent,
   genesisEvent,
@@ -22,7 +22,7 @@ import {
   restoreAcceptedEvent,
   rotationEvent,
   type Statement,
-} from '../evidence/statements.js';
+} from '../audit-format/statements.js';
 import { CodedError } from '../runtime/failure.js';
 import { type Random, uuidV7 } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';

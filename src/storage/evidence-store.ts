@@ -1,10 +1,10 @@
 /**
  * The storage interface for the audit log and its outbox (`docs/reference/audit-format.md`).
- * Records are opaque here; `src/evidence` creates and validates them. Callers decide what may be
+ * Records are opaque; `src/audit-format` creates and validates them. Callers decide what may be
  * queued and appended; this layer guarantees that nothing is lost, duplicated or forked.
  */
 
-import type { EvidenceFilter } from '../evidence/lookup.js';
+import type { EvidenceFilter } from '../audit-format/lookup.js';
 
 /** An encoded event, given out under its ref in the commit of what it is evidence of. */
 export interface EvidenceEvent {

@@ -1,6 +1,6 @@
 /**
  * The verifier's independent implementation of canonical JSON (RFC 8785). The writer has its own,
- * and `test/evidence/canonical.test.ts` compares both with a library.
+ * and `test/audit-format/canonical.test.ts` compares both with a library.
  */
 
 /** A value that has a canonical form. */

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RECORD_BYTES_MAX, SEGMENT_NAME_PATTERN } from '../evidence/format.js';
+import { RECORD_BYTES_MAX, SEGMENT_NAME_PATTERN } from '../audit-format/format.js';
 import type { LineChunk } from './verify-lines.js';
 
 /** One file of a chain. */

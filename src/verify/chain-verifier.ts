@@ -3,7 +3,11 @@
  * needs. It does no I/O. Signatures cost a hundred times as much as everything else, so it returns
  * them as claims for the caller to check.
  */
-import { GENESIS_PREV_HASH, KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '../evidence/format.js';
+import {
+  GENESIS_PREV_HASH,
+  KIND_CHECKPOINT,
+  KIND_RESTORE_ACCEPTED,
+} from '../audit-format/format.js';
 import { type Check, displayValue, type Finding, type VerificationResult } from './findings.js';
 import { CheckpointWitness, type PinnedCheckpoint } from './pinned-checkpoint.js';
 import { isFault, type ReadRecord, readRecordLine } from './record-line.js';

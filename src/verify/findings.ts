@@ -1,5 +1,5 @@
 /** The names of the verifier's checks, and its result type. */
-import { DEPTH_MAX } from '../evidence/format.js';
+import { DEPTH_MAX } from '../audit-format/format.js';
 import { canonicalForm, type JsonValue } from './canonical-form.js';
 import type { UnmetCheckpoint } from './pinned-checkpoint.js';
 

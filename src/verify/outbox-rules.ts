@@ -3,7 +3,7 @@
  * duplicates another's ref. A row's authenticity is checked when it is appended to the log
  * (`docs/reference/audit-format.md`).
  */
-import { REF_PATTERN } from '../evidence/format.js';
+import { REF_PATTERN } from '../audit-format/format.js';
 import { displayValue, type Finding } from './findings.js';
 
 /** A row of the outbox. */

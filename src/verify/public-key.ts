@@ -2,7 +2,7 @@
  * Validates public keys. Signatures under a small-order key can be forged, and libraries silently
  * accept such keys, as well as non-canonical encodings of others.
  */
-import { PUBLIC_KEY_PATTERN } from '../evidence/format.js';
+import { PUBLIC_KEY_PATTERN } from '../audit-format/format.js';
 
 /** The field of edwards25519 (RFC 8032 §5.1): an encoding has a y below it, then the sign of x. */
 const FIELD_ORDER = 2n ** 255n - 19n;

@@ -12,7 +12,7 @@ import {
   REF_PATTERN,
   SIGNATURE_PATTERN,
   TIME_PATTERN,
-} from '../evidence/format.js';
+} from '../audit-format/format.js';
 import { canonicalForm, type JsonMembers, type JsonValue } from './canonical-form.js';
 import { type Check, displayValue, type Status } from './findings.js';
 

@@ -12,7 +12,7 @@ import {
   KIND_RESTORE_ACCEPTED,
   ROTATION_PREFIX,
   SIGNATURE_PATTERN,
-} from '../evidence/format.js';
+} from '../audit-format/format.js';
 import { canonicalForm, type JsonMembers } from './canonical-form.js';
 import { type Check, displayValue } from './findings.js';
 import { isPublicKey } from './public-key.js';

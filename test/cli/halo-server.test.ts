@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
+import { environmentName } from '../../src/command-line/option-table.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
-import { environmentName } from '../../src/terminal/option-table.js';
 
 async function run(
   args: readonly string[],

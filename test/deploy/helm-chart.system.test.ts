@@ -6,9 +6,13 @@ import { Command } from 'commander';
 import t, { type Test } from 'tap';
 import { parse } from 'yaml';
 import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from '../../src/cli/import/options.js';
+import {
+  declareOptions,
+  gatherOptions,
+  type OptionSpec,
+} from '../../src/command-line/option-table.js';
 import { readServeOptions, SERVE_OPTIONS } from '../../src/server/options.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
-import { declareOptions, gatherOptions, type OptionSpec } from '../../src/terminal/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import {
   CHART,

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { EXIT_REVOKED } from '../../src/cli/halod/commands.js';
+import { EXIT_USAGE } from '../../src/command-line/exit-codes.js';
 import { GATEWAY_OPTIONS } from '../../src/gateway/options.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { SHADOW_OPTIONS } from '../../src/shadow/options.js';
-import { EXIT_USAGE } from '../../src/terminal/exit-codes.js';
 
 const SHIPPED = fileURLToPath(new URL('../../../deploy/systemd/', import.meta.url));
 const UNIT = 'halo-server.service';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { ROUTES } from '../../src/server/routes.js';
-import { adminParty } from '../../src/unit/audit-event-kinds.js';
+import { adminParty } from '../../src/writes/audit-event-kinds.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';

@@ -8,7 +8,7 @@ import { runHaloGateway } from '../../src/cli/halo-gateway/program.js';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
 import { runHalod } from '../../src/cli/halod/program.js';
-import type { Console } from '../../src/terminal/console.js';
+import type { Console } from '../../src/command-line/console.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const PAGES = ['README.md', 'CONTRIBUTING.md']

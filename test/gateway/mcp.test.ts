@@ -2,7 +2,7 @@
 import { Client } from '@modelcontextprotocol/sdk/client/index.js';
 import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import t, { type Test } from 'tap';
-import { publicKeyOf } from '../../src/terminal/signing-key.js';
+import { publicKeyOf } from '../../src/command-line/signing-key.js';
 import { open } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { GATEWAY_URL, GatewaySite, PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';

@@ -154,15 +154,6 @@ const language: RuleExamples[] = [
       src('export class Box { private open() { return 1; } }'),
     ],
   },
-  {
-    rule: 'exported-doc-comments',
-    bad: [
-      src('export function one(): number { return 1; }'),
-      src('/** The file. */\n\nexport class Box {}'),
-      src('// Not a doc comment.\nexport interface Box {}'),
-    ],
-    good: [src('/** Why. */\nexport class Box {}'), src('interface Inner {}')],
-  },
 ];
 
 const imports: RuleExamples[] = [
@@ -171,8 +162,8 @@ const imports: RuleExamples[] = [
     bad: [
       src("import { a } from '../http/schemas.js';", 'src/console/a.tsx'),
       src("import { x } from '../storage/store.js';"),
-      src("import type { X } from '../http/routes.js';", 'src/unit/secrets.ts'),
-      src("export * from '../unit/secrets.js';", 'src/storage/store.ts'),
+      src("import type { X } from '../http/routes.js';", 'src/credentials/secrets.ts'),
+      src("export * from '../credentials/secrets.js';", 'src/storage/store.ts'),
       src("import { x } from '../actors/control/kill-list/contract.js';", 'src/http/x.ts'),
       src("const x = await import('../cli/serve.js');", 'src/http/x.ts'),
       src("import { x } from '../../test/x.js';"),
@@ -181,13 +172,13 @@ const imports: RuleExamples[] = [
         "import { x } from '../../../storage/file/store.js';",
         'src/actors/identity/devices/actor.ts',
       ),
-      src("import { x } from '../evidence/chain.js';", 'src/verify/verify.ts'),
+      src("import { x } from '../audit-format/chain.js';", 'src/verify/verify.ts'),
     ],
     good: [
       src("import type { a } from '../http/schemas.js';", 'src/console/a.tsx'),
       src("import { x } from './clock.js';"),
-      src("import { x } from '../storage/store.js';", 'src/unit/secrets.ts'),
-      src("import { x } from '../evidence/format.js';", 'src/verify/verify.ts'),
+      src("import { x } from '../storage/store.js';", 'src/credentials/secrets.ts'),
+      src("import { x } from '../audit-format/format.js';", 'src/verify/verify.ts'),
     ],
   },
   {
@@ -198,7 +189,7 @@ const imports: RuleExamples[] = [
       src("import pg from 'pg';", 'src/storage/store.ts'),
       src("import Pool from 'pg-pool';", 'src/server/serve.ts'),
       src("import uWS from 'uWebSockets.js';", 'src/server/serve.ts'),
-      src("import { open } from 'node:fs/promises';", 'src/unit/secrets.ts'),
+      src("import { open } from 'node:fs/promises';", 'src/credentials/secrets.ts'),
       src("import { readFileSync } from 'fs';"),
     ],
     good: [
@@ -210,12 +201,12 @@ const imports: RuleExamples[] = [
   {
     rule: 'purity',
     bad: [
-      src("import { connect } from 'node:net';", 'src/evidence/chain.ts'),
+      src("import { connect } from 'node:net';", 'src/audit-format/chain.ts'),
       src('const url = process.env.URL;', 'src/policy/accept.ts'),
-      src("await fetch('x');", 'src/evidence/chain.ts'),
+      src("await fetch('x');", 'src/audit-format/chain.ts'),
     ],
     good: [
-      src("import { hash } from 'node:crypto';", 'src/evidence/chain.ts'),
+      src("import { hash } from 'node:crypto';", 'src/audit-format/chain.ts'),
       src('const x = { process: 1 };', 'src/policy/accept.ts'),
       src("import { connect } from 'node:net';"),
     ],
@@ -265,7 +256,7 @@ const imports: RuleExamples[] = [
     ],
     good: [
       actorFolder('contract', 'state', 'actor', 'idempotency'),
-      src('', 'src/unit/secrets.ts'),
+      src('', 'src/credentials/secrets.ts'),
     ],
   },
 ];

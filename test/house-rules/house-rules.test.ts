@@ -80,9 +80,9 @@ t.test('the tree keeps every house rule', async (t) => {
 
 t.test('the architecture page says of each folder what it may import', async (t) => {
   const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
-  const rows = [...page.matchAll(/^\| `src\/(\w+)` \|.*\| ([^|]+) \|$/gm)];
+  const rows = [...page.matchAll(/^\| `src\/([\w-]+)` \|.*\| ([^|]+) \|$/gm)];
   const said = rows.map(
-    ([, folder, last = '']) => [folder, last.match(/\w+(?=`)/g) ?? []] as const,
+    ([, folder, last = '']) => [folder, last.match(/[\w-]+(?=`)/g) ?? []] as const,
   );
   const sorted = (entries: ReadonlyArray<readonly [string | undefined, readonly string[]]>) =>
     Object.fromEntries(entries.map(([folder, names]) => [folder, [...names].sort()]));

@@ -45,30 +45,60 @@ function importsOf(unit: SourceUnit): Import[] {
   return found;
 }
 
-const BELOW = ['runtime', 'evidence', 'storage', 'policy'];
+const BELOW = ['runtime', 'audit-format', 'storage', 'policy'];
 
 /** What each folder of `src` may import, beside itself. Whatever is not here may import nothing. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
-  evidence: ['runtime'],
-  policy: ['runtime', 'evidence'],
-  storage: ['runtime', 'evidence'],
+  'audit-format': ['runtime'],
+  policy: ['runtime', 'audit-format'],
+  storage: ['runtime', 'audit-format'],
   effects: ['runtime'],
-  verify: ['evidence'],
+  verify: ['audit-format'],
   client: ['runtime'],
   console: [],
-  unit: [...BELOW, 'effects'],
-  terminal: ['unit', ...BELOW],
-  pricing: ['terminal', 'policy'],
-  http: ['unit', ...BELOW],
-  actors: ['http', 'terminal', 'unit', 'effects', 'verify', 'client', ...BELOW],
-  process: ['http', 'terminal', 'unit', ...BELOW],
-  server: ['process', 'actors', 'http', 'terminal', 'unit', 'effects', 'verify', ...BELOW],
-  shadow: ['process', 'actors', 'http', 'terminal', 'unit', 'client', 'pricing', ...BELOW],
-  gateway: ['process', 'http', 'terminal', 'client', 'pricing', 'policy', 'runtime'],
+  credentials: ['storage', 'runtime'],
+  writes: ['effects', ...BELOW],
+  'command-line': [...BELOW],
+  pricing: ['command-line', 'policy'],
+  http: ['credentials', 'writes', ...BELOW],
+  actors: [
+    'http',
+    'command-line',
+    'credentials',
+    'writes',
+    'effects',
+    'verify',
+    'client',
+    ...BELOW,
+  ],
+  service: ['http', 'command-line', 'credentials', ...BELOW],
+  server: [
+    'service',
+    'actors',
+    'http',
+    'command-line',
+    'credentials',
+    'writes',
+    'effects',
+    'verify',
+    ...BELOW,
+  ],
+  shadow: ['service', 'actors', 'http', 'command-line', 'client', 'pricing', ...BELOW],
+  gateway: ['service', 'http', 'command-line', 'client', 'pricing', 'policy', 'runtime'],
   cli: [
-    ...['server', 'shadow', 'process', 'actors', 'http', 'terminal', 'unit', 'client', 'verify'],
-    ...['gateway', 'pricing'],
+    'server',
+    'gateway',
+    'shadow',
+    'service',
+    'actors',
+    'http',
+    'command-line',
+    'credentials',
+    'writes',
+    'client',
+    'pricing',
+    'verify',
     ...BELOW,
   ],
 };
@@ -94,14 +124,14 @@ const importDirection: UnitRule = {
 
 /** The console runs in a browser. It may take the types of responses, and the meaning of roles. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
-  return target === 'src/unit/roles.ts' || (isTypeOnly && target.endsWith('schemas.ts'));
+  return target === 'src/credentials/roles.ts' || (isTypeOnly && target.endsWith('schemas.ts'));
 }
 
 function wrongWay(from: string, path: string, target: string): string | undefined {
   if (target === 'package.json') return undefined;
   if (!target.startsWith('src/')) return `src imports nothing of ${target}`;
   const to = layerOf(target);
-  if (from === 'verify' && to !== from && !/^src\/evidence\/format[^/]*\.ts$/.test(target)) {
+  if (from === 'verify' && to !== from && !/^src\/audit-format\/format[^/]*\.ts$/.test(target)) {
     return 'the verifier shares nothing with the writer but the constants of the format';
   }
   const backend = (file: string): string | undefined => /^src\/storage\/(\w+)\//.exec(file)?.[1];
@@ -129,7 +159,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
     /^(node:)?fs($|\/)/,
     [
       ...['src/storage/file/', 'src/storage/postgres/', 'src/verify/'],
-      ...['src/terminal/', 'src/process/', 'src/server/', 'src/cli/'],
+      ...['src/command-line/', 'src/service/', 'src/server/', 'src/cli/'],
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
       // Files that others read: what is forwarded to them.
@@ -157,7 +187,7 @@ const libraryOwners: UnitRule = {
   },
 };
 
-const PURE_FOLDERS = ['src/evidence/', 'src/policy/'];
+const PURE_FOLDERS = ['src/audit-format/', 'src/policy/'];
 /** What computes and touches nothing outside the process. */
 const PURE_BUILTINS = new Set(['node:crypto', 'node:buffer', 'node:util', 'node:zlib']);
 const BUILTIN = /^node:/;
@@ -248,6 +278,9 @@ const streamCircles = circleRule('stream-circles', (units) => {
 /** What an actor's folder consists of, so that a newcomer knows where to look. */
 const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
 
+/** Code that runs inside several actors and has none of its own. */
+const SHARED_BY_ACTORS = /^src\/actors\/(delivery\/|identity\/bindings$)/;
+
 const actorFolders: TreeRule = {
   name: 'actor-folders',
   check: (units) => {
@@ -259,7 +292,7 @@ const actorFolders: TreeRule = {
     const homeless = loose.map((path) => ({ path, line: 1, message: 'a stream has a folder' }));
     const incomplete = [...folders].flatMap((folder) => {
       const missing = ACTOR_FILES.filter((file) => !paths.has(`${folder}/${file}`));
-      if (missing.length === 0) return [];
+      if (missing.length === 0 || SHARED_BY_ACTORS.test(folder)) return [];
       return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
     });
     return [...homeless, ...incomplete];

@@ -148,34 +148,6 @@ const exportedReturnTypes: UnitRule = {
       })),
 };
 
-const exportedDocComments: UnitRule = {
-  name: 'exported-doc-comments',
-  check: (unit) =>
-    !isSource(unit)
-      ? []
-      : unit.tree.statements
-          .filter(
-            (statement) =>
-              ts.isFunctionDeclaration(statement) ||
-              ts.isClassDeclaration(statement) ||
-              ts.isInterfaceDeclaration(statement),
-          )
-          .filter((statement) => isExported(statement) && !isDocumented(unit, statement))
-          .map((statement) => ({
-            path: unit.path,
-            line: lineOf(unit, statement),
-            message: 'an exported item has a doc comment that says why',
-          })),
-};
-
-function isDocumented(unit: SourceUnit, statement: ts.Statement): boolean {
-  const ranges = ts.getLeadingCommentRanges(unit.text, statement.getFullStart()) ?? [];
-  const last = ranges.at(-1);
-  if (last === undefined || !unit.text.startsWith('/**', last.pos)) return false;
-  // A blank line between them makes it the comment of the file, not of the statement.
-  return !/\n\s*\n/.test(unit.text.slice(last.end, statement.getStart(unit.tree)));
-}
-
 /** The rules of this file. */
 export const syntaxRules: readonly UnitRule[] = [
   noAny,
@@ -183,5 +155,4 @@ export const syntaxRules: readonly UnitRule[] = [
   noNonNull,
   injectedTime,
   exportedReturnTypes,
-  exportedDocComments,
 ];

@@ -70,7 +70,8 @@ const lineLength: UnitRule = {
   check: (unit) =>
     unit.text.split('\n').flatMap((text, index) => {
       const columns = [...text].length;
-      if (columns <= LINE_COLUMNS_MAX) return [];
+      // The formatter does not wrap an import of one name.
+      if (columns <= LINE_COLUMNS_MAX || /^import (type )?\{ \w+ \} from /.test(text)) return [];
       const message = `${columns} columns; at most ${LINE_COLUMNS_MAX}`;
       return [{ path: unit.path, line: index + 1, message }];
     }),

@@ -1,6 +1,7 @@
 /** The parts of the front end that are plain functions: names, addresses, traces, tags, JSON. */
 import fc from 'fast-check';
 import t from 'tap';
+import { digestOf } from '../../src/credentials/secrets.js';
 import { AdminTokens, bearerCredential } from '../../src/http/callers/authorization.js';
 import { CachedClock } from '../../src/http/front/cached-clock.js';
 import { HttpProblem } from '../../src/http/problems/problem-details.js';
@@ -17,7 +18,6 @@ import { canonicalUser } from '../../src/policy/request/user-name.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ROUTES } from '../../src/server/routes.js';
-import { digestOf } from '../../src/unit/secrets.js';
 
 t.test('a user name has one form, which making canonical again does not change', (t) => {
   for (const [given, canonical] of [

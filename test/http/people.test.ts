@@ -1,6 +1,8 @@
 /** People who are signed in do what their roles say, and only from pages of this server. */
 import t from 'tap';
 import { packPerson } from '../../src/actors/identity/sessions/contract.js';
+import { ROLES, type Role } from '../../src/credentials/roles.js';
+import { digestOf } from '../../src/credentials/secrets.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../../src/http/callers/user-callers.js';
 import { openApiDocument } from '../../src/http/routes/openapi.js';
 import type { Route } from '../../src/http/routes/route.js';
@@ -8,8 +10,6 @@ import { failure } from '../../src/runtime/failure.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ROUTES } from '../../src/server/routes.js';
 import type { FrontOptions } from '../../src/server/services.js';
-import { ROLES, type Role } from '../../src/unit/roles.js';
-import { digestOf } from '../../src/unit/secrets.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

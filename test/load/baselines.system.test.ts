@@ -11,8 +11,8 @@ import {
 } from '../../load/data/devices.js';
 import { LoadDatabases } from '../../load/servers/databases.js';
 import { ServerProcess } from '../../load/servers/server-process.js';
+import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { systemRandom } from '../../src/runtime/random.js';
-import { digestOf, mintSecret } from '../../src/unit/secrets.js';
 
 function scriptOf(name: string): string {
   return fileURLToPath(new URL(`../../load/baselines/${name}.js`, import.meta.url));

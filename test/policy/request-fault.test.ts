@@ -1,6 +1,6 @@
 /** The reason of a request that does not fit the schema names the attribute and what to send. */
 import t from 'tap';
-import type { JsonObject } from '../../src/evidence/canonical-json.js';
+import type { JsonObject } from '../../src/audit-format/canonical-json.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 
 const SCHEMA = `type Money = { amount: Long, unit?: String };

@@ -1,7 +1,7 @@
 /** Requests whose types were checked before are decided as if each were checked. */
 import fc from 'fast-check';
 import t from 'tap';
-import type { JsonObject } from '../../src/evidence/canonical-json.js';
+import type { JsonObject } from '../../src/audit-format/canonical-json.js';
 import { acceptPolicy, type Policy, type PolicyVerdict } from '../../src/policy/policy.js';
 import { SCHEMA_FILE } from '../../src/policy/validation/cedar-source.js';
 

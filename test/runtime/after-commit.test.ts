@@ -8,7 +8,7 @@ import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
 import type { StreamBehavior } from '../../src/runtime/streams/stream-behavior.js';
 import { delay } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
-import type { StorageTypes } from '../../src/unit/storage-types.js';
+import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { CapturedLog } from '../fixtures/http/http-front.js';
 import { asked, Gate, openToy } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';

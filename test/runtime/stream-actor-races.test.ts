@@ -8,7 +8,7 @@ import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
 import type { StreamBehavior } from '../../src/runtime/streams/stream-behavior.js';
 import type { CatchUp, Position } from '../../src/storage/store.js';
 import { StoreError } from '../../src/storage/store-error.js';
-import type { StorageTypes } from '../../src/unit/storage-types.js';
+import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { alone, Gate } from '../fixtures/replicas/toy-actor.js';

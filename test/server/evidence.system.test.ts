@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { systemRandom } from '../../src/runtime/random.js';
-import { digestOf, mintSecret } from '../../src/unit/secrets.js';
 import { verdictOf } from '../fixtures/audit/verify-verdict.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { ADMIN_TOKEN, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';

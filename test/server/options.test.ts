@@ -1,20 +1,20 @@
 /** What `halo-server serve` accepts, from the command line and the environment, and refuses. */
 import { Command } from 'commander';
 import t from 'tap';
+import { UsageError } from '../../src/command-line/exit-codes.js';
+import { declareOptions, gatherOptions } from '../../src/command-line/option-table.js';
+import {
+  formatDuration,
+  parseDurationMs,
+  parseListenAddress,
+  parseNetworks,
+} from '../../src/command-line/option-values.js';
 import {
   readServeOptions,
   SERVE_OPTIONS,
   type ServeOptionName,
   type ServeOptions,
 } from '../../src/server/options.js';
-import { UsageError } from '../../src/terminal/exit-codes.js';
-import { declareOptions, gatherOptions } from '../../src/terminal/option-table.js';
-import {
-  formatDuration,
-  parseDurationMs,
-  parseListenAddress,
-  parseNetworks,
-} from '../../src/terminal/option-values.js';
 
 function read(line: string, environment: Record<string, string> = {}): ServeOptions {
   const command = new Command('serve').exitOverride().configureOutput({ writeErr: () => {} });

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { ROLES } from '../../src/unit/roles.js';
+import { ROLES } from '../../src/credentials/roles.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import type { HaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {

@@ -1,14 +1,14 @@
 import t from 'tap';
-import { divideConnections } from '../../src/process/connection-budget.js';
-import { usableCores } from '../../src/process/cores.js';
-import { threadHeapMaxMib, usableMemoryBytes } from '../../src/process/heap.js';
+import { EXIT_USAGE, exitCodeOf } from '../../src/command-line/exit-codes.js';
 import { ACTOR_THREADS_MAX, placeActors } from '../../src/server/contracts.js';
 import {
   actorThreadSpecs,
   frontThreadSpecs,
   serverThreadCounts,
 } from '../../src/server/threads.js';
-import { EXIT_USAGE, exitCodeOf } from '../../src/terminal/exit-codes.js';
+import { divideConnections } from '../../src/service/connection-budget.js';
+import { usableCores } from '../../src/service/cores.js';
+import { threadHeapMaxMib, usableMemoryBytes } from '../../src/service/heap.js';
 
 const byTheCores = { frontThreads: null, actorThreads: null, policyDir: null };
 /** What `--database-max-conns` is without the option, and the most that the main thread keeps. */

@@ -24,13 +24,13 @@ import {
   DEVICES_STREAM,
   DevicesState,
 } from '../../src/actors/identity/devices/state.js';
-import { DEFAULT_MASKING } from '../../src/evidence/default-masking.js';
-import { parseKeyring, signingKeyPem } from '../../src/evidence/keyring.js';
-import { MASKING_LABEL, prepareMasking } from '../../src/evidence/masking.js';
+import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
+import { parseKeyring, signingKeyPem } from '../../src/audit-format/keyring.js';
+import { MASKING_LABEL, prepareMasking } from '../../src/audit-format/masking.js';
 import type { Random } from '../../src/runtime/random.js';
 import type { Clock } from '../../src/runtime/time/clock.js';
 import type { Append, Changes, KvChange, StoredRecord } from '../../src/storage/store.js';
-import { type EvidenceRecorder, evidenceRecorder } from '../../src/unit/evidence.js';
+import { type EvidenceRecorder, evidenceRecorder } from '../../src/writes/audit-recorder.js';
 
 /** Of all runs: it decides nothing. */
 const KEYRING = parseKeyring(signingKeyPem(() => generateKeyPairSync('ed25519')));

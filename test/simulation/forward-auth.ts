@@ -16,6 +16,8 @@ import {
   devices,
 } from '../../src/actors/identity/devices/contract.js';
 import { type LimiterClient, limiter } from '../../src/actors/replicas/limiter/contract.js';
+import type { ForgetCredentials } from '../../src/credentials/auth-cache.js';
+import { digestOf } from '../../src/credentials/secrets.js';
 import {
   type Admission,
   CACHED_MAX_MS,
@@ -25,10 +27,8 @@ import type { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
 import { type Client, clientOf } from '../../src/runtime/actors/contract.js';
 import { CodedError, isFailure } from '../../src/runtime/failure.js';
 import { type Clock, repeat } from '../../src/runtime/time/clock.js';
-import type { ForgetCredentials } from '../../src/unit/admission.js';
-import { adminParty } from '../../src/unit/audit-event-kinds.js';
-import type { Idempotency } from '../../src/unit/idempotency.js';
-import { digestOf } from '../../src/unit/secrets.js';
+import { adminParty } from '../../src/writes/audit-event-kinds.js';
+import type { Idempotency } from '../../src/writes/idempotency.js';
 
 /** What a client asks; `key` is its idempotency key. */
 export type Asked =

@@ -17,7 +17,7 @@ const FOLLOWED_STREAMS = 'runtime/streams/followed-streams.js';
 const ACTOR_CELL = 'runtime/actors/actor-cell.js';
 const DECIDE = 'actors/identity/devices/decide.js';
 const STATE = 'actors/identity/devices/state.js';
-const BATCH_VALUES = 'unit/batch-values.js';
+const BATCH_VALUES = 'writes/batch-values.js';
 
 export const MUTATIONS: readonly Mutation[] = [
   {
@@ -66,7 +66,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'overlay: a write does not see the changes of those before it in its batch',
-    file: 'unit/overlaid-map.js',
+    file: 'runtime/collections/overlaid-map.js',
     find: /return this\.changed\.has\(key\) \? [^;]*this\.base\.get\(key\);/,
     put: 'return this.base.get(key);',
   },
@@ -223,7 +223,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'evidence: of a batch only the first is kept',
-    file: 'unit/unit.js',
+    file: 'writes/unit-of-work.js',
     find: /evidence: this\.evidence\.events,/,
     put: 'evidence: this.evidence.events.slice(0, 1),',
   },

@@ -18,7 +18,7 @@ import { ActorHost } from '../../src/runtime/actors/actor-host.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { type ActorEnvironment, actorDefinition } from '../../src/server/actors.js';
 import { ACTOR_NAMES, isActorWrite } from '../../src/server/contracts.js';
-import { AcceptedSettings } from '../../src/unit/accepted-settings.js';
+import { AcceptedSettings } from '../../src/writes/accepted-settings.js';
 import { type Answer, type Asked, ForwardAuth } from './forward-auth.js';
 import { linkOverBus, type SimulatedLink } from './simulated-bus.js';
 import { SimulatedStore } from './simulated-store.js';

@@ -1,7 +1,7 @@
 /** Everything that one run consists of; whatever is asked in it is asked through `call`. */
 
 import { type Random, seededRandom } from '../../src/runtime/random.js';
-import type { EvidenceRecorder } from '../../src/unit/evidence.js';
+import type { EvidenceRecorder } from '../../src/writes/audit-recorder.js';
 import { Dice } from './dice.js';
 import { simulatedRecorder } from './evidence-check.js';
 import type { Answer, Asked } from './forward-auth.js';

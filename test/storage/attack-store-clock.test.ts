@@ -6,7 +6,7 @@ import { ActorHost } from '../../src/runtime/actors/actor-host.js';
 import { clientOf } from '../../src/runtime/actors/contract.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { seededRandom } from '../../src/runtime/random.js';
-import { adminParty } from '../../src/unit/audit-event-kinds.js';
+import { adminParty } from '../../src/writes/audit-event-kinds.js';
 import { testRecorder } from '../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { enrol, openReplicas } from '../fixtures/replicas/device-replica.js';

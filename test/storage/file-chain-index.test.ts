@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { RECORD_BYTES_MAX } from '../../src/evidence/format.js';
+import { RECORD_BYTES_MAX } from '../../src/audit-format/format.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import type { DirectLinker } from '../../src/storage/chain-linker.js';

@@ -1,7 +1,7 @@
 /** Reading and draining stay fast when the chain is long and the outbox has seen a lot. */
 import pg from 'pg';
 import t from 'tap';
-import type { EvidenceFilter } from '../../src/evidence/lookup.js';
+import type { EvidenceFilter } from '../../src/audit-format/lookup.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';
 import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';

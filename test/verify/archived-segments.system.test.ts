@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { VerifiedPrefix } from '../../src/actors/audit/chain/verified-prefix.js';
-import type { Keyring, SigningKey } from '../../src/evidence/keyring.js';
+import type { Keyring, SigningKey } from '../../src/audit-format/keyring.js';
 import { CodedError } from '../../src/runtime/failure.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { openCpuPool } from '../../src/runtime/threads/cpu-pool.js';

@@ -1,9 +1,9 @@
 /** Declares `halo-server demo` and checks that it can only create a throwaway local server. */
 import type { Command } from 'commander';
-import type { Console } from '../../terminal/console.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import { declareOptions, environmentName, gatherOptions } from '../../terminal/option-table.js';
-import { parseListenAddress } from '../../terminal/option-values.js';
+import type { Console } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { declareOptions, environmentName, gatherOptions } from '../../command-line/option-table.js';
+import { parseListenAddress } from '../../command-line/option-values.js';
 
 const DEFAULT_LISTEN = '127.0.0.1:8080';
 const LOOPBACK = ['127.0.0.1', '::1', 'localhost'];

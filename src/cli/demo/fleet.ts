@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { signPointer } from '../../actors/identity/fleet/pointer/jws.js';
+import { publicKeyOf } from '../../command-line/signing-key.js';
 import { systemClock } from '../../runtime/time/clock.js';
-import { publicKeyOf } from '../../terminal/signing-key.js';
 import type { Sample } from './demo.js';
 
 const DIGESTS = { current: 'sha256:9f2c41d7', previous: 'sha256:5be80a13', old: 'sha256:17c4e6f0' };

@@ -2,8 +2,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { signMandate } from '../../actors/control/decisions/mandates/jws.js';
 import { newMandateId } from '../../actors/control/decisions/mandates/signing.js';
+import { publicKeyOf } from '../../command-line/signing-key.js';
 import { systemClock } from '../../runtime/time/clock.js';
-import { publicKeyOf } from '../../terminal/signing-key.js';
 import type { Demo, Sample } from './demo.js';
 import { SIGN_INS } from './people.js';
 

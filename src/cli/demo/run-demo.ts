@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import type { ReadyFacts } from '../../process/ready-file.js';
-import { runService } from '../../process/run-service.js';
 import type { Log } from '../../runtime/log/log.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import type { ServeOptions } from '../../server/options.js';
 import { Server } from '../../server/server.js';
+import type { ReadyFacts } from '../../service/ready-file.js';
+import { runService } from '../../service/run-service.js';
 import { removeReplaced, replaceFile } from '../../storage/file/directory/atomic-file.js';
 import { YOUR_AGENT } from './agent-traffic.js';
 import { Demo } from './demo.js';

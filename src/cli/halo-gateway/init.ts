@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
+import type { Console } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
+import { parseChoice } from '../../command-line/option-values.js';
 import { CONFIG_OPTION, readConfigPath } from '../../gateway/options.js';
 import type { PublishedPrice } from '../../pricing/published-prices.js';
-import type { Console } from '../../terminal/console.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../terminal/option-table.js';
-import { parseChoice } from '../../terminal/option-values.js';
 import { examplePolicy } from './example-policy.js';
 
 const PROVIDERS = {

@@ -1,20 +1,20 @@
 /** The `halo-gateway` commands, their options and exit codes. */
 import { Command } from 'commander';
+import { applyConsole, type Console } from '../../command-line/console.js';
+import {
+  declareOptions,
+  type GivenOptions,
+  gatherOptions,
+  type OptionSpec,
+} from '../../command-line/option-table.js';
+import { runProgram } from '../../command-line/run-program.js';
+import { packageVersion } from '../../command-line/version.js';
 import {
   CONFIG_OPTION,
   GATEWAY_OPTIONS,
   readConfigPath,
   readGatewayOptions,
 } from '../../gateway/options.js';
-import { applyConsole, type Console } from '../../terminal/console.js';
-import {
-  declareOptions,
-  type GivenOptions,
-  gatherOptions,
-  type OptionSpec,
-} from '../../terminal/option-table.js';
-import { runProgram } from '../../terminal/run-program.js';
-import { packageVersion } from '../../terminal/version.js';
 import { INIT_OPTIONS, init } from './init.js';
 
 const EPILOGUE = `
@@ -55,7 +55,7 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
 
 async function serve(given: GivenOptions<string>): Promise<number> {
   const options = readGatewayOptions(given);
-  const { runService } = await import('../../process/run-service.js');
+  const { runService } = await import('../../service/run-service.js');
   const { STOP_EXTRA_MS } = await import('../../gateway/gateway.js');
   const { GatewayService } = await import('../../gateway/gateway-service.js');
   const shutdownGraceMs = options.shutdownGraceMs + STOP_EXTRA_MS;

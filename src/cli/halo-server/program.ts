@@ -1,12 +1,12 @@
 /** The commands of `halo-server`, their options and exit codes. */
 
 import { Command } from 'commander';
+import { applyConsole, type Console } from '../../command-line/console.js';
+import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
+import { parseWholeNumber } from '../../command-line/option-values.js';
+import { runProgram } from '../../command-line/run-program.js';
+import { packageVersion } from '../../command-line/version.js';
 import { readServeOptions, SERVE_OPTIONS } from '../../server/options.js';
-import { applyConsole, type Console } from '../../terminal/console.js';
-import { declareOptions, gatherOptions } from '../../terminal/option-table.js';
-import { parseWholeNumber } from '../../terminal/option-values.js';
-import { runProgram } from '../../terminal/run-program.js';
-import { packageVersion } from '../../terminal/version.js';
 import { declareDemo } from '../demo/command.js';
 import { declareImport } from '../import/command.js';
 import { MIGRATE_OPTIONS, readMigrateOptions } from '../migrate-options.js';

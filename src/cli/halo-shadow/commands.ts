@@ -4,6 +4,10 @@ import type { Readable } from 'node:stream';
 import { BudgetReader } from '../../actors/spending/budgets/reading.js';
 import type { ShadowBudgetStatus } from '../../actors/spending/shadow-budget/contract.js';
 import { budgetOf, spendOf } from '../../actors/spending/shadow-budget/state.js';
+import { type Console, factsText } from '../../command-line/console.js';
+import { DATA_OPTIONS, givenPath } from '../../command-line/data-location.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
 import { systemClock } from '../../runtime/time/clock.js';
 import { type Compared, Comparison, comparisonText } from '../../shadow/comparison.js';
 import { readShadowConfig } from '../../shadow/config.js';
@@ -16,10 +20,6 @@ import {
   positionAfter,
   storedPairs,
 } from '../../shadow/stored-pairs.js';
-import { type Console, factsText } from '../../terminal/console.js';
-import { DATA_OPTIONS, givenPath } from '../../terminal/data-location.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../terminal/option-table.js';
 import { queryWorker, WORKER_OPTIONS, withStore } from './data-sources.js';
 
 /** A command: what it says of itself, and what it does. */

@@ -1,11 +1,12 @@
 /** Data sources of the `halo-shadow` commands: storage, or a running worker. */
-import { openData } from '../../process/open-data.js';
+
+import { Api } from '../../command-line/api.js';
+import { DATA_OPTIONS, dataLocation, givenPath } from '../../command-line/data-location.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
+import { openData } from '../../service/open-data.js';
 import { SHADOW_LISTEN_DEFAULT } from '../../shadow/options.js';
 import type { Store } from '../../storage/store.js';
-import { Api } from '../../terminal/api.js';
-import { DATA_OPTIONS, dataLocation, givenPath } from '../../terminal/data-location.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../terminal/option-table.js';
 
 const GROUP = 'Query a running worker:';
 

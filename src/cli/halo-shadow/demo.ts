@@ -5,11 +5,13 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openData } from '../../process/open-data.js';
+import { Api } from '../../command-line/api.js';
+import type { Console } from '../../command-line/console.js';
 import { CodedError } from '../../runtime/failure.js';
 import { silentLog } from '../../runtime/log/log.js';
 import { systemRandom } from '../../runtime/random.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
+import { openData } from '../../service/open-data.js';
 import { type Compared, comparisonText } from '../../shadow/comparison.js';
 import { DEMO_CONFIG, DEMO_MODELS, demoJobs } from '../../shadow/demo-jobs.js';
 import { openMockProvider } from '../../shadow/mock-provider.js';
@@ -17,8 +19,6 @@ import type { ShadowOptions } from '../../shadow/options.js';
 import { readPairKeys } from '../../shadow/pair-keys.js';
 import { ShadowService } from '../../shadow/shadow-service.js';
 import { exportedLines, openedLine } from '../../shadow/stored-pairs.js';
-import { Api } from '../../terminal/api.js';
-import type { Console } from '../../terminal/console.js';
 
 /** A start on a busy machine, and then the slowest answer. */
 const WITHIN_MS = 50_000;

@@ -1,10 +1,10 @@
 /** The `halo-shadow` commands, their options and exit codes. */
 import { Command } from 'commander';
+import { applyConsole, type Console } from '../../command-line/console.js';
+import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
+import { runProgram } from '../../command-line/run-program.js';
+import { packageVersion } from '../../command-line/version.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../../shadow/options.js';
-import { applyConsole, type Console } from '../../terminal/console.js';
-import { declareOptions, gatherOptions } from '../../terminal/option-table.js';
-import { runProgram } from '../../terminal/run-program.js';
-import { packageVersion } from '../../terminal/version.js';
 import { declareImport } from '../import/command.js';
 import { SHADOW_COMMANDS } from './commands.js';
 
@@ -35,7 +35,7 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
   declareOptions(serve, SHADOW_OPTIONS);
   serve.action(async () => {
     const options = readShadowOptions(gatherOptions(serve, SHADOW_OPTIONS, console.environment));
-    const { runService } = await import('../../process/run-service.js');
+    const { runService } = await import('../../service/run-service.js');
     const { ShadowService } = await import('../../shadow/shadow-service.js');
     ended(await runService(options, (log) => new ShadowService(options, log)));
   });

@@ -3,7 +3,7 @@
  * line endings. Its records cannot be verified then, and "tampered with" would be misleading.
  */
 import { open } from 'node:fs/promises';
-import { RECORD_BYTES_MAX } from '../../evidence/format.js';
+import { RECORD_BYTES_MAX } from '../../audit-format/format.js';
 import { type ChainFile, findChainFiles } from '../../verify/chain-files.js';
 
 /** What people are told instead of "tampered with", and what to do about it. */

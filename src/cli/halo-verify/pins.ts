@@ -5,10 +5,10 @@ import {
   KIND_CHECKPOINT,
   PUBLIC_KEY_PATTERN,
   RECORD_BYTES_MAX,
-} from '../../evidence/format.js';
+} from '../../audit-format/format.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { readText, whyUnreadable } from '../../command-line/private-file.js';
 import { withoutComments } from '../../runtime/text/secret-lines.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import { readText, whyUnreadable } from '../../terminal/private-file.js';
 import type { PinnedCheckpoint } from '../../verify/pinned-checkpoint.js';
 import { isOnCurve, isPublicKey } from '../../verify/public-key.js';
 import { isFault, readRecordLine } from '../../verify/record-line.js';

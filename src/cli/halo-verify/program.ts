@@ -3,18 +3,18 @@
  * halo-verify program").
  */
 import { Command, CommanderError } from 'commander';
-import { applyConsole, type Console, printable } from '../../terminal/console.js';
-import { EXIT_USAGE, UsageError } from '../../terminal/exit-codes.js';
+import { applyConsole, type Console, printable } from '../../command-line/console.js';
+import { EXIT_USAGE, UsageError } from '../../command-line/exit-codes.js';
 import {
   declareOptions,
   type GivenOptions,
   gatherOptions,
   type OptionSpec,
-} from '../../terminal/option-table.js';
-import { parsePath } from '../../terminal/option-values.js';
-import { readDatabaseUrl, whyUnreadable } from '../../terminal/private-file.js';
-import { numberText, ProgressLine } from '../../terminal/progress-line.js';
-import { packageVersion } from '../../terminal/version.js';
+} from '../../command-line/option-table.js';
+import { parsePath } from '../../command-line/option-values.js';
+import { readDatabaseUrl, whyUnreadable } from '../../command-line/private-file.js';
+import { numberText, ProgressLine } from '../../command-line/progress-line.js';
+import { packageVersion } from '../../command-line/version.js';
 import type { Pins } from '../../verify/chain-verifier.js';
 import type { Finding, Status, VerificationResult } from '../../verify/findings.js';
 import { type ChainLocation, chainPath } from './chain-location.js';

@@ -2,9 +2,10 @@
  * Verifies an audit log in any location, using all CPU cores. Code that only some logs need is
  * loaded on demand, because most are short files.
  */
-import { usableCores } from '../../process/cores.js';
+
 import { programFile } from '../../runtime/program-file.js';
 import type { CpuPool } from '../../runtime/threads/cpu-pool.js';
+import { usableCores } from '../../service/cores.js';
 import type { ChainRow } from '../../storage/postgres/audit/auditor-reader.js';
 import { findChainFiles, readLines } from '../../verify/chain-files.js';
 import type { Pins } from '../../verify/chain-verifier.js';

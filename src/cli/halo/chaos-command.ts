@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { type CommandOutput, type CommandSpec, Offline } from '../../command-line/command.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions } from '../../command-line/option-table.js';
 import { CodedError } from '../../runtime/failure.js';
 import { programFile } from '../../runtime/program-file.js';
-import { type CommandOutput, type CommandSpec, Offline } from '../../terminal/command.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions } from '../../terminal/option-table.js';
 
 /** Beside the tests, whose PostgreSQL, network and clients it plays with. */
 const PROGRAM = fileURLToPath(programFile('../test/chaos/run.js'));

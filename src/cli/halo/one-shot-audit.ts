@@ -13,14 +13,14 @@ import {
   PAGE_LIMIT,
   type PageQuery,
 } from '../../actors/audit/chain/source.js';
-import { openData } from '../../process/open-data.js';
+import { ApiError, isRecord } from '../../command-line/api.js';
+import type { Output } from '../../command-line/command.js';
+import { printable } from '../../command-line/console.js';
+import { systemUser } from '../../command-line/system-user.js';
+import { openData } from '../../service/open-data.js';
 import type { ChainedRecord, EvidenceStore } from '../../storage/evidence-store.js';
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';
-import { ApiError, isRecord } from '../../terminal/api.js';
-import type { Output } from '../../terminal/command.js';
-import { printable } from '../../terminal/console.js';
-import { systemUser } from '../../terminal/system-user.js';
-import { adminParty } from '../../unit/audit-event-kinds.js';
+import { adminParty } from '../../writes/audit-event-kinds.js';
 import { commandEvidence } from './one-shot.js';
 
 /** Opens the chain, does the work, and lets go of everything. Rejects with a `CodedError`. */

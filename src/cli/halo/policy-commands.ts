@@ -4,12 +4,12 @@
  */
 
 import { policyFiles } from '../../actors/control/decisions/schemas.js';
+import { type CommandOutput, type CommandSpec, Offline } from '../../command-line/command.js';
+import { printable } from '../../command-line/console.js';
+import { parsePath } from '../../command-line/option-values.js';
+import { readAs } from '../../command-line/read-response.js';
 import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { CodedError } from '../../runtime/failure.js';
-import { type CommandOutput, type CommandSpec, Offline } from '../../terminal/command.js';
-import { printable } from '../../terminal/console.js';
-import { parsePath } from '../../terminal/option-values.js';
-import { readAs } from '../../terminal/read-response.js';
 
 const CHECK: CommandSpec = {
   usage: 'check <DIR>',

@@ -17,9 +17,7 @@ import { SESSION_COMMANDS } from '../../actors/identity/sessions/commands.js';
 import { LOGIN_LINK_COMMAND } from '../../actors/identity/sessions/sign-in/commands.js';
 import { LEADER_COMMANDS } from '../../actors/replicas/leader/commands.js';
 import { BUDGET_COMMANDS } from '../../actors/spending/budgets/admin/commands.js';
-import { unusedProxy } from '../../runtime/proxy-environment.js';
-import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
-import { Api, ApiError, type ApiOptions } from '../../terminal/api.js';
+import { Api, ApiError, type ApiOptions } from '../../command-line/api.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -27,24 +25,26 @@ import {
   type Output,
   OutputClosed,
   type ServerCommand,
-} from '../../terminal/command.js';
-import { applyConsole, type Console, printable } from '../../terminal/console.js';
+} from '../../command-line/command.js';
+import { applyConsole, type Console, printable } from '../../command-line/console.js';
 import {
   EXIT_DONE,
   EXIT_FAILED,
   EXIT_USAGE,
   exitCodeOf,
   UsageError,
-} from '../../terminal/exit-codes.js';
+} from '../../command-line/exit-codes.js';
 import {
   declareOptions,
   type GivenOptions,
   gatherOptions,
   type OptionSpec,
-} from '../../terminal/option-table.js';
-import { parsePath } from '../../terminal/option-values.js';
-import { othersCanRead } from '../../terminal/private-file.js';
-import { packageVersion } from '../../terminal/version.js';
+} from '../../command-line/option-table.js';
+import { parsePath } from '../../command-line/option-values.js';
+import { othersCanRead } from '../../command-line/private-file.js';
+import { packageVersion } from '../../command-line/version.js';
+import { unusedProxy } from '../../runtime/proxy-environment.js';
+import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { declareVerify } from '../halo-verify/program.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
 import { POLICY_COMMANDS } from './policy-commands.js';

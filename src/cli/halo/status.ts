@@ -1,10 +1,10 @@
 /** `halo status`. */
 
-import { type DeliveryStatus, deliveriesOf } from '../../actors/replicas/leader/delivery/status.js';
-import { type Api, isRecord } from '../../terminal/api.js';
-import type { CommandOutput } from '../../terminal/command.js';
-import { type Column, factsText, tableText } from '../../terminal/console.js';
-import { formatDuration } from '../../terminal/option-values.js';
+import { type DeliveryStatus, deliveriesOf } from '../../actors/delivery/outbox/status.js';
+import { type Api, isRecord } from '../../command-line/api.js';
+import type { CommandOutput } from '../../command-line/command.js';
+import { type Column, factsText, tableText } from '../../command-line/console.js';
+import { formatDuration } from '../../command-line/option-values.js';
 
 /** What the server says of itself, whatever fields it has: a newer one may say more. */
 export async function showStatus(api: Api): Promise<CommandOutput> {

@@ -2,11 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import { homedir, hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { type Console, printable } from '../../terminal/console.js';
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../terminal/option-table.js';
-import { parseDurationMs, parsePath } from '../../terminal/option-values.js';
-import { readText, whyUnreadable } from '../../terminal/private-file.js';
+import { type Console, printable } from '../../command-line/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
+import { parseDurationMs, parsePath } from '../../command-line/option-values.js';
+import { readText, whyUnreadable } from '../../command-line/private-file.js';
 import { Daemon } from './daemon.js';
 import { Device } from './device.js';
 import { enroll, readable, readToken } from './enroll.js';

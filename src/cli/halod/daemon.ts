@@ -1,5 +1,5 @@
 /** `halod run`: reports the device's facts, and rotates its credential when that is due. */
-import { type Console, printable } from '../../terminal/console.js';
+import { type Console, printable } from '../../command-line/console.js';
 import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
 import type { Host } from './host.js';

@@ -5,7 +5,7 @@
  * only after the next one has authenticated. Whatever is lost in between, and for however long,
  * one of the two saved credentials is the one that the server accepts.
  */
-import { digestOf, mintSecret } from '../../unit/secrets.js';
+import { digestOf, mintSecret } from '../../credentials/secrets.js';
 import type { Host } from './host.js';
 import { type Call, CallError, isRejected, type ServerClient } from './server-client.js';
 import type { Identity, StateDirectory } from './state.js';

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
+import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
-import { hasCode, whyUnreadable } from '../../terminal/private-file.js';
 
 /** The data of a report. */
 export type Facts = Readonly<Record<string, string | number | boolean | null>>;

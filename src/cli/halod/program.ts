@@ -1,9 +1,9 @@
 /** The command line of `halod` and its exit codes. */
 import { Command, CommanderError } from 'commander';
+import { applyConsole, type Console, printable } from '../../command-line/console.js';
+import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, UsageError } from '../../command-line/exit-codes.js';
+import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
-import { applyConsole, type Console, printable } from '../../terminal/console.js';
-import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, UsageError } from '../../terminal/exit-codes.js';
-import { declareOptions, gatherOptions } from '../../terminal/option-table.js';
 import { COMMANDS, EXIT_REVOKED } from './commands.js';
 import { type Host, systemHost } from './host.js';
 import { isRejected } from './server-client.js';

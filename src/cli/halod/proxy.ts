@@ -7,9 +7,9 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { unescape as decode } from 'node:querystring';
-import type { Console } from '../../terminal/console.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import { isLoopback } from '../../terminal/option-values.js';
+import type { Console } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { isLoopback } from '../../command-line/option-values.js';
 
 const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY'];
 

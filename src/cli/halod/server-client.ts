@@ -4,11 +4,11 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
+import { type Console, printable } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { isLoopback } from '../../command-line/option-values.js';
 import { delay } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
-import { type Console, printable } from '../../terminal/console.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import { isLoopback } from '../../terminal/option-values.js';
 import type { Host } from './host.js';
 import { hostOf, openTunnel, proxyFor } from './proxy.js';
 

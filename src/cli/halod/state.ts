@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import { chmodSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
+import { digestOf } from '../../credentials/secrets.js';
 import { type DirectoryLock, lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { writeAll } from '../../storage/file/directory/file-system.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import { hasCode, whyUnreadable } from '../../terminal/private-file.js';
-import { digestOf } from '../../unit/secrets.js';
 import type { Host } from './host.js';
 import type { Posture } from './posture.js';
 

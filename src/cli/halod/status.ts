@@ -1,5 +1,5 @@
 /** `halod status`: the saved state, with the current posture if the server is reachable. */
-import { factsText } from '../../terminal/console.js';
+import { factsText } from '../../command-line/console.js';
 import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
 import type { Host } from './host.js';

@@ -1,7 +1,7 @@
 /** Adds the `import` command to a program that supports both the file backend and PostgreSQL. */
 import type { Command } from 'commander';
-import type { Console } from '../../terminal/console.js';
-import { declareOptions, gatherOptions } from '../../terminal/option-table.js';
+import type { Console } from '../../command-line/console.js';
+import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
 import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from './options.js';
 
 /** `hasChain`: whether the program's data has evidence in it. `ended` is told the exit code. */

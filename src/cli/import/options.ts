@@ -1,9 +1,9 @@
 /** The options of `halo-server import` and `halo-shadow import`. Pure: files are read later. */
 import { join } from 'node:path';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../../terminal/data-location.js';
-import { UsageError } from '../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../terminal/option-table.js';
-import { parsePath } from '../../terminal/option-values.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '../../command-line/data-location.js';
+import { UsageError } from '../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
+import { parsePath } from '../../command-line/option-values.js';
 
 /** Everything that an import needs to know. */
 export interface ImportOptions {

@@ -4,6 +4,10 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { alteredHistories } from '../../actors/control/releases/history.js';
+import type { Console } from '../../command-line/console.js';
+import { EXIT_DONE, EXIT_REFUSED, exitCodeOf } from '../../command-line/exit-codes.js';
+import { readDatabaseUrl } from '../../command-line/private-file.js';
+import { numberText, ProgressLine } from '../../command-line/progress-line.js';
 import { CodedError } from '../../runtime/failure.js';
 import { ADMIN_TOKEN_NAME } from '../../server/options.js';
 import type { CopiedRow } from '../../storage/copied-rows.js';
@@ -14,10 +18,6 @@ import {
   importStore,
   requireImportable,
 } from '../../storage/postgres/import/import.js';
-import type { Console } from '../../terminal/console.js';
-import { EXIT_DONE, EXIT_REFUSED, exitCodeOf } from '../../terminal/exit-codes.js';
-import { readDatabaseUrl } from '../../terminal/private-file.js';
-import { numberText, ProgressLine } from '../../terminal/progress-line.js';
 import type { Progress } from '../halo-verify/verify-chain.js';
 import type { ImportOptions } from './options.js';
 import { requireWholeChain } from './source-chain.js';

@@ -3,14 +3,14 @@
  * depends on are complete.
  */
 import { rewound } from '../../actors/audit/chain/published.js';
-import { parseKeyring } from '../../evidence/keyring.js';
+import { parseKeyring } from '../../audit-format/keyring.js';
+import { hasCode, readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { keyAfter } from '../../storage/chain-linker.js';
 import type { ChainedRecord } from '../../storage/evidence-store.js';
 import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
 import type { StoppedStore } from '../../storage/file/directory/stopped-store.js';
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';
-import { hasCode, readText } from '../../terminal/private-file.js';
 import type { VerificationResult } from '../../verify/findings.js';
 import type { LineChunk } from '../../verify/verify-lines.js';
 import { type Progress, withWorkers } from '../halo-verify/verify-chain.js';

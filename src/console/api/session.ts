@@ -1,7 +1,7 @@
 /** Who is using the console. The server enforces roles; the console only explains them. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { mayActAs } from '../../unit/roles.js';
+import { mayActAs } from '../../credentials/roles.js';
 import type { Resource } from './resource.js';
 import type { Me, Role } from './types.js';
 

@@ -1,5 +1,7 @@
 /** Loads the configuration file with the keys and prices that it names. */
 import { dirname, resolve } from 'node:path';
+import { isLoopback } from '../../command-line/option-values.js';
+import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
 import { YamlReader } from '../../policy/files/yaml-reader.js';
 import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { Price } from '../../pricing/price.js';
@@ -7,8 +9,6 @@ import { readPriceFile } from '../../pricing/price-file.js';
 import type { Dialect } from '../../pricing/usage.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
-import { isLoopback } from '../../terminal/option-values.js';
-import { othersCanRead, readText, whyUnreadable } from '../../terminal/private-file.js';
 import { type Network, parseNetwork } from '../egress/destination.js';
 import type { UpstreamSettings } from '../http/upstream.js';
 import { type ConfigFile, configFile, durationMs } from './config-file.js';

@@ -2,11 +2,11 @@
 
 import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import type { ListenAddress } from '../../command-line/option-values.js';
 import { canonicalHost } from '../../policy/request/egress.js';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, delay } from '../../runtime/time/clock.js';
-import type { ListenAddress } from '../../terminal/option-values.js';
 import type { Admission } from '../admission/admission.js';
 import type { Presented } from '../admission/authenticator.js';
 import { identityOf } from '../admission/caller.js';

@@ -2,10 +2,10 @@
 
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
+import type { ListenAddress } from '../../command-line/option-values.js';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { listenFailure } from '../../runtime/threads/exclusive-port.js';
-import type { ListenAddress } from '../../terminal/option-values.js';
 
 /** Resolves with the URL. Throws `CodedError`, whose message names the `purpose`. */
 export async function listenOn(

@@ -1,11 +1,11 @@
 /** The gateway's HTTP listener: probes, routing and draining. */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { ListenAddress } from '../../command-line/option-values.js';
 import type { Dialect } from '../../pricing/usage.js';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, delay } from '../../runtime/time/clock.js';
-import type { ListenAddress } from '../../terminal/option-values.js';
 import { type ErrorCode, Rejection } from '../errors.js';
 import { listenOn } from './listen.js';
 import { sendError, sendJson } from './respond.js';

@@ -1,7 +1,7 @@
 /** Parses the `Authorization` header, and matches credentials against the configured tokens. */
 import { timingSafeEqual } from 'node:crypto';
-import type { Role } from '../../unit/roles.js';
-import { digestOf } from '../../unit/secrets.js';
+import type { Role } from '../../credentials/roles.js';
+import { digestOf } from '../../credentials/secrets.js';
 
 /** RFC 6750 §2.1; the scheme is case-insensitive (RFC 9110 §11.1). */
 const BEARER = /^bearer +(\S+)$/i;

@@ -1,5 +1,5 @@
 /** The kinds of callers that a route can list, and the role check for tokens and sessions. */
-import { mayActAs, ROLES, type Role } from '../../unit/roles.js';
+import { mayActAs, ROLES, type Role } from '../../credentials/roles.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 

@@ -1,7 +1,8 @@
 /** Authenticates gateway tokens, and caches which gateway each token belongs to. */
+
+import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
 import type { AnswerSink } from '../../runtime/actors/ask.js';
 import { CodedError, isFailure, toError } from '../../runtime/failure.js';
-import { digestOf, isWellFormedSecret } from '../../unit/secrets.js';
 import { httpProblems } from '../problems/problems.js';
 import type { Route, RouteCaller } from '../routes/route.js';
 import type { Authenticated, Authentication, BearerAuthenticator } from './authenticators.js';

@@ -14,12 +14,17 @@
  * - Entries expire after `CACHED_MAX_MS`, so the actor sees each credential often enough to
  *   track when it was last used.
  */
+
+import {
+  type ForgetCredentials,
+  isCacheable,
+  type StillAllowed,
+} from '../../credentials/auth-cache.js';
 import type { AnswerSink } from '../../runtime/actors/ask.js';
 import { isFailure } from '../../runtime/failure.js';
 import { isStale } from '../../runtime/streams/freshness.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { SharedRevision } from '../../storage/store.js';
-import { type ForgetCredentials, isCacheable, type StillAllowed } from '../../unit/admission.js';
 
 /** With what the actors add to it, the time when somebody was last there is exact to a minute. */
 export const CACHED_MAX_MS = 24_000;

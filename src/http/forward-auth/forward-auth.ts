@@ -6,11 +6,11 @@
  * clock is read once per iteration and once per success.
  */
 
+import type { ForgetCredentials } from '../../credentials/auth-cache.js';
 import { describe, type Failure, isFailure } from '../../runtime/failure.js';
 import type { Histogram } from '../../runtime/histogram.js';
 import { isStale } from '../../runtime/streams/freshness.js';
 import { repeat, type Timer } from '../../runtime/time/clock.js';
-import type { ForgetCredentials } from '../../unit/admission.js';
 import {
   countFailure,
   type FailureCounter,

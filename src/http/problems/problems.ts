@@ -6,7 +6,7 @@
 import type { RuntimeCode } from '../../runtime/failure.js';
 import { type Problem, problems } from '../../runtime/problem.js';
 import type { StoreCode } from '../../storage/store-error.js';
-import type { EvidenceCode } from '../../unit/evidence.js';
+import type { EvidenceCode } from '../../writes/audit-recorder.js';
 
 /** Codes between store and actor that no caller should have to know. */
 export const INTERNAL_CODES = {

@@ -1,7 +1,7 @@
 /** Validates `Idempotency-Key`, and derives what an actor needs to recognize a retry. */
 import { createHmac } from 'node:crypto';
-import { canonicalJson, type Json } from '../../evidence/canonical-json.js';
-import type { Idempotency } from '../../unit/idempotency.js';
+import { canonicalJson, type Json } from '../../audit-format/canonical-json.js';
+import type { Idempotency } from '../../writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 

@@ -4,16 +4,16 @@
  */
 
 import type { Struct } from 'superstruct';
-import type { Party } from '../../evidence/event.js';
+import type { Party } from '../../audit-format/event.js';
+import { mayActAs, type Role, type TemporaryRoles } from '../../credentials/roles.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Problem, refused } from '../../runtime/problem.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import { adminParty, userParty } from '../../unit/audit-event-kinds.js';
-import type { ByAdmin, Idempotency } from '../../unit/idempotency.js';
-import { idempotencyProblems } from '../../unit/idempotency-problems.js';
-import { mayActAs, type Role, type TemporaryRoles } from '../../unit/roles.js';
+import { adminParty, userParty } from '../../writes/audit-event-kinds.js';
+import type { ByAdmin, Idempotency } from '../../writes/idempotency.js';
+import { idempotencyProblems } from '../../writes/idempotency-problems.js';
 import {
   acceptsSessions,
   type CallerKind,

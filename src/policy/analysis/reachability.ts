@@ -6,7 +6,7 @@
  * Only `.`, `has`, `in` and tags dereference an entity. No operator extracts a member from a set.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { Json, JsonObject } from '../../evidence/canonical-json.js';
+import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
 
 /** Plain data. */

@@ -3,7 +3,7 @@
  * different amounts, but policies depend on little of that, so the engine is queried once per
  * class.
  */
-import type { Json, JsonObject } from '../../evidence/canonical-json.js';
+import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import type { Observation } from '../analysis/observations.js';
 import { applicablePolicies } from '../analysis/scopes.js';
 import { type EntityUid, entityKey } from '../files/halos-file.js';

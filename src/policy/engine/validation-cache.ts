@@ -6,7 +6,7 @@
  * This is equivalent only where the schema does not affect how a value is parsed, as it does for
  * entities and for strings that represent addresses or times: see `ActionFacts.plainContexts`.
  */
-import type { Json, JsonObject } from '../../evidence/canonical-json.js';
+import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 
 /** Whoever asks chooses the names in the context; beyond this all begin anew. */
 const SHAPES_MAX = 1_000;

@@ -4,7 +4,7 @@
  * hole.
  */
 import { isMap, isScalar } from 'yaml';
-import type { Json, JsonObject } from '../../evidence/canonical-json.js';
+import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 import { fillEmptyKeys, isEmptyNode } from '../yaml-empty-keys.js';

@@ -2,8 +2,8 @@
  * The arguments of a tool call. Policies see only the scalars that the schema declares in
  * `context.arguments`, so that one schema serves tools with any other parameters.
  */
-import { canonicalJson, type Json, type JsonObject } from '../../evidence/canonical-json.js';
-import { DEPTH_MAX } from '../../evidence/format.js';
+import { canonicalJson, type Json, type JsonObject } from '../../audit-format/canonical-json.js';
+import { DEPTH_MAX } from '../../audit-format/format.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type PolicyRequest, requireExactInteger } from './request.js';

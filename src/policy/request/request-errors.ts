@@ -3,7 +3,7 @@
  * errors either name no attribute or repeat its value, which a reason must never do.
  */
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { Json, JsonObject } from '../../evidence/canonical-json.js';
+import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { ACTION_TYPE, NO_ATTRIBUTES } from '../analysis/action-facts.js';
 import { BUILT_IN, inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../files/halos-file.js';

@@ -1,5 +1,5 @@
 /** An authorization request, as callers send it and as policies see it. */
-import { canonicalJson, type Json, type JsonObject } from '../../evidence/canonical-json.js';
+import { canonicalJson, type Json, type JsonObject } from '../../audit-format/canonical-json.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { EntityUid } from '../files/halos-file.js';
 import { canonicalEntity } from './user-name.js';

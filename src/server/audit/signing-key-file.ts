@@ -1,10 +1,10 @@
 /** Loads `--signing-key-file`. */
 import { generateKeyPairSync } from 'node:crypto';
-import { type Keyring, parseKeyring, signingKeyPem } from '../../evidence/keyring.js';
+import { type Keyring, parseKeyring, signingKeyPem } from '../../audit-format/keyring.js';
+import { hasCode, readOrMakePrivateFile, readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { Random } from '../../runtime/random.js';
 import { TextError } from '../../runtime/text/decode-text.js';
-import { hasCode, readOrMakePrivateFile, readText } from '../../terminal/private-file.js';
 
 /**
  * Reads the keys; makes a file with a new one where it is missing and `makeIfMissing`. Throws

@@ -2,11 +2,11 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Keyring } from '../../evidence/keyring.js';
+import type { Keyring } from '../../audit-format/keyring.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { Random } from '../../runtime/random.js';
 import { makeFolder } from '../../storage/file/directory/make-folder.js';
-import { sharedEvidenceNumbers } from '../../unit/evidence-numbers.js';
+import { sharedEvidenceNumbers } from '../../writes/audit-counters.js';
 import type { ServeOptions } from '../options.js';
 import { openSigningKeyFile } from './signing-key-file.js';
 import type { ThreadEvidenceData } from './thread-recorder.js';

@@ -6,12 +6,12 @@
 
 import { SIGNATURE_BYTES } from '../../actors/audit/chain/cpu-tasks.js';
 import type { ChainingEnvironment } from '../../actors/audit/chain/environment.js';
-import { DEFAULT_MASKING } from '../../evidence/default-masking.js';
-import { outboxMac } from '../../evidence/event.js';
-import { hmacSha256 } from '../../evidence/hmac.js';
-import type { Keyring } from '../../evidence/keyring.js';
-import { parseKeyring } from '../../evidence/keyring.js';
-import { MASKING_LABEL, prepareMasking } from '../../evidence/masking.js';
+import { DEFAULT_MASKING } from '../../audit-format/default-masking.js';
+import { outboxMac } from '../../audit-format/event.js';
+import { hmacSha256 } from '../../audit-format/hmac.js';
+import type { Keyring } from '../../audit-format/keyring.js';
+import { parseKeyring } from '../../audit-format/keyring.js';
+import { MASKING_LABEL, prepareMasking } from '../../audit-format/masking.js';
 import { programFile } from '../../runtime/program-file.js';
 import type { Random } from '../../runtime/random.js';
 import { type CpuPool, openCpuPool } from '../../runtime/threads/cpu-pool.js';
@@ -20,8 +20,8 @@ import { OUTBOX_LABEL, pooledLinker } from '../../storage/chain-linker.js';
 import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
 import type { StoreEvidence } from '../../storage/open-store.js';
 import { StoreError } from '../../storage/store-error.js';
-import { type EvidenceRecorder, evidenceRecorder } from '../../unit/evidence.js';
-import { ALLOWED, ENQUEUED } from '../../unit/evidence-numbers.js';
+import { ALLOWED, ENQUEUED } from '../../writes/audit-counters.js';
+import { type EvidenceRecorder, evidenceRecorder } from '../../writes/audit-recorder.js';
 
 /** What the supervisor's process gives to each actor thread: plain data. */
 export interface ThreadEvidenceData {

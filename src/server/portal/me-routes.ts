@@ -10,6 +10,7 @@ import { type SessionView, sessions } from '../../actors/identity/sessions/contr
 import { sessionProblems } from '../../actors/identity/sessions/problems.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
 import { budgetProblems } from '../../actors/spending/budgets/problems.js';
+import type { Role } from '../../credentials/roles.js';
 import {
   administrator,
   asAdmin,
@@ -23,8 +24,7 @@ import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 import { CodedError } from '../../runtime/failure.js';
 import { refused } from '../../runtime/problem.js';
-import { idempotencyProblems } from '../../unit/idempotency-problems.js';
-import type { Role } from '../../unit/roles.js';
+import { idempotencyProblems } from '../../writes/idempotency-problems.js';
 import { me } from './schemas.js';
 
 type Me = View<typeof me>;

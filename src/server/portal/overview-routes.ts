@@ -1,8 +1,9 @@
 /** `GET /overview`: merges the checks of `overview-checks.ts` that the caller's roles allow. */
+
+import { mayActAs } from '../../credentials/roles.js';
 import { httpProblems } from '../../http/problems/problems.js';
 import { defineRoute, type Route, type RouteContext } from '../../http/routes/route.js';
 import { toFailure } from '../../runtime/failure.js';
-import { mayActAs } from '../../unit/roles.js';
 import { rolesOf } from './me-routes.js';
 import { type Findings, OVERVIEW_CHECKS, type OverviewCheck } from './overview-checks.js';
 import { overview } from './schemas.js';

@@ -5,8 +5,8 @@ import { accessRequest } from '../../actors/identity/requests/schemas.js';
 import { session } from '../../actors/identity/sessions/schemas.js';
 import { replicaStatus } from '../../actors/replicas/leader/schemas.js';
 import { budget, budgetSpend, explainedSubject } from '../../actors/spending/budgets/schemas.js';
+import { ROLES } from '../../credentials/roles.js';
 import { count, fields, name, time, userName, word } from '../../http/schema/schema.js';
-import { ROLES } from '../../unit/roles.js';
 
 const roles = array(enums(ROLES));
 const { subject, limit, used, held, remaining, resetAt } = explainedSubject.schema;

@@ -1,10 +1,10 @@
 /** `GET /search`: queries each source of `search-sources.ts` that the caller's roles allow. */
 import { array } from 'superstruct';
+import { mayActAs } from '../../credentials/roles.js';
 import { BY_KEY, cursorInvalid, paging } from '../../http/routes/paging.js';
 import { defineRoute, type Route } from '../../http/routes/route.js';
 import { fields, nameWithText } from '../../http/schema/schema.js';
 import { canonicalUser } from '../../policy/request/user-name.js';
-import { mayActAs } from '../../unit/roles.js';
 import { rolesOf } from './me-routes.js';
 import { searchResult } from './schemas.js';
 import { SEARCH_SOURCES } from './search-sources.js';

@@ -12,12 +12,12 @@ import { sessions } from '../../actors/identity/sessions/contract.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
 import { budgetProblems } from '../../actors/spending/budgets/problems.js';
 import { subjectState } from '../../actors/spending/budgets/subject-state.js';
+import type { Role } from '../../credentials/roles.js';
 import { cursorInvalid } from '../../http/routes/paging.js';
 import { onlyUser, type RouteCaller, type RouteContext } from '../../http/routes/route.js';
+import type { PrefixPage } from '../../runtime/collections/key-index.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { Problem } from '../../runtime/problem.js';
-import type { PrefixPage } from '../../unit/key-index.js';
-import type { Role } from '../../unit/roles.js';
 import { gatewayStates } from './gateway-states.js';
 import { findUsers } from './user-routes.js';
 

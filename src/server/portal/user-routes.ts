@@ -3,13 +3,13 @@ import { array, optional } from 'superstruct';
 import { devices } from '../../actors/identity/devices/contract.js';
 import { directory } from '../../actors/identity/directory/contract.js';
 import { sessions } from '../../actors/identity/sessions/contract.js';
+import { mayActAs } from '../../credentials/roles.js';
 import { BY_KEY, paging } from '../../http/routes/paging.js';
 import { defineRoute, type Route } from '../../http/routes/route.js';
 import { fields, nameWithText } from '../../http/schema/schema.js';
 import { canonicalUser } from '../../policy/request/user-name.js';
 import type { Ask } from '../../runtime/actors/contract.js';
-import type { PrefixPage } from '../../unit/key-index.js';
-import { mayActAs } from '../../unit/roles.js';
+import type { PrefixPage } from '../../runtime/collections/key-index.js';
 import { rolesOf } from './me-routes.js';
 import { listedUser } from './schemas.js';
 

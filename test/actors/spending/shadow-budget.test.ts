@@ -5,7 +5,7 @@ import { type JobPair, shadowBudget } from '../../../src/actors/spending/shadow-
 import { pairsOf } from '../../../src/actors/spending/shadow-budget/state.js';
 import { type Random, seededRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
-import type { StreamEnvironment } from '../../../src/unit/stream.js';
+import type { StreamEnvironment } from '../../../src/writes/stream.js';
 import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
 
 const MINUTE_MS = 60_000;

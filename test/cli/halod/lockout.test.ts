@@ -1,8 +1,8 @@
 /** No crash or lost message during enrollment or rotation locks a device out. */
 import { join } from 'node:path';
 import t from 'tap';
+import { digestOf, mintSecret } from '../../../src/credentials/secrets.js';
 import { systemRandom } from '../../../src/runtime/random.js';
-import { digestOf, mintSecret } from '../../../src/unit/secrets.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { enrollmentToken, Machine, Network, WEEK_MS } from './fixtures/machine.js';
 

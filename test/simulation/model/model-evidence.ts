@@ -1,5 +1,5 @@
 /** Outbox and chain of the model store: deferred, as on PostgreSQL, and one step each. */
-import { isWanted } from '../../../src/evidence/lookup.js';
+import { isWanted } from '../../../src/audit-format/lookup.js';
 import {
   type ChainedRecord,
   type ChainTail,

@@ -3,7 +3,7 @@
  * whole chain would find them.
  */
 import t from 'tap';
-import type { EvidenceFilter } from '../../../src/evidence/lookup.js';
+import type { EvidenceFilter } from '../../../src/audit-format/lookup.js';
 import { seededRandom } from '../../../src/runtime/random.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '../../../src/storage/evidence-store.js';
 import { contractEvidence } from '../../fixtures/audit/contract-evidence.js';

@@ -3,7 +3,7 @@
  * chains later (`deferred`), and becomes one chain whoever appends to it.
  */
 import t, { type Test } from 'tap';
-import { KIND_CHECKPOINT, KIND_GENESIS } from '../../../src/evidence/format.js';
+import { KIND_CHECKPOINT, KIND_GENESIS } from '../../../src/audit-format/format.js';
 import {
   type ChainedRecord,
   DRAIN_BATCH_MAX,

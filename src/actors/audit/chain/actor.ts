@@ -15,8 +15,8 @@
  * Bounds: `DRAIN_BATCH_MAX` events per transaction, and the constants below.
  */
 
-import { type CheckpointState, isCheckpointDue } from '../../../evidence/chain.js';
-import { KIND_CHECKPOINT } from '../../../evidence/format.js';
+import { type CheckpointState, isCheckpointDue } from '../../../audit-format/chain.js';
+import { KIND_CHECKPOINT } from '../../../audit-format/format.js';
 import type { WriteAsk } from '../../../runtime/actors/actor.js';
 import {
   type ActorDefinition,
@@ -36,7 +36,7 @@ import {
   type EvidenceStore,
   type StoredHead,
 } from '../../../storage/evidence-store.js';
-import { SERVER } from '../../../unit/audit-event-kinds.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
 import {
   type AuditStatement,
   auditChainer,

@@ -1,5 +1,5 @@
 /** Audit events that replicas record about themselves. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const replicaAuditEvents = {
   'admin-tokens.changed': {
@@ -33,6 +33,6 @@ export const replicaAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof replicaAuditEvents> {}
 }

@@ -1,17 +1,14 @@
 /** `halo audit tail | export | sinks | checkpoint | rotate-key | accept-restore | rotate`. */
 
-import type { EvidenceFilter } from '../../../evidence/lookup.js';
-import { entityNamed } from '../../../policy/request/entity-name.js';
-import { canonicalEntity } from '../../../policy/request/user-name.js';
-import { systemClock } from '../../../runtime/time/clock.js';
-import { type Api, ApiError, isRecord, textOf } from '../../../terminal/api.js';
+import type { EvidenceFilter } from '../../../audit-format/lookup.js';
+import { type Api, ApiError, isRecord, textOf } from '../../../command-line/api.js';
 import {
   type CommandOutput,
   type CommandSpec,
   Offline,
   type Output,
-} from '../../../terminal/command.js';
-import { factsText } from '../../../terminal/console.js';
+} from '../../../command-line/command.js';
+import { factsText } from '../../../command-line/console.js';
 import {
   type AuditKey,
   auditKey,
@@ -19,17 +16,20 @@ import {
   type DataLocation,
   dataLocation,
   KEY_OPTION,
-} from '../../../terminal/data-location.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import type { GivenOptions } from '../../../terminal/option-table.js';
+} from '../../../command-line/data-location.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import type { GivenOptions } from '../../../command-line/option-table.js';
 import {
   parseChoice,
   parseDurationMs,
   parseMomentMs,
   parsePath,
   parseWholeNumber,
-} from '../../../terminal/option-values.js';
-import { readAs } from '../../../terminal/read-response.js';
+} from '../../../command-line/option-values.js';
+import { readAs } from '../../../command-line/read-response.js';
+import { entityNamed } from '../../../policy/request/entity-name.js';
+import { canonicalEntity } from '../../../policy/request/user-name.js';
+import { systemClock } from '../../../runtime/time/clock.js';
 import { SINKS_COMMAND } from '../export/commands.js';
 import { exportAudit, fileSink } from './export-command.js';
 import { REDO } from './redo-command.js';

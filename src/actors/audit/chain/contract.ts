@@ -1,7 +1,7 @@
 /** The audit chainer's calls, as plain data that crosses threads. */
 
-import type { Party } from '../../../evidence/event.js';
-import type { EvidenceFilter } from '../../../evidence/lookup.js';
+import type { Party } from '../../../audit-format/event.js';
+import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '../../../storage/evidence-store.js';
 import type { PartyFilter } from './party-filter.js';

@@ -1,5 +1,5 @@
 /** Work that the audit chainer offloads to a CPU pool: signing and verifying signatures. */
-import { parseKeyring } from '../../../evidence/keyring.js';
+import { parseKeyring } from '../../../audit-format/keyring.js';
 
 export { firstBadSignature } from '../../../verify/signatures.js';
 

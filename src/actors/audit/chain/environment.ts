@@ -1,11 +1,11 @@
 /** The dependencies of the audit chainer. */
-import type { Keyring } from '../../../evidence/keyring.js';
+import type { Keyring } from '../../../audit-format/keyring.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { CpuPool } from '../../../runtime/threads/cpu-pool.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { PublishedCheckpoints } from '../../../storage/published-checkpoints.js';
 import type { Store } from '../../../storage/store.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 
 /** What a process has for its evidence, shared by its threads. */
 export interface ChainingEnvironment {

@@ -1,11 +1,11 @@
 /** `halo audit export`: writes the whole audit log to a file, or no file at all. */
 import { StringDecoder } from 'node:string_decoder';
-import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '../../../evidence/format.js';
+import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '../../../audit-format/format.js';
+import { ApiError, isRecord } from '../../../command-line/api.js';
+import type { CommandOutput, Output } from '../../../command-line/command.js';
+import { factsText } from '../../../command-line/console.js';
+import { numberText, ProgressLine } from '../../../command-line/progress-line.js';
 import { type AtomicFile, replaceFile } from '../../../storage/file/directory/atomic-file.js';
-import { ApiError, isRecord } from '../../../terminal/api.js';
-import type { CommandOutput, Output } from '../../../terminal/command.js';
-import { factsText } from '../../../terminal/console.js';
-import { numberText, ProgressLine } from '../../../terminal/progress-line.js';
 import type { AuditSource } from './source.js';
 
 /** What stands for the standard output. */

@@ -1,5 +1,5 @@
 /** Checks that the audit log still contains every published checkpoint. */
-import type { LostRange } from '../../../evidence/statements.js';
+import type { LostRange } from '../../../audit-format/statements.js';
 import { refused } from '../../../runtime/problem.js';
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
 import type {

@@ -2,8 +2,8 @@
  * Derives the changes lost in a restore from earlier audit records. Pure. For several events on one
  * target, the last one wins.
  */
-import { isRecord, textOf } from '../../../terminal/api.js';
-import { SERVER } from '../../../unit/audit-event-kinds.js';
+import { isRecord, textOf } from '../../../command-line/api.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Fields } from './source.js';
 
 /** A call that does an act again. */

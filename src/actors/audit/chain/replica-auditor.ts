@@ -2,10 +2,10 @@
  * Records a replica's own audit events, each in its own unit of work. There is one per process and
  * it outlives actor restarts, so a crash is not recorded as a start.
  */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import type { Store } from '../../../storage/store.js';
-import type { AuditEvent, AuditEventData } from '../../../unit/audit-event-kinds.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
+import type { AuditEvent, AuditEventData } from '../../../writes/audit-event-kinds.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 
 /** See the head of this file. All methods reject with a `StoreError`. */
 export class ReplicaAuditor {

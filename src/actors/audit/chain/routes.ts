@@ -1,9 +1,9 @@
 /** Audit log routes: lookup by ref, paginated reads and full export. */
 
 import { boolean, optional, string } from 'superstruct';
-import type { Party } from '../../../evidence/event.js';
-import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '../../../evidence/format.js';
-import type { EvidenceFilter } from '../../../evidence/lookup.js';
+import type { Party } from '../../../audit-format/event.js';
+import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '../../../audit-format/format.js';
+import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '../../../http/routes/route.js';

@@ -2,9 +2,9 @@
  * Audit log sources for `halo audit tail` and `export`: the interface, and the server-backed one.
  */
 
-import type { EvidenceFilter } from '../../../evidence/lookup.js';
-import type { Api } from '../../../terminal/api.js';
-import { readAs } from '../../../terminal/read-response.js';
+import type { EvidenceFilter } from '../../../audit-format/lookup.js';
+import type { Api } from '../../../command-line/api.js';
+import { readAs } from '../../../command-line/read-response.js';
 import { auditPage } from './schemas.js';
 
 /** What a record says, as far as it is one. */

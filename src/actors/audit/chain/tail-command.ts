@@ -1,11 +1,11 @@
 /** `halo audit tail`: prints the newest records and optionally follows new ones. */
-import type { EvidenceFilter } from '../../../evidence/lookup.js';
+import type { EvidenceFilter } from '../../../audit-format/lookup.js';
+import { ApiError, isRecord, textOf } from '../../../command-line/api.js';
+import type { Output } from '../../../command-line/command.js';
+import { printable } from '../../../command-line/console.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
-import { ApiError, isRecord, textOf } from '../../../terminal/api.js';
-import type { Output } from '../../../terminal/command.js';
-import { printable } from '../../../terminal/console.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';
 
 /** What to show. */

@@ -2,7 +2,7 @@
  * Tracks how much of the audit log this replica has verified. Verification starts on the first
  * read, and its result is kept only while the last hash reads back unchanged.
  */
-import type { Keyring } from '../../../evidence/keyring.js';
+import type { Keyring } from '../../../audit-format/keyring.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { CpuPool } from '../../../runtime/threads/cpu-pool.js';
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';

@@ -20,7 +20,7 @@ import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
-import { auditExportLease } from '../../../unit/lease-names.js';
+import { auditExportLease } from '../../../writes/lease-names.js';
 import { type AuditExportFacts, auditExport } from './contract.js';
 import { Forwarder } from './forwarder.js';
 import type { Sink } from './sink.js';

@@ -1,9 +1,9 @@
 /** `halo audit sinks`: export sinks and their progress. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../terminal/command.js';
-import { type Column, tableText } from '../../../terminal/console.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import { type Column, tableText } from '../../../command-line/console.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
 import { type sink, sinkList } from './schemas.js';
 
 type Row = Received<typeof sink>;

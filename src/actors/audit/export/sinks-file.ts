@@ -5,6 +5,8 @@
 import { dirname, resolve } from 'node:path';
 import { array, define, dynamic, type Failure, optional, type Struct, validate } from 'superstruct';
 import { type Document, isNode, LineCounter, parseDocument, visit } from 'yaml';
+import { othersCanRead, readText, whyUnreadable } from '../../../command-line/private-file.js';
+import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import {
   fields,
@@ -16,8 +18,6 @@ import {
 import { withEmptyKeys } from '../../../policy/yaml-empty-keys.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { Log } from '../../../runtime/log/log.js';
-import { othersCanRead, readText, whyUnreadable } from '../../../terminal/private-file.js';
-import { readWebhookSecret } from '../../../terminal/webhook-secret.js';
 import {
   BATCH_RECORDS_DEFAULT,
   BATCH_RECORDS_MAX,

@@ -1,10 +1,11 @@
 /** Opens a sink of one of the supported types. */
+
+import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
 import type { HostLookup } from '../../../effects/host-lookup.js';
 import { JsonLinesFile } from '../../../effects/json-lines-file.js';
 import { postWebhook } from '../../../effects/webhook.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
-import { readWebhookSecret } from '../../../terminal/webhook-secret.js';
 import type { Sink, SinkBatch } from './sink.js';
 import type { FileSinkSettings, SinkSettings, WebhookSinkSettings } from './sink-settings.js';
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { EvidenceStore } from '../../../storage/evidence-store.js';
 import type { Store } from '../../../storage/store.js';
-import { auditExportLease } from '../../../unit/lease-names.js';
+import { auditExportLease } from '../../../writes/lease-names.js';
 import type { SinkStatus } from './contract.js';
 import type { Sink } from './sink.js';
 import { cursorKey, cursorOf, type SinkCursor } from './state.js';

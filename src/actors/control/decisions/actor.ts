@@ -19,15 +19,15 @@
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey, StoredRecord } from '../../../storage/store.js';
-import { linksView } from '../../../unit/bindings/shared-views.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
   streamActor,
-} from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+} from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
+import { linksView } from '../../identity/bindings/shared-views.js';
 import { groupsView } from '../../identity/directory/scim/user-groups.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
 import { REQUESTS_STREAM } from '../../identity/requests/record.js';

@@ -1,10 +1,10 @@
 /** `halo approvals`. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput } from '../../../terminal/command.js';
-import { type Column, tableText } from '../../../terminal/console.js';
-import { itemsOf, moreText } from '../../../terminal/pages.js';
-import type { Received } from '../../../terminal/read-response.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput } from '../../../command-line/command.js';
+import { type Column, tableText } from '../../../command-line/console.js';
+import { itemsOf, moreText } from '../../../command-line/pages.js';
+import type { Received } from '../../../command-line/read-response.js';
 import { pendingApproval } from './schemas.js';
 
 /** The most that one page of the API holds. */

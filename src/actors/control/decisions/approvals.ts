@@ -1,14 +1,14 @@
 /** The approvals of one batch: opening, settling and redeeming them. */
 
-import { canonicalJson } from '../../../evidence/canonical-json.js';
-import type { Party } from '../../../evidence/event.js';
+import { canonicalJson } from '../../../audit-format/canonical-json.js';
+import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { PolicyRequest } from '../../../policy/request/request.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { backingGrants, cappedBy } from '../../identity/requests/grants.js';
 import type { AccessRequest } from '../../identity/requests/record.js';
 import type { AnswerApproval, Decide, Settle, Settled } from './contract.js';

@@ -1,5 +1,5 @@
 /** Audit events for decisions and their policies. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const decisionAuditEvents = {
   'decision.made': {
@@ -57,6 +57,6 @@ export const decisionAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof decisionAuditEvents> {}
 }

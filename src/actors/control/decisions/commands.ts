@@ -3,31 +3,31 @@
  * storage when no server is needed or running.
  */
 
-import { REF_PATTERN } from '../../../evidence/format.js';
-import { name } from '../../../http/schema/schema.js';
-import { checkedArguments } from '../../../policy/request/arguments.js';
-import { entityNamed } from '../../../policy/request/entity-name.js';
-import { canonicalRequest, type PolicyRequest } from '../../../policy/request/request.js';
-import type { Ask } from '../../../runtime/actors/contract.js';
-import { isRecord } from '../../../terminal/api.js';
+import { REF_PATTERN } from '../../../audit-format/format.js';
+import { isRecord } from '../../../command-line/api.js';
 import {
   type CommandOutput,
   type CommandSpec,
   Offline,
   type Output,
-} from '../../../terminal/command.js';
-import { factsText } from '../../../terminal/console.js';
+} from '../../../command-line/command.js';
+import { factsText } from '../../../command-line/console.js';
 import {
   ONE_SHOT_OPTIONS,
   type OneShotLocation,
   oneShotLocation,
-} from '../../../terminal/data-location.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../../terminal/option-table.js';
-import { LIMIT, limitOf } from '../../../terminal/pages.js';
-import { readAs } from '../../../terminal/read-response.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
-import { adminParty } from '../../../unit/audit-event-kinds.js';
+} from '../../../command-line/data-location.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
+import { LIMIT, limitOf } from '../../../command-line/pages.js';
+import { readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
+import { name } from '../../../http/schema/schema.js';
+import { checkedArguments } from '../../../policy/request/arguments.js';
+import { entityNamed } from '../../../policy/request/entity-name.js';
+import { canonicalRequest, type PolicyRequest } from '../../../policy/request/request.js';
+import type { Ask } from '../../../runtime/actors/contract.js';
+import { adminParty } from '../../../writes/audit-event-kinds.js';
 import { settle } from './approval-flow.js';
 import { listApprovals } from './approvals-command.js';
 import type { Decide, DecisionCaller } from './contract.js';

@@ -1,13 +1,13 @@
 /** The decisions actor's calls, as plain data that crosses threads. */
 
-import type { JsonObject } from '../../../evidence/canonical-json.js';
-import type { Party } from '../../../evidence/event.js';
+import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import type { Party } from '../../../audit-format/event.js';
+import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { CanonicalRequest } from '../../../policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '../../../policy/validation/issue.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { ByAdmin, Idempotency } from '../../../unit/idempotency.js';
-import type { TemporaryRoles } from '../../../unit/roles.js';
+import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
 import type { Requester } from '../../identity/devices/requester.js';
 import type { Posture } from '../../identity/fleet/contract.js';
 import type { AgentCredential } from './credential.js';

@@ -1,14 +1,14 @@
 /** Logic for decisions, applied to a batch's draft. */
 
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import type { Owners, Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
 import type { Granted } from '../../../policy/request/grants.js';
 import { isDeviceType, isUserType } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
-import { actTime, SERVER } from '../../../unit/audit-event-kinds.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
-import type { Writes } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import type { Writes } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { ApprovalsDraft, type Asked, type FoundApproval, uidOf } from './approvals.js';
 import type { Decide, Decided, decisions } from './contract.js';

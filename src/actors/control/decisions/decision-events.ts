@@ -1,5 +1,5 @@
 /** Decodes a decision from its audit record. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import type { DecisionOutcome, RequestedDecision } from './contract.js';
 
 /** What an event or a record of kind `decision.made` says. */

@@ -1,5 +1,5 @@
 /** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import { type DirectoryState, userIn } from '../../identity/directory/state.js';
 import type { KillTarget } from '../kill-list/contract.js';
 import { isInForce, type KillListState, nameOf } from '../kill-list/state.js';

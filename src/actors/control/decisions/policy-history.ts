@@ -6,7 +6,7 @@
 import { unpackPolicy } from '../../../policy/files/policy-archive.js';
 import type { PolicyFile } from '../../../policy/validation/issue.js';
 import type { DocumentKey, Store } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 
 const POLICY_KIND = 'policy';
 /** One document says which there are: it is locked by whoever adds one. */

@@ -1,8 +1,8 @@
 /** Routes for authorization decisions and human approvals. */
 
 import { array, optional } from 'superstruct';
-import type { JsonObject } from '../../../evidence/canonical-json.js';
-import { REF_PATTERN } from '../../../evidence/format.js';
+import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import { REF_PATTERN } from '../../../audit-format/format.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { type CursorFormat, paging } from '../../../http/routes/paging.js';
@@ -17,7 +17,7 @@ import { fields, jsonObject, name, opaque, timeText } from '../../../http/schema
 import { fieldProblem } from '../../../http/schema/validation.js';
 import { ARGUMENTS_BYTES_MAX, checkedArguments } from '../../../policy/request/arguments.js';
 import { canonicalRequest } from '../../../policy/request/request.js';
-import { isAdministrator } from '../../../unit/audit-event-kinds.js';
+import { isAdministrator } from '../../../writes/audit-event-kinds.js';
 import { deviceProblems } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { settle } from './approval-flow.js';

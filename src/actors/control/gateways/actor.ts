@@ -18,14 +18,14 @@ import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { StoredRecord } from '../../../storage/store.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
   streamActor,
-} from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+} from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
 import { KILL_LIST_STREAM } from '../kill-list/state.js';
 import {

@@ -1,5 +1,5 @@
 /** Audit events for gateways. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const GATEWAY = 'gateway ID';
 const GATEWAY_NAME = 'gateway name';
@@ -33,6 +33,6 @@ export const gatewayAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof gatewayAuditEvents> {}
 }

@@ -1,9 +1,9 @@
 /** CLI output for gateways. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput } from '../../../terminal/command.js';
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput } from '../../../command-line/command.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
 import {
   createdGateway,
   type gateway,

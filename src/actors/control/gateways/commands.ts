@@ -1,8 +1,8 @@
 /** `halo gateway list | create | rotate | remove | watch`. */
 
-import type { CommandSpec } from '../../../terminal/command.js';
-import { parseDurationMs } from '../../../terminal/option-values.js';
-import { OVERLAP, overlapSeconds } from '../../../terminal/overlap-option.js';
+import type { CommandSpec } from '../../../command-line/command.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
+import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
 import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
 
 /** A day: whoever watches for longer does so until they stop it. */

@@ -1,10 +1,10 @@
 /** The gateways actor's calls, as plain data that crosses threads. */
 
+import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
 import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
-import type { TemporaryRoles } from '../../../unit/roles.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { CreatedCredential } from '../../identity/directory/receipt.js';
 import type { gateway } from './schemas.js';
 

@@ -4,7 +4,7 @@
  * would stop a gateway; the deprovisioning receipt lists it.
  */
 
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
 import type { CreatedCredential } from '../../identity/directory/receipt.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
 import { type DirectoryState, userIn } from '../../identity/directory/state.js';

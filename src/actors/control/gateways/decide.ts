@@ -1,14 +1,14 @@
 /** Logic for gateway changes, applied to a batch's draft. */
 
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
+import { digestOf, mintSecret } from '../../../credentials/secrets.js';
+import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { refused } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
-import { actTime, SERVER } from '../../../unit/audit-event-kinds.js';
-import { superseded } from '../../../unit/idempotency.js';
-import type { OverlaidMap } from '../../../unit/overlaid-map.js';
-import { digestOf, mintSecret } from '../../../unit/secrets.js';
-import type { Writes } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { superseded } from '../../../writes/idempotency.js';
+import type { Writes } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type {
   CreatedGateway,
   CreateGateway,

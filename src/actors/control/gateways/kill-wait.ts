@@ -1,7 +1,8 @@
 /** `halo kill --wait`: waits for acknowledgments. A silent gateway counts as unconfirmed. */
+
+import { type Api, ApiError } from '../../../command-line/api.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
-import { type Api, ApiError } from '../../../terminal/api.js';
 import {
   type AckStatus,
   isFullyAcknowledged,

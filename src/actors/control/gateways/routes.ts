@@ -6,7 +6,7 @@ import { cursorInvalid } from '../../../http/routes/paging.js';
 import { asAdmin, defineRoute, type Route, temporaryRoles } from '../../../http/routes/route.js';
 import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '../../../http/routes/stale.js';
 import { fields, integerBetween, name, textLike } from '../../../http/schema/schema.js';
-import { idempotencyProblems } from '../../../unit/idempotency-problems.js';
+import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import type { ListCreated } from '../../identity/directory/receipt.js';
 import { type GatewayPosition, gateways } from './contract.js';
 import { gatewayProblems } from './problems.js';

@@ -1,9 +1,9 @@
 /** `halo gateway watch`: prints kill list updates as a gateway receives them. */
 import { followKillList, type KillEntry, type KillListEvent } from '../../../client/gateway.js';
+import { type Api, ApiError } from '../../../command-line/api.js';
+import type { Output } from '../../../command-line/command.js';
+import { printable } from '../../../command-line/console.js';
 import { systemClock } from '../../../runtime/time/clock.js';
-import { type Api, ApiError } from '../../../terminal/api.js';
-import type { Output } from '../../../terminal/command.js';
-import { printable } from '../../../terminal/console.js';
 
 /**
  * Prints what arrives until the time is over, or until the process is told to stop. Rejects on a

@@ -1,6 +1,7 @@
 /** Acknowledgment status of a kill. A disconnected gateway counts as unconfirmed. */
+
+import type { Api } from '../../../command-line/api.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import type { Api } from '../../../terminal/api.js';
 
 /** Where the kill list is. */
 export interface Place {

@@ -10,9 +10,9 @@
 
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
-import { type StreamEnvironment, streamActor } from '../../../unit/stream.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
+import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
+import { bindingsView } from '../../identity/bindings/shared-views.js';
 import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
 import { decideKills, KillListDraft, missingKills } from './decide.js';
 import {

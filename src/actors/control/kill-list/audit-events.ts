@@ -1,5 +1,5 @@
 /** Audit events for the kill list. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const TARGET = '`kind` and `id`';
 const VERSION = 'resulting kill list version';
@@ -31,6 +31,6 @@ export const killListAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof killListAuditEvents> {}
 }

@@ -1,15 +1,15 @@
 /** `halo kill`, `halo kill list` and `halo lift`. */
 
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import type { GivenOptions } from '../../../command-line/option-table.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
+import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { systemClock } from '../../../runtime/time/clock.js';
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../terminal/command.js';
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import type { GivenOptions } from '../../../terminal/option-table.js';
-import { parseDurationMs } from '../../../terminal/option-values.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
-import { forKnownUser } from '../../../terminal/unknown-user.js';
 import {
   ackStatusText,
   isFullyAcknowledged,

@@ -1,7 +1,7 @@
 /** The kill-list actor's calls, as plain data that crosses threads. */
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { killEntry } from './schemas.js';
 
 /** What can be killed: `device`, `user`, `agent`, `model`, … and its id. */

@@ -1,12 +1,12 @@
 /** Logic for kills and lifts, applied to a batch's draft of the list. */
 
-import type { JsonObject } from '../../../evidence/canonical-json.js';
+import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { refused } from '../../../runtime/problem.js';
-import { type AuditEvent, actTime, SERVER } from '../../../unit/audit-event-kinds.js';
-import type { OverlaidMap } from '../../../unit/overlaid-map.js';
-import { Slots } from '../../../unit/slots.js';
-import type { Writes } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { Slots } from '../../../writes/slots.js';
+import type { Writes } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type { Kill, KillEntry, Killed, KillTarget, killList, Lift, Lifted } from './contract.js';
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';

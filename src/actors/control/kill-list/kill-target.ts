@@ -2,10 +2,10 @@
  * Checks the target of `halo kill`: a mistyped name would block nothing but look like a success.
  */
 
-import { type Api, ApiError } from '../../../terminal/api.js';
-import type { Output } from '../../../terminal/command.js';
-import { printable } from '../../../terminal/console.js';
-import { isUnknownUser, unknownUserText } from '../../../terminal/unknown-user.js';
+import { type Api, ApiError } from '../../../command-line/api.js';
+import type { Output } from '../../../command-line/command.js';
+import { printable } from '../../../command-line/console.js';
+import { isUnknownUser, unknownUserText } from '../../../command-line/unknown-user.js';
 
 /** What servers and policies know; people have kinds of their own beside them. */
 const KINDS = [

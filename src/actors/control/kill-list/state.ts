@@ -16,7 +16,7 @@ import {
 } from '../../../storage/envelope.js';
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
+import type { Bindings } from '../../identity/bindings/state.js';
 import type { KillEntry, KillTarget } from './contract.js';
 import { KillSlots } from './slots.js';
 

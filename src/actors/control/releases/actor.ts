@@ -8,8 +8,8 @@
  * After a crash the view is replayed and the controller starts again. Bounds: `RELEASES_MAX`.
  */
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
-import { CONTROLLER_LEASE } from '../../../unit/lease-names.js';
-import { type StreamEnvironment, type StreamParts, streamActor } from '../../../unit/stream.js';
+import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
+import { type StreamEnvironment, type StreamParts, streamActor } from '../../../writes/stream.js';
 import { GATEWAYS_STREAM } from '../gateways/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/state.js';
 import { releases } from './contract.js';

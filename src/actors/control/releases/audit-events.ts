@@ -1,5 +1,5 @@
 /** Audit events for experiments and rollouts. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const releaseAuditEvents = {
   'release.configured': {
@@ -27,6 +27,6 @@ export const releaseAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof releaseAuditEvents> {}
 }

@@ -1,7 +1,7 @@
 /** The output of `halo exp`. */
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import type { Received } from '../../../terminal/read-response.js';
-import { pullRequestFacts } from '../../replicas/leader/delivery/proposal.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import type { Received } from '../../../command-line/read-response.js';
+import { pullRequestFacts } from '../../delivery/pull-requests/proposal.js';
 import type { trial, trialDetails } from './schemas.js';
 
 /** A list item, from any server version. */

@@ -1,14 +1,14 @@
 /** `halo exp list | show | analyze | approve | pause | resume | restart | rollback`. */
 
 import { array } from 'superstruct';
+import { type Api, ApiError } from '../../../command-line/api.js';
+import type { CommandSpec } from '../../../command-line/command.js';
+import type { OptionSpec } from '../../../command-line/option-table.js';
+import { replacePrivateFile } from '../../../command-line/private-file.js';
+import { readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
 import { fields } from '../../../http/schema/schema.js';
 import { systemRandom } from '../../../runtime/random.js';
-import { type Api, ApiError } from '../../../terminal/api.js';
-import type { CommandSpec } from '../../../terminal/command.js';
-import type { OptionSpec } from '../../../terminal/option-table.js';
-import { replacePrivateFile } from '../../../terminal/private-file.js';
-import { readAs } from '../../../terminal/read-response.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
 import { analysisText, type Details, detailsText, listText, type Summary } from './cli-output.js';
 import { TRIAL_KINDS, trial, trialDetails } from './schemas.js';
 

@@ -3,7 +3,7 @@ import type { ReleaseConfig, Variant } from '../../../client/assignment.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { UnderTerm } from '../../../runtime/leases/lease.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { historyEntry, interval, trial, trialDetails, verdict } from './schemas.js';
 import type { MetricSpec, ReleaseSpec } from './settings.js';
 

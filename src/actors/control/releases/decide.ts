@@ -1,12 +1,12 @@
 /** Decides the writes of the releases actor: applies a transition and stores what it did. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
+import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { refused } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import { SERVER } from '../../../unit/audit-event-kinds.js';
-import type { OverlaidMap } from '../../../unit/overlaid-map.js';
-import type { Writes } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
+import type { Writes } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type {
   Command,
   Conclude,

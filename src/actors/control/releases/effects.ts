@@ -6,20 +6,20 @@
 import { type Effect, EffectRegistry } from '../../../effects/effect.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import type { ActiveTerm } from '../../../runtime/leases/thread-terms.js';
-import type { AcceptedSettings } from '../../../unit/accepted-settings.js';
-import { SERVER } from '../../../unit/audit-event-kinds.js';
-import { performFenced } from '../../../unit/intents.js';
-import { type Destination, type Job, Outbox } from '../../replicas/leader/delivery/outbox.js';
-import type { Queued } from '../../replicas/leader/delivery/proposal.js';
-import {
-  type ForgeEnvironment,
-  forgeDestination,
-} from '../../replicas/leader/delivery/pull-requests.js';
-import type { DeliveryStatus } from '../../replicas/leader/delivery/status.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
+import { performFenced } from '../../../writes/intents.js';
+import { type Destination, type Job, Outbox } from '../../delivery/outbox/outbox.js';
+import type { DeliveryStatus } from '../../delivery/outbox/status.js';
 import {
   type WebhookDeliveryEnvironment,
   webhookDestination,
-} from '../../replicas/leader/delivery/webhook.js';
+} from '../../delivery/outbox/webhook.js';
+import type { Queued } from '../../delivery/pull-requests/proposal.js';
+import {
+  type ForgeEnvironment,
+  forgeDestination,
+} from '../../delivery/pull-requests/pull-requests.js';
 import { currentEdit } from './edit-file.js';
 import {
   KILL_JOB_KIND,

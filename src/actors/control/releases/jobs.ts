@@ -1,13 +1,13 @@
 /** The side effects of a transition, as documents for the outboxes in `effects.ts`. */
 import { timeText } from '../../../http/schema/schema.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import {
   code,
   type Proposal,
   ProposalQueue,
   type Queued,
-} from '../../replicas/leader/delivery/proposal.js';
+} from '../../delivery/pull-requests/proposal.js';
 import { killList } from '../kill-list/contract.js';
 import type { Release, Trial, TrialKind } from './contract.js';
 import type { TrialEvent } from './lifecycle.js';

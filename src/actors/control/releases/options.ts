@@ -1,6 +1,6 @@
 /** The controller's options of `halo-server serve`. */
-import type { GivenOptions, OptionSpec } from '../../../terminal/option-table.js';
-import { parseDurationMs } from '../../../terminal/option-values.js';
+import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
 
 /** In ms. */
 export interface ControllerTiming {

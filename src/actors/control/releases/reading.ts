@@ -2,7 +2,7 @@
 import { assign, type Variant } from '../../../client/assignment.js';
 import { refused } from '../../../runtime/problem.js';
 import { documentName, type Store } from '../../../storage/store.js';
-import type { PullRequestView } from '../../replicas/leader/delivery/proposal.js';
+import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import type {
   Evaluate,

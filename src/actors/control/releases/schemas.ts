@@ -10,7 +10,7 @@ import {
   time,
   yesOrNo,
 } from '../../../http/schema/schema.js';
-import { pullRequest } from '../../replicas/leader/delivery/proposal.js';
+import { pullRequest } from '../../delivery/pull-requests/proposal.js';
 
 /** A trial is an experiment or a rollout. */
 export const TRIAL_KINDS = ['experiment', 'rollout'] as const;

@@ -13,11 +13,7 @@ import {
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import type { YamlReader } from '../../../policy/files/yaml-reader.js';
 import { name, word } from '../../../policy/files/yaml-values.js';
-import {
-  checkWebhook,
-  type WebhookSettings,
-  webhook,
-} from '../../replicas/leader/delivery/webhook.js';
+import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outbox/webhook.js';
 
 /** Keeps a tick short and the configuration that gateways poll small. */
 export const RELEASES_MAX = 100;

@@ -8,8 +8,8 @@
  * Keeps nothing else in memory, so a crash loses nothing. Bounds: `ROWS_MAX` rows per run.
  */
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
-import { type StreamEnvironment, streamActor } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { GATEWAYS_STREAM } from '../gateways/state.js';
 import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/state.js';
 import { type Report, reports } from './contract.js';

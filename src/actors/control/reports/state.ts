@@ -4,7 +4,7 @@
  */
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from '../../spending/budgets/problems.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { rowCountKey, rowKey, totalsKey } from '../releases/report-rows.js';

@@ -5,17 +5,18 @@
  * everything that can end a token. A batch of exchanges is one commit, with its audit records.
  * After a crash the state is replayed; nothing is stored per issued token.
  */
+
+import { packAdmission, stillAllowed } from '../../../credentials/auth-cache.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
+import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
-import type { AcceptedSettings } from '../../../unit/accepted-settings.js';
-import { packAdmission, stillAllowed } from '../../../unit/admission.js';
-import type { OverlaidMap } from '../../../unit/overlaid-map.js';
-import { Slots } from '../../../unit/slots.js';
-import type { StorageTypes } from '../../../unit/storage-types.js';
-import { type Reads, type SettledEnvironment, streamActor } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import { Slots } from '../../../writes/slots.js';
+import type { StorageTypes } from '../../../writes/storage-types.js';
+import { type Reads, type SettledEnvironment, streamActor } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { exchange, type Issuing, issuePersonal, isWorkload } from './issue.js';

@@ -1,5 +1,5 @@
 /** Audit events for agent tokens. They hold token IDs, never tokens. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const agentAuditEvents = {
   'agent-token.issued': {
@@ -24,6 +24,6 @@ export const agentAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof agentAuditEvents> {}
 }

@@ -1,10 +1,10 @@
 /** `halo token exchange | issue | explain | revoke`. */
-import { type CommandOutput, type CommandSpec, Offline } from '../../../terminal/command.js';
-import { factsText } from '../../../terminal/console.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../../terminal/option-table.js';
-import { readAs } from '../../../terminal/read-response.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
+import { type CommandOutput, type CommandSpec, Offline } from '../../../command-line/command.js';
+import { factsText } from '../../../command-line/console.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
+import { readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
 import { deliveryOf } from './cli/deliver.js';
 import { explanation, JTI_PATTERN, revocation } from './schemas.js';
 

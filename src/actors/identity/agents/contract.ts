@@ -1,9 +1,10 @@
 /** The calls of the agents actor. HTTP threads verify all signatures before they call it. */
+
+import type { ForgetCredentials, StillAllowed } from '../../../credentials/auth-cache.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
-import type { ForgetCredentials, StillAllowed } from '../../../unit/admission.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { Claims } from './claims.js';
 import type { agentSummary, revocation } from './schemas.js';
 

@@ -1,11 +1,11 @@
 /** Decides exchanges, delegations and personal tokens. No token exceeds its grant or its parent. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import type { AgentOwners } from '../../../policy/files/agent-owners.js';
 import { toError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
-import { actTime, deviceParty, userParty } from '../../../unit/audit-event-kinds.js';
-import type { Unit } from '../../../unit/unit.js';
+import { actTime, deviceParty, userParty } from '../../../writes/audit-event-kinds.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { decisionProblems } from '../../control/decisions/problems.js';
 import { userIn } from '../directory/state.js';
 import {

@@ -1,9 +1,13 @@
 /** The server options of agent identity, and the key file that they name. */
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import type { OptionSpec } from '../../../command-line/option-table.js';
+import {
+  readOrMakePrivateFile,
+  readText,
+  whyUnreadable,
+} from '../../../command-line/private-file.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { Random } from '../../../runtime/random.js';
-import type { OptionSpec } from '../../../terminal/option-table.js';
-import { readOrMakePrivateFile, readText, whyUnreadable } from '../../../terminal/private-file.js';
 
 /** The key file that development mode creates in the data directory. */
 export const TOKEN_KEY_NAME = 'token-key.pem';

@@ -2,7 +2,7 @@
 import type { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { newRow, type RowKey } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type { Holder, WorkloadToken } from './contract.js';
 import { agentProblems } from './problems.js';
 

@@ -2,6 +2,8 @@
  * The agents actor's state: the `revocations` stream, the kill list, and shared views of everything
  * else that can end a token. An expired revocation's slot is reused, so the stream stays small.
  */
+
+import { OutdatedCredentials } from '../../../credentials/auth-cache.js';
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
 import {
   decodedFields,
@@ -11,11 +13,10 @@ import {
 } from '../../../storage/envelope.js';
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { OutdatedCredentials } from '../../../unit/admission.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
 import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../control/kill-list/state.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import type { Bindings } from '../bindings/state.js';
 import { type DeviceRecords, devicesView } from '../devices/state.js';
 import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';

@@ -13,22 +13,22 @@
  * and the page size that the HTTP layer enforces.
  */
 
+import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
 import { type ActorDefinition, Escalate, type WriteAsk } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import type { AcceptedSettings } from '../../../unit/accepted-settings.js';
-import { type ForgetCredentials, stillAllowed } from '../../../unit/admission.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
   streamActor,
-} from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+} from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { directoryView } from '../directory/shared-view.js';
 import { mayRotate, TokenRows } from './admission.js';

@@ -5,7 +5,7 @@
 import type { Failure } from '../../../runtime/failure.js';
 import { refusal } from '../../../runtime/problem.js';
 import type { KeyValue } from '../../../storage/store.js';
-import { RowReader } from '../../../unit/row-reader.js';
+import { RowReader } from '../../../writes/row-reader.js';
 import type { Enroll, MayRotate } from './contract.js';
 import { enrollmentTokenKvKey, isTokenLive, type TokenRow } from './decide.js';
 import { type IssuedToken, isTokenEnded, revocationOf } from './generations.js';

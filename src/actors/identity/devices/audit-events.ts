@@ -1,5 +1,5 @@
 /** Audit events for devices and enrollment tokens. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const DEVICE = 'device ID';
 const USER = 'device owner';
@@ -59,6 +59,6 @@ export const deviceAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof deviceAuditEvents> {}
 }

@@ -1,5 +1,6 @@
 /** The device-specific part of forward auth (`http/forward-auth/`): credentials and responses. */
 
+import { digestOf, isWellFormedSecret } from '../../../credentials/secrets.js';
 import { bearerCredential } from '../../../http/callers/authorization.js';
 import type { Refusal } from '../../../http/callers/failed-attempts.js';
 import type { Credentials } from '../../../http/forward-auth/credentials.js';
@@ -7,7 +8,6 @@ import { noted } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
-import { digestOf, isWellFormedSecret } from '../../../unit/secrets.js';
 import { DEVICE_AUTHENTICATION_PATHS } from './authentication-route.js';
 import { allowedId, allowedUser } from './contract.js';
 import { deviceProblems } from './problems.js';

@@ -1,10 +1,10 @@
 /** `halo devices` and `halo enroll-token`. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput } from '../../../terminal/command.js';
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import { itemsOf, moreText } from '../../../terminal/pages.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput } from '../../../command-line/command.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import { itemsOf, moreText } from '../../../command-line/pages.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
 import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';
 
 type Device = Received<typeof deviceSchema>;

@@ -1,11 +1,11 @@
 /** `halo devices list | show | revoke | rotate` and `halo enroll-token`. */
 
-import type { CommandSpec } from '../../../terminal/command.js';
-import { parseDurationMs } from '../../../terminal/option-values.js';
-import { OVERLAP, overlapSeconds } from '../../../terminal/overlap-option.js';
-import { LIMIT, limitOf } from '../../../terminal/pages.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
-import { forKnownUser } from '../../../terminal/unknown-user.js';
+import type { CommandSpec } from '../../../command-line/command.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
+import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
+import { LIMIT, limitOf } from '../../../command-line/pages.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
+import { forKnownUser } from '../../../command-line/unknown-user.js';
 import {
   listDevices,
   mintEnrollmentToken,

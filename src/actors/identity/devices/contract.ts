@@ -1,17 +1,17 @@
 /** The devices actor's calls, as plain data that crosses threads. */
 
-import type { Party } from '../../../evidence/event.js';
-import type { View } from '../../../http/schema/view.js';
-import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
-import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
+import type { Party } from '../../../audit-format/event.js';
 import {
   type ForgetCredentials,
   packAdmission,
   type StillAllowed,
-} from '../../../unit/admission.js';
-import type { ByAdmin, Idempotency } from '../../../unit/idempotency.js';
-import type { PrefixPage } from '../../../unit/key-index.js';
-import type { TemporaryRoles } from '../../../unit/roles.js';
+} from '../../../credentials/auth-cache.js';
+import type { TemporaryRoles } from '../../../credentials/roles.js';
+import type { View } from '../../../http/schema/view.js';
+import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
+import type { PrefixPage } from '../../../runtime/collections/key-index.js';
+import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
+import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { DEVICE_STATUSES, device, selfEnrollment } from './schemas.js';
 

@@ -3,17 +3,18 @@
  * `CodedError` if one fails; then records its audit event, which may also throw; and only then
  * changes the draft.
  */
+
+import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import { refused } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { actTime, deviceParty, tokenParty } from '../../../unit/audit-event-kinds.js';
+import { actTime, deviceParty, tokenParty } from '../../../writes/audit-event-kinds.js';
 import {
   type Idempotency,
   idempotencyChange,
   idempotencyKvKey,
   superseded,
-} from '../../../unit/idempotency.js';
-import { digestOf, mintSecret } from '../../../unit/secrets.js';
-import type { Writes } from '../../../unit/stream.js';
+} from '../../../writes/idempotency.js';
+import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import {
   type Caller,

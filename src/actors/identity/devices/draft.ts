@@ -1,8 +1,8 @@
 /** A write batch's pending device changes, layered over the view. */
 import type { Random } from '../../../runtime/random.js';
-import type { BatchEvidence } from '../../../unit/batch-evidence.js';
-import type { BatchValues } from '../../../unit/batch-values.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { BatchEvidence } from '../../../writes/batch-audit.js';
+import type { BatchValues } from '../../../writes/batch-values.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { userIn } from '../directory/state.js';
 import {
   endingOf,

@@ -1,6 +1,7 @@
 /** Enrollment routes: an administrator issues a token, and a device uses it once to enroll. */
 
 import { optional } from 'superstruct';
+import { digestOf, isWellFormedSecret } from '../../../credentials/secrets.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { asAdmin, defineRoute, type Route, temporaryRoles } from '../../../http/routes/route.js';
@@ -15,8 +16,7 @@ import {
   userName,
 } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
-import { idempotencyProblems } from '../../../unit/idempotency-problems.js';
-import { digestOf, isWellFormedSecret } from '../../../unit/secrets.js';
+import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import { directoryProblems } from '../directory/problems.js';
 import { devices } from './contract.js';
 import { enrollmentProofMessage } from './ed25519-proof.js';

@@ -1,6 +1,7 @@
 /** Filters and searches devices through indexes that are built on first use. */
+
+import { countWhile, KeyIndex, type PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { countWhile, KeyIndex, type PrefixPage } from '../../../unit/key-index.js';
 import { isInForce } from '../../control/kill-list/state.js';
 import { userIn } from '../directory/state.js';
 import type { DeviceStatus, FoundDevice, ListDevices, UserStanding } from './contract.js';

@@ -10,7 +10,7 @@
  * after the void belongs to the void's generation.
  */
 
-import { SERVER } from '../../../unit/audit-event-kinds.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import { type DirectoryState, isBlocked } from '../directory/state.js';
 import type { Device, DevicesState, EndedTokens, Revocation } from './state.js';

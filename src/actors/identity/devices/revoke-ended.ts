@@ -1,5 +1,5 @@
 /** Writes a deprovisioning's explicit records for older versions; see `generations.ts`. */
-import { SERVER } from '../../../unit/audit-event-kinds.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { DevicesDraft } from './draft.js';
 
 /** Users and devices in one commit: the rest follows with the next round. */

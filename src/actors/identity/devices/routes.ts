@@ -24,7 +24,7 @@ import {
 } from '../../../http/schema/schema.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import { idempotencyProblems } from '../../../unit/idempotency-problems.js';
+import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import type { CountEnded, KnowsUser, ListCreated } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
 import type { ListDevices } from './contract.js';

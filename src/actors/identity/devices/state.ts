@@ -4,13 +4,13 @@
  * and voids have their own keys and are permanent: no later device record can undo them.
  */
 
+import { OutdatedCredentials } from '../../../credentials/auth-cache.js';
+import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import { EMPTY_VIEWS, type SharedStreams } from '../../../runtime/streams/shared-view.js';
 import { decodeEnvelope, encodeEnvelope, type Format } from '../../../storage/envelope.js';
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { OutdatedCredentials } from '../../../unit/admission.js';
-import { MultiMap } from '../../../unit/multi-map.js';
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
 import {
   applyKillRecord,

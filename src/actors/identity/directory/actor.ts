@@ -10,11 +10,11 @@
 
 import type { ActorContext, ActorDefinition } from '../../../runtime/actors/actor.js';
 import { refusal } from '../../../runtime/problem.js';
-import { BINDINGS_STREAM } from '../../../unit/bindings/record.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Views } from '../../../unit/storage-types.js';
-import { type StreamEnvironment, streamActor } from '../../../unit/stream.js';
+import type { Views } from '../../../writes/storage-types.js';
+import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
 import { applyKillRecord, KILL_LIST_STREAM } from '../../control/kill-list/state.js';
+import { BINDINGS_STREAM } from '../bindings/record.js';
+import { bindingsView } from '../bindings/shared-views.js';
 import { CombinedDraft, DirectoryView } from './combined-draft.js';
 import { directory } from './contract.js';
 import { decideUsers } from './decide.js';

@@ -1,5 +1,5 @@
 /** Audit events for users and groups. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const BY_SERVICE = ['directory-service'];
 const ID = 'SCIM ID';
@@ -83,6 +83,6 @@ export const directoryAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof directoryAuditEvents> {}
 }

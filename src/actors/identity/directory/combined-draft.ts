@@ -1,12 +1,12 @@
 /** The directory actor's view, and one write batch's draft of it. */
 
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
-import { BindingsDraft } from '../../../unit/bindings/draft.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
-import type { Views } from '../../../unit/storage-types.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Views } from '../../../writes/storage-types.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { KillListState } from '../../control/kill-list/state.js';
+import { BindingsDraft } from '../bindings/draft.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import type { Bindings } from '../bindings/state.js';
 import { DirectoryDraft } from './draft.js';
 import { ScimDraft } from './scim/draft.js';
 import { ScimState } from './scim/state.js';

@@ -1,12 +1,12 @@
 /** `halo user show | deprovision | reinstate | relink`. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec, Output } from '../../../terminal/command.js';
-import { factsText } from '../../../terminal/console.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
-import { warnOfUnknownUser } from '../../../terminal/unknown-user.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec, Output } from '../../../command-line/command.js';
+import { factsText } from '../../../command-line/console.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
+import { warnOfUnknownUser } from '../../../command-line/unknown-user.js';
 import { receipt, relinkedUsers } from './schemas.js';
 
 const REASON = {

@@ -1,10 +1,10 @@
 /** The directory actor's calls, as plain data that crosses threads. */
 
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
-import type { Binding, OidcIdentity } from '../../../unit/bindings/record.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
-import type { PrefixPage } from '../../../unit/key-index.js';
+import type { PrefixPage } from '../../../runtime/collections/key-index.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
+import type { Binding, OidcIdentity } from '../bindings/record.js';
 import type {
   ChangeGroup,
   ChangePerson,

@@ -1,6 +1,6 @@
 /** Logic for each user directory write, applied to a batch's draft. */
 
-import type { Writes } from '../../../unit/stream.js';
+import type { Writes } from '../../../writes/stream.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { directory } from './contract.js';
 import { deprovisionAll, reinstateAll, signOutAll } from './linked-users.js';

@@ -1,8 +1,8 @@
 /** A write batch's pending user changes, and the status transitions of a user. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import { refused } from '../../../runtime/problem.js';
-import { isAdministrator } from '../../../unit/audit-event-kinds.js';
-import type { Unit } from '../../../unit/unit.js';
+import { isAdministrator } from '../../../writes/audit-event-kinds.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract.js';
 import { directoryProblems } from './problems.js';
 import { type DirectoryState, requiredRecord, userIn, userRecord } from './state.js';

@@ -1,6 +1,6 @@
 /** Deprovisioning, reinstatement and sign-out apply to every name of an identity. */
 
-import { isAdministrator } from '../../../unit/audit-event-kinds.js';
+import { isAdministrator } from '../../../writes/audit-event-kinds.js';
 import type { CombinedDraft, DirectoryView } from './combined-draft.js';
 import type {
   Deprovision,

@@ -3,7 +3,7 @@
 import type { Answer } from '../../../http/routes/route.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { timeText } from '../../../runtime/time/instant.js';
-import { isClosed } from '../../../unit/bindings/record.js';
+import { isClosed } from '../bindings/record.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
 
 /** Counts what the user's last deprovisioning ended of one kind, after a catch-up. */

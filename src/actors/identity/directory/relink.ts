@@ -1,9 +1,9 @@
 /** Releases user names from their identities, so that other identities can take them. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
-import { distinct } from '../../../unit/bindings/draft.js';
-import { type OidcIdentity, oidcKey } from '../../../unit/bindings/record.js';
+import { distinct } from '../bindings/draft.js';
+import { type OidcIdentity, oidcKey } from '../bindings/record.js';
 import { bindingProblems } from './binding-problems.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { Relink, RelinkAll, RelinkedPage, StatusChange } from './contract.js';

@@ -5,6 +5,7 @@
  * generation.
  */
 
+import { KeyIndex } from '../../../runtime/collections/key-index.js';
 import {
   decodedFields,
   decodeEnvelope,
@@ -13,7 +14,6 @@ import {
 } from '../../../storage/envelope.js';
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { KeyIndex } from '../../../unit/key-index.js';
 import type { DirectoryUser, StatusChange } from './contract.js';
 
 /** One keyed record for each user whom somebody has named. None is ever deleted. */

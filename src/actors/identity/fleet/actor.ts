@@ -8,6 +8,8 @@
  * After a crash the state is replayed; only rate limit counts and unflushed last-seen times are
  * lost. Bounds: eight reports of 4 KB per reporter.
  */
+
+import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { ActorContext, ActorDefinition } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
@@ -16,17 +18,16 @@ import { refusal } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { type ForgetCredentials, stillAllowed } from '../../../unit/admission.js';
-import { CONTROLLER_LEASE } from '../../../unit/lease-names.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
+import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
   type SettledEnvironment,
   type StreamParts,
   streamActor,
   type Writes,
-} from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+} from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { devices, packAllowed } from '../devices/contract.js';
 import { checkCredential } from '../devices/credential-check.js';

@@ -1,6 +1,6 @@
 /** The output of `halo fleet list` and `show`. */
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import type { Received } from '../../../terminal/read-response.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import type { Received } from '../../../command-line/read-response.js';
 import type { devicePosture, fleetDevice, fleetSummary } from './schemas.js';
 
 type Device = Received<typeof fleetDevice>;

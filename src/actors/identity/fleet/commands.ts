@@ -1,11 +1,11 @@
 /** `halo fleet list | show | keygen | sign-pointer`. */
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../terminal/command.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import { parseChoice } from '../../../terminal/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../terminal/pages.js';
-import { readAs } from '../../../terminal/read-response.js';
-import { forKnownUser } from '../../../terminal/unknown-user.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import { parseChoice } from '../../../command-line/option-values.js';
+import { itemsOf, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
+import { readAs } from '../../../command-line/read-response.js';
+import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { devicesText, deviceText, summaryText } from './cli-output.js';
 import { DEVICE_KIND } from './contract.js';
 import { POINTER_COMMANDS } from './pointer/commands.js';

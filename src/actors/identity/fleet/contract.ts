@@ -1,8 +1,9 @@
 /** The calls of the fleet actor, as plain data that crosses threads. */
+
+import type { ForgetCredentials, StillAllowed } from '../../../credentials/auth-cache.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
-import type { ForgetCredentials, StillAllowed } from '../../../unit/admission.js';
 import { POINTER_CALLS } from './pointer/contract.js';
 import type {
   devicePosture,

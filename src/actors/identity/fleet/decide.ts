@@ -1,9 +1,10 @@
 /** Stores reports, on a batch's draft. */
+
+import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { failure, toError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
-import type { OverlaidMap } from '../../../unit/overlaid-map.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import {
   DEVICE_KIND,
   type PutReport,

@@ -1,5 +1,6 @@
 /** Routes that show the posture of the fleet, a device or a user. */
 import { array, optional } from 'superstruct';
+import { mayActAs } from '../../../credentials/roles.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { cursorInvalid, IN_HISTORY, type PageQuery, paging } from '../../../http/routes/paging.js';
 import {
@@ -13,7 +14,6 @@ import { canonicalUser } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
-import { mayActAs } from '../../../unit/roles.js';
 import { deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';

@@ -2,6 +2,8 @@
  * The fleet actor's state: the `fleet` stream, and everything else that decides a device's posture.
  * A report replaces the record with its key, so the stream grows with reporters and not over time.
  */
+
+import { KeyIndex } from '../../../runtime/collections/key-index.js';
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
 import {
   decodedFields,
@@ -11,10 +13,9 @@ import {
 } from '../../../storage/envelope.js';
 import { type Append, SHORT_LIVED_STREAM, type StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
-import { KeyIndex } from '../../../unit/key-index.js';
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import type { Bindings } from '../bindings/state.js';
 import { applyRecord, DevicesState, devicesView } from '../devices/state.js';
 import { directoryView } from '../directory/shared-view.js';
 import { DEVICE_KIND, DEVICE_REPORTER, type Report, reportKey } from './contract.js';

@@ -17,14 +17,14 @@ import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
 import { refusal } from '../../../runtime/problem.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Views } from '../../../unit/storage-types.js';
-import { type SettledEnvironment, type StreamParts, streamActor } from '../../../unit/stream.js';
-import { Outbox } from '../../replicas/leader/delivery/outbox.js';
+import type { Views } from '../../../writes/storage-types.js';
+import { type SettledEnvironment, type StreamParts, streamActor } from '../../../writes/stream.js';
+import { Outbox } from '../../delivery/outbox/outbox.js';
 import {
   type ForgeEnvironment,
   forgeDestination,
-} from '../../replicas/leader/delivery/pull-requests.js';
+} from '../../delivery/pull-requests/pull-requests.js';
+import { bindingsView } from '../bindings/shared-views.js';
 import { directoryView } from '../directory/shared-view.js';
 import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
 import { decideRequests } from './decide.js';

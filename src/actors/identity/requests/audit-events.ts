@@ -1,5 +1,5 @@
 /** Audit events for access requests. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const WHAT = {
   request: 'request ID',
@@ -31,6 +31,6 @@ export const requestAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof requestAuditEvents> {}
 }

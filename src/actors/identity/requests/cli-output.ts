@@ -1,10 +1,10 @@
 /** CLI output for access requests. */
 
-import type { CommandOutput } from '../../../terminal/command.js';
-import { type Column, factsText, tableText, timeColumn } from '../../../terminal/console.js';
-import { formatDuration } from '../../../terminal/option-values.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
-import { pullRequestFacts } from '../../replicas/leader/delivery/proposal.js';
+import type { CommandOutput } from '../../../command-line/command.js';
+import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
+import { formatDuration } from '../../../command-line/option-values.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { pullRequestFacts } from '../../delivery/pull-requests/proposal.js';
 import { accessRequest } from './schemas.js';
 
 type Request = Received<typeof accessRequest>;

@@ -1,13 +1,13 @@
 /** `halo request list | create | show | approve | deny | end`. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandSpec } from '../../../terminal/command.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../../terminal/option-table.js';
-import { parseDurationMs } from '../../../terminal/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../terminal/pages.js';
-import { reasonOf } from '../../../terminal/reason-option.js';
-import { forKnownUser } from '../../../terminal/unknown-user.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandSpec } from '../../../command-line/command.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
+import { itemsOf, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
+import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { requestListOutput, requestOutput } from './cli-output.js';
 import { accessRequest, STATUSES } from './schemas.js';
 

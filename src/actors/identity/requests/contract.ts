@@ -1,10 +1,10 @@
 /** The access requests actor's calls, as plain data that crosses threads. */
 
+import type { Role, TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
-import type { Role, TemporaryRoles } from '../../../unit/roles.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { accessRequest, STATUSES } from './schemas.js';
 
 /** A request as callers see it. */

@@ -1,12 +1,12 @@
 /** Logic for creating, approving, denying and ending requests, applied to a batch's draft. */
 
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
+import { mayActAs, type Role } from '../../../credentials/roles.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { actTime, isAdministrator, SERVER } from '../../../unit/audit-event-kinds.js';
-import { mayActAs, type Role } from '../../../unit/roles.js';
-import type { Writes } from '../../../unit/stream.js';
+import { actTime, isAdministrator, SERVER } from '../../../writes/audit-event-kinds.js';
+import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import type {
   CreatedRequest,

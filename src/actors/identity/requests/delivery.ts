@@ -1,12 +1,12 @@
 /** The outbox of the webhook in `requests.yaml`. */
 
-import type { AcceptedSettings } from '../../../unit/accepted-settings.js';
-import { type JobDocument, Outbox } from '../../replicas/leader/delivery/outbox.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import { type JobDocument, Outbox } from '../../delivery/outbox/outbox.js';
 import {
   type WebhookDeliveryEnvironment,
   type WebhookJob,
   webhookDestination,
-} from '../../replicas/leader/delivery/webhook.js';
+} from '../../delivery/outbox/webhook.js';
 import { NOTICE_KIND } from './notifications.js';
 import { requestsFile } from './settings.js';
 

@@ -1,8 +1,8 @@
 /** A write batch's pending changes to access requests, layered over the view. */
 import type { Random } from '../../../runtime/random.js';
-import { Slots } from '../../../unit/slots.js';
-import type { Unit } from '../../../unit/unit.js';
-import type { PullRequestView } from '../../replicas/leader/delivery/proposal.js';
+import { Slots } from '../../../writes/slots.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
+import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
 import type { RequestView } from './contract.js';

@@ -9,11 +9,7 @@ import { canonicalUser } from '../../../policy/request/user-name.js';
 import { SCHEMA_FILE } from '../../../policy/validation/cedar-source.js';
 import { checkPolicy } from '../../../policy/validation/check-policy.js';
 import type { PolicyIssue } from '../../../policy/validation/issue.js';
-import {
-  printed,
-  requireNoErrors,
-  requireValid,
-} from '../../replicas/leader/delivery/yaml-edit.js';
+import { printed, requireNoErrors, requireValid } from '../../delivery/pull-requests/yaml-edit.js';
 import type { AccessChange } from './proposal.js';
 import { ROLE_KIND } from './record.js';
 

@@ -3,9 +3,9 @@
  * in its own catch-up read, as it does for the user directory.
  */
 
+import { mayActAs, ROLES, type Role, type TemporaryRoles } from '../../../credentials/roles.js';
+import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import type { StoredRecord } from '../../../storage/store.js';
-import { MultiMap } from '../../../unit/multi-map.js';
-import { mayActAs, ROLES, type Role, type TemporaryRoles } from '../../../unit/roles.js';
 import type { DirectoryState } from '../directory/state.js';
 import { type AccessRequest, decodeRequest, isGiven, ROLE_KIND, requestStateOf } from './record.js';
 

@@ -5,7 +5,7 @@ import {
   type Proposal,
   ProposalQueue,
   type PullRequestView,
-} from '../../replicas/leader/delivery/proposal.js';
+} from '../../delivery/pull-requests/proposal.js';
 import type { RequestView } from './contract.js';
 import { type AccessRequest, ROLE_KIND } from './record.js';
 import type { Offer } from './settings.js';

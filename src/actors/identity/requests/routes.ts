@@ -1,6 +1,7 @@
 /** Routes for requesting, approving and ending just-in-time access. */
 
 import { array, optional } from 'superstruct';
+import { mayActAs, type Role } from '../../../credentials/roles.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { BY_KEY, paging } from '../../../http/routes/paging.js';
@@ -23,8 +24,7 @@ import {
 } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
-import { mayActAs, type Role } from '../../../unit/roles.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import { deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';

@@ -1,7 +1,7 @@
 /** Access request schemas for HTTP and for messages between threads. */
 import { enums, optional } from 'superstruct';
 import { count, fields, name, time, userName, yesOrNo } from '../../../http/schema/schema.js';
-import { pullRequest } from '../../replicas/leader/delivery/proposal.js';
+import { pullRequest } from '../../delivery/pull-requests/proposal.js';
 
 /** A request's states. The last three are final, and the item can then be requested again. */
 export const STATUSES = ['pending', 'approved', 'denied', 'expired', 'ended'] as const;

@@ -4,12 +4,12 @@
  * recently ended requests. Older decisions remain in the audit log.
  */
 
+import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../storage/store.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
-import { MultiMap } from '../../../unit/multi-map.js';
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import type { Bindings } from '../bindings/state.js';
 import { directoryView } from '../directory/shared-view.js';
 import type { DirectoryState } from '../directory/state.js';
 import type { RequestView } from './contract.js';

@@ -12,24 +12,24 @@
  * all sessions.
  */
 
+import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { Failure } from '../../../runtime/failure.js';
 import { refusal } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { type ForgetCredentials, stillAllowed } from '../../../unit/admission.js';
-import { BINDINGS_STREAM } from '../../../unit/bindings/record.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { StorageTypes, Views } from '../../../unit/storage-types.js';
+import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
   type SettledEnvironment,
   type StreamParts,
   streamActor,
-} from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+} from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
+import { BINDINGS_STREAM } from '../bindings/record.js';
+import { bindingsView } from '../bindings/shared-views.js';
 import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
 import type { TimedRoles } from '../requests/grants.js';

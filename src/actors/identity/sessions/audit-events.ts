@@ -1,5 +1,5 @@
 /** Audit events for sessions. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const SESSION = 'session ID';
 
@@ -24,6 +24,6 @@ export const sessionAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof sessionAuditEvents> {}
 }

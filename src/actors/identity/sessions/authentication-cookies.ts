@@ -1,6 +1,7 @@
 /** Session cookies and the secrets in them. */
+
+import { isWellFormedSecret, type SecretKind } from '../../../credentials/secrets.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../../../http/callers/user-callers.js';
-import { isWellFormedSecret, type SecretKind } from '../../../unit/secrets.js';
 
 /** A cookie, and the kind of secret that counts in it. */
 export interface SessionCookie {

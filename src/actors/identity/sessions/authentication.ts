@@ -2,6 +2,7 @@
  * The session-specific part of forward auth (`http/forward-auth/`): cookies, groups and redirects.
  */
 
+import { digestOf } from '../../../credentials/secrets.js';
 import type { Refusal } from '../../../http/callers/failed-attempts.js';
 import type { Credentials, KnownCredentials } from '../../../http/forward-auth/credentials.js';
 import { noted } from '../../../http/forward-auth/request.js';
@@ -9,7 +10,6 @@ import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response
 import type { HttpRequest } from '../../../http/front/front-library.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
 import type { Problem } from '../../../runtime/problem.js';
-import { digestOf } from '../../../unit/secrets.js';
 import {
   cookieValues,
   firstSecret,

@@ -1,12 +1,12 @@
 /** `halo session list | revoke`. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../terminal/command.js';
-import { type Column, tableText, timeColumn } from '../../../terminal/console.js';
-import { UsageError } from '../../../terminal/exit-codes.js';
-import { itemsOf, LIMIT, type ListQuery, limitOf, moreText } from '../../../terminal/pages.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
-import { forKnownUser } from '../../../terminal/unknown-user.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import { type Column, tableText, timeColumn } from '../../../command-line/console.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
+import { itemsOf, LIMIT, type ListQuery, limitOf, moreText } from '../../../command-line/pages.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { revokedSessions, session } from './schemas.js';
 
 type Session = Received<typeof session>;

@@ -1,16 +1,16 @@
 /** The sessions actor's calls, as plain data that crosses threads. */
 
-import type { View } from '../../../http/schema/view.js';
-import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
 import {
   type ForgetCredentials,
   packAdmission,
   type StillAllowed,
   unpackAdmission,
-} from '../../../unit/admission.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
-import type { PrefixPage } from '../../../unit/key-index.js';
-import type { Role, TemporaryRoles } from '../../../unit/roles.js';
+} from '../../../credentials/auth-cache.js';
+import type { Role, TemporaryRoles } from '../../../credentials/roles.js';
+import type { View } from '../../../http/schema/view.js';
+import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
+import type { PrefixPage } from '../../../runtime/collections/key-index.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { session } from './schemas.js';
 
 /** A session as callers see it. */

@@ -1,12 +1,12 @@
 /** Logic for creating and ending sessions, applied to a batch's draft. */
 
 import { hash } from 'node:crypto';
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
+import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import { refused } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { SERVER, userParty } from '../../../unit/audit-event-kinds.js';
-import { digestOf, mintSecret } from '../../../unit/secrets.js';
-import type { Writes } from '../../../unit/stream.js';
+import { SERVER, userParty } from '../../../writes/audit-event-kinds.js';
+import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import type {
   NoteUse,

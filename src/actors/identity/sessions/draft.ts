@@ -1,9 +1,9 @@
 /** A write batch's pending session changes, layered over the view. */
 
 import type { Random } from '../../../runtime/random.js';
-import { BindingsDraft } from '../../../unit/bindings/draft.js';
-import { Slots } from '../../../unit/slots.js';
-import type { Unit } from '../../../unit/unit.js';
+import { Slots } from '../../../writes/slots.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
+import { BindingsDraft } from '../bindings/draft.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
 import { isOver, type Session, type SessionsState, sessionRecord } from './state.js';

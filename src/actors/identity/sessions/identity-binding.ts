@@ -1,16 +1,16 @@
 /** Binds user names to OIDC identities: at sign-in, and from sessions of earlier releases. */
 
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import { refused } from '../../../runtime/problem.js';
-import { SERVER, userParty } from '../../../unit/audit-event-kinds.js';
-import { distinct, mergedNames } from '../../../unit/bindings/draft.js';
+import { SERVER, userParty } from '../../../writes/audit-event-kinds.js';
+import { distinct, mergedNames } from '../bindings/draft.js';
 import {
   type Binding,
   isClosed,
   NAMES_MAX,
   type OidcIdentity,
   oidcKey,
-} from '../../../unit/bindings/record.js';
+} from '../bindings/record.js';
 import { bindingProblems } from '../directory/binding-problems.js';
 import { blockingNames } from '../directory/linked-users.js';
 import { directoryProblems } from '../directory/problems.js';

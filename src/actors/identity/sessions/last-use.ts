@@ -4,7 +4,7 @@
  * a later use, so these rows are read before a session is rejected as idle.
  */
 import type { KeyValue } from '../../../storage/store.js';
-import { RowReader } from '../../../unit/row-reader.js';
+import { RowReader } from '../../../writes/row-reader.js';
 import type { NoteUse } from './contract.js';
 import type { KnownSession } from './state.js';
 

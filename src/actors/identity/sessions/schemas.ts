@@ -1,8 +1,8 @@
 /** Session schemas for HTTP and for messages between threads. */
 
 import { array, boolean, enums, optional } from 'superstruct';
+import { ROLES } from '../../../credentials/roles.js';
 import { count, fields, name, time, userName } from '../../../http/schema/schema.js';
-import { ROLES } from '../../../unit/roles.js';
 
 /** A session, without what lets its holder in. */
 export const session = fields({

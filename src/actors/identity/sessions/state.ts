@@ -6,6 +6,9 @@
  * sign-in, and a replay loads at most one record per slot.
  */
 
+import { OutdatedCredentials } from '../../../credentials/auth-cache.js';
+import { KeyIndex } from '../../../runtime/collections/key-index.js';
+import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import { EMPTY_VIEWS, type SharedStreams } from '../../../runtime/streams/shared-view.js';
 import {
   decodedFields,
@@ -15,18 +18,15 @@ import {
 } from '../../../storage/envelope.js';
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { OutdatedCredentials } from '../../../unit/admission.js';
-import { bindingsView } from '../../../unit/bindings/shared-views.js';
-import type { Bindings } from '../../../unit/bindings/state.js';
-import { KeyIndex } from '../../../unit/key-index.js';
-import { MultiMap } from '../../../unit/multi-map.js';
-import type { Views } from '../../../unit/storage-types.js';
+import type { Views } from '../../../writes/storage-types.js';
 import {
   applyKillRecord,
   isInForce,
   KILL_LIST_STREAM,
   KillListState,
 } from '../../control/kill-list/state.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import type { Bindings } from '../bindings/state.js';
 import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
 import { type DirectoryState, isBlocked } from '../directory/state.js';

@@ -22,9 +22,9 @@ import { refused } from '../../../runtime/problem.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { STEP_DOWN_PREFIX } from '../../../storage/lease-table.js';
 import { documentName, LEASES_HINT, type Store } from '../../../storage/store.js';
-import { withAuditRef } from '../../../unit/audited-answer.js';
-import { BatchEvidence } from '../../../unit/batch-evidence.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import { withAuditRef } from '../../../writes/audited-response.js';
+import { BatchEvidence } from '../../../writes/batch-audit.js';
 import {
   type LeaseFacts,
   leader,

@@ -1,5 +1,5 @@
 /** Audit events for leases. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const leaderAuditEvents = {
   'leader.step-down-asked': {
@@ -9,6 +9,6 @@ export const leaderAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof leaderAuditEvents> {}
 }

@@ -1,9 +1,9 @@
 /** `halo leader`: list leases, show leader history, or request a step-down. */
 
-import type { Api } from '../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../terminal/command.js';
-import { type Column, tableText } from '../../../terminal/console.js';
-import { type Received, readAs } from '../../../terminal/read-response.js';
+import type { Api } from '../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import { type Column, tableText } from '../../../command-line/console.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
 import {
   type begunTerm,
   endingTerm,

@@ -1,5 +1,5 @@
 /** The leader actor's calls, as plain data that crosses threads. */
-import type { Party } from '../../../evidence/event.js';
+import type { Party } from '../../../audit-format/event.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { begunTerm, endingTerm, lease, replicaStatus } from './schemas.js';

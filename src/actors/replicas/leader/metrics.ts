@@ -2,7 +2,7 @@
 
 import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { LeaseView } from '../../../runtime/leases/elector.js';
-import { CONTROLLER_LEASE } from '../../../unit/lease-names.js';
+import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
 
 /** One lease in `/v1/status`. */
 export interface LeaseStatus {

@@ -16,8 +16,8 @@ import {
 } from '../../../runtime/actors/actor.js';
 import { refused } from '../../../runtime/problem.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '../../../storage/store.js';
-import { type SettledEnvironment, streamActor } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import { type SettledEnvironment, streamActor } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../control/gateways/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';

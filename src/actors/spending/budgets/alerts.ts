@@ -1,5 +1,5 @@
 /** Alerts once per period, across replicas, when a limit is nearly used or rejects a hold. */
-import { type AuditEvent, actTime, SERVER } from '../../../unit/audit-event-kinds.js';
+import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { AlertKind, BudgetUse } from './state.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Audit events for budgets. Usage is counted but not audited. */
-import type { AuditEventTable } from '../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const BUDGET = 'budget name';
 const SUBJECT = 'budget subject';
@@ -89,6 +89,6 @@ export const budgetAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../unit/audit-event-kinds.js' {
+declare module '../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof budgetAuditEvents> {}
 }

@@ -3,7 +3,7 @@
  * memory. They are rejected before memory runs out, so that kills and revocations keep working.
  */
 import { refused } from '../../../runtime/problem.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from './problems.js';
 
 /**

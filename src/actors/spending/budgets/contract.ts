@@ -2,7 +2,7 @@
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
-import type { ByAdmin } from '../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../writes/idempotency.js';
 import type {
   budget,
   budgetAmount,

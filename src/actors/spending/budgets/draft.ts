@@ -3,7 +3,7 @@
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import { documentName } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { type GatewaysState, requireLiveGateway } from '../../control/gateways/state.js';
 import { alertOnce } from './alerts.js';
 import type { BudgetCaller, BudgetSubject } from './contract.js';

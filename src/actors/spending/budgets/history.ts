@@ -5,7 +5,7 @@
 
 import { Temporal } from 'temporal-polyfill';
 import type { Store } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type { BudgetDay, ReadHistory } from './contract.js';
 import { HISTORY_DAYS } from './contract.js';
 import { localDate, rollingMs } from './periods.js';

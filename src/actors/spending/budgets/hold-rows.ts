@@ -1,6 +1,6 @@
 /** Stored holds. A batch reads and writes each hold once, regardless of its items. */
 import { type DocumentKey, documentName } from '../../../storage/store.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import type { BudgetAmount, BudgetSubject, HoldKey } from './contract.js';
 import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
 import type { Charged } from './state.js';

@@ -1,7 +1,7 @@
 /** Ranks the subjects of a budget by usage. Usage depends on the time, so no index can hold it. */
 
+import { countWhile } from '../../../runtime/collections/key-index.js';
 import type { Store } from '../../../storage/store.js';
-import { countWhile } from '../../../unit/key-index.js';
 import type { BudgetSummary, RankedSubject, RankSubjects } from './contract.js';
 import type { Budget } from './settings.js';
 import { Use, useKey } from './state.js';

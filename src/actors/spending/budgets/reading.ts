@@ -3,7 +3,7 @@
 import type { AnswerOf } from '../../../runtime/actors/contract.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import { type DocumentKey, documentName, type Store } from '../../../storage/store.js';
-import type { StorageTypes } from '../../../unit/storage-types.js';
+import type { StorageTypes } from '../../../writes/storage-types.js';
 import type {
   BudgetAmount,
   BudgetSubject,

@@ -1,7 +1,8 @@
 /** Usage reported after the fact. It is counted exactly once, even beyond the limit. */
+
+import { digestOf } from '../../../credentials/secrets.js';
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import { digestOf } from '../../../unit/secrets.js';
 import { requireRoom } from './capacity.js';
 import type {
   AcknowledgeUsage,

@@ -16,9 +16,9 @@ import {
 } from '../../../runtime/actors/actor.js';
 import type { Log } from '../../../runtime/log/log.js';
 import { newRow, type Store } from '../../../storage/store.js';
-import type { EvidenceRecorder } from '../../../unit/evidence.js';
-import { streamActor } from '../../../unit/stream.js';
-import type { Unit } from '../../../unit/unit.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import { streamActor } from '../../../writes/stream.js';
+import type { Unit } from '../../../writes/unit-of-work.js';
 import { GatewaysState } from '../../control/gateways/state.js';
 import { requireRoom } from '../budgets/capacity.js';
 import { BudgetsDraft, type KnownBudgets } from '../budgets/draft.js';

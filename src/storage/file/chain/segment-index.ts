@@ -4,7 +4,7 @@
  * record is authoritative.
  */
 import { crc32 } from 'node:zlib';
-import { indexNumber, type Marks, marksOf } from '../../../evidence/lookup.js';
+import { indexNumber, type Marks, marksOf } from '../../../audit-format/lookup.js';
 
 /** End of the line, time, ref and marks: 24 bytes a record. */
 const ROW = 6;

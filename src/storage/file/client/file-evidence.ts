@@ -3,8 +3,8 @@
  * is ever pending, because each commit appends its own audit records. The thread also decides and
  * commits, so it reads in steps and by index.
  */
-import { REF_PATTERN } from '../../../evidence/format.js';
-import { isWanted, type Marks, marksWanted } from '../../../evidence/lookup.js';
+import { REF_PATTERN } from '../../../audit-format/format.js';
+import { isWanted, type Marks, marksWanted } from '../../../audit-format/lookup.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import {
   type ChainedRecord,

@@ -1,8 +1,8 @@
 /** Entry point of the storage thread: opens the directory, then serves one session per port. */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { DEFAULT_MASKING } from '../../../evidence/default-masking.js';
-import { parseKeyring } from '../../../evidence/keyring.js';
-import { MASKING_LABEL, prepareMasking } from '../../../evidence/masking.js';
+import { DEFAULT_MASKING } from '../../../audit-format/default-masking.js';
+import { parseKeyring } from '../../../audit-format/keyring.js';
+import { MASKING_LABEL, prepareMasking } from '../../../audit-format/masking.js';
 import type { Log, LogFields } from '../../../runtime/log/log.js';
 import { systemRandom } from '../../../runtime/random.js';
 import { systemClock } from '../../../runtime/time/clock.js';

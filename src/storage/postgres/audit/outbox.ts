@@ -18,7 +18,7 @@ import type { Statement, Write } from '../connection/pool.js';
 import { serverError } from '../database-error.js';
 import { lines, linesOf } from '../lines.js';
 
-/** Where an event waits: see `src/evidence`. */
+/** Where an event waits: see `src/audit-format`. */
 export interface OutboxPosition {
   readonly writer: string;
   /** From 1. */

@@ -1,5 +1,5 @@
 /**
- * Searches audit records by content (`evidence/lookup.ts`). An index over blocks of a thousand
+ * Searches audit records by content (`audit-format/lookup.ts`). An index over blocks of a thousand
  * records narrows the search. It is written after the log, whichever replica appends, and does not
  * slow appends; the database scans records that are not indexed yet.
  */
@@ -9,7 +9,7 @@ import {
   type Marks,
   marksOf,
   marksWanted,
-} from '../../../evidence/lookup.js';
+} from '../../../audit-format/lookup.js';
 import { timeText } from '../../../runtime/time/instant.js';
 import {
   type ChainedRecord,

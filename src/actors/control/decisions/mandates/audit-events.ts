@@ -1,5 +1,5 @@
 /** Audit events for mandates. Redemptions are `decision.made` events. */
-import type { AuditEventTable } from '../../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../../writes/audit-event-kinds.js';
 
 export const mandateAuditEvents = {
   'mandate.registered': {
@@ -25,6 +25,6 @@ export const mandateAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../../unit/audit-event-kinds.js' {
+declare module '../../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof mandateAuditEvents> {}
 }

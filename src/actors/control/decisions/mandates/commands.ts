@@ -1,16 +1,16 @@
 /** `halo mandate keygen | sign | list | revoke`: against a server, or directly on storage. */
-import type { Party } from '../../../../evidence/event.js';
+import type { Party } from '../../../../audit-format/event.js';
+import { type CommandOutput, type CommandSpec, Offline } from '../../../../command-line/command.js';
+import { type Column, factsText, tableText } from '../../../../command-line/console.js';
+import { ONE_SHOT_OPTIONS, oneShotLocation } from '../../../../command-line/data-location.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import { parsePath } from '../../../../command-line/option-values.js';
+import { itemsOf, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
+import { type Received, readAs } from '../../../../command-line/read-response.js';
+import { reasonOf } from '../../../../command-line/reason-option.js';
+import { keygenCommand } from '../../../../command-line/signing-key.js';
 import { bodyOf } from '../../../../http/schema/view.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
-import { type CommandOutput, type CommandSpec, Offline } from '../../../../terminal/command.js';
-import { type Column, factsText, tableText } from '../../../../terminal/console.js';
-import { ONE_SHOT_OPTIONS, oneShotLocation } from '../../../../terminal/data-location.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import { parsePath } from '../../../../terminal/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../../terminal/pages.js';
-import { type Received, readAs } from '../../../../terminal/read-response.js';
-import { reasonOf } from '../../../../terminal/reason-option.js';
-import { keygenCommand } from '../../../../terminal/signing-key.js';
 import { named, type WithDecisions } from '../commands.js';
 import { decisions } from '../contract.js';
 import type { ListMandates, MandateView } from './contract.js';

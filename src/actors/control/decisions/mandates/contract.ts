@@ -1,9 +1,9 @@
 /** The decisions actor's calls for mandates. */
-import type { Party } from '../../../../evidence/event.js';
+import type { Party } from '../../../../audit-format/event.js';
 import type { KeyPage } from '../../../../http/routes/paging.js';
 import type { View } from '../../../../http/schema/view.js';
 import { read, write } from '../../../../runtime/actors/contract.js';
-import type { ByAdmin } from '../../../../unit/idempotency.js';
+import type { ByAdmin } from '../../../../writes/idempotency.js';
 import type { mandate, mandateSigner, registeredMandate } from './schemas.js';
 
 export type MandateView = View<typeof mandate>;

@@ -1,11 +1,11 @@
 /** The mandates of one batch: registration, revocation and redemption. */
-import type { Json, JsonObject } from '../../../../evidence/canonical-json.js';
-import type { Party } from '../../../../evidence/event.js';
+import type { Json, JsonObject } from '../../../../audit-format/canonical-json.js';
+import type { Party } from '../../../../audit-format/event.js';
 import type { View } from '../../../../http/schema/view.js';
 import type { PolicyRequest } from '../../../../policy/request/request.js';
 import { refused } from '../../../../runtime/problem.js';
-import { actTime } from '../../../../unit/audit-event-kinds.js';
-import type { Unit } from '../../../../unit/unit.js';
+import { actTime } from '../../../../writes/audit-event-kinds.js';
+import type { Unit } from '../../../../writes/unit-of-work.js';
 import { userIn } from '../../../identity/directory/state.js';
 import type { MandateCaller, MandateView, RegisterMandate, RevokeMandate } from './contract.js';
 import { mandateProblems } from './problems.js';

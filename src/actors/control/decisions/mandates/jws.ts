@@ -1,8 +1,8 @@
 /** Signs and verifies a mandate's JWS. */
 import { hash, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
-import { canonicalJson, type JsonObject } from '../../../../evidence/canonical-json.js';
-import type { Party } from '../../../../evidence/event.js';
+import { canonicalJson, type JsonObject } from '../../../../audit-format/canonical-json.js';
+import type { Party } from '../../../../audit-format/event.js';
 import { parseJsonBody } from '../../../../http/request/json-body.js';
 import { name } from '../../../../http/schema/schema.js';
 import { entityNamed } from '../../../../policy/request/entity-name.js';

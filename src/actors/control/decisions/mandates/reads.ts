@@ -1,5 +1,5 @@
 /** The decisions actor's reads for mandates. */
-import { KIND_CHECKPOINT } from '../../../../evidence/format.js';
+import { KIND_CHECKPOINT } from '../../../../audit-format/format.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { EvidenceStore } from '../../../../storage/evidence-store.js';

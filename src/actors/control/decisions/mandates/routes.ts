@@ -1,10 +1,10 @@
 /** Routes for registering, listing and revoking mandates. */
 import { array, optional } from 'superstruct';
+import { mayActAs } from '../../../../credentials/roles.js';
 import { BY_KEY, paging } from '../../../../http/routes/paging.js';
 import { type Call, defineRoute, principalOf, type Route } from '../../../../http/routes/route.js';
 import { fields, name, opaque, word } from '../../../../http/schema/schema.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
-import { mayActAs } from '../../../../unit/roles.js';
 import { deviceProblems } from '../../../identity/devices/problems.js';
 import { requesterOf } from '../../../identity/devices/requester.js';
 import { decisions } from '../contract.js';

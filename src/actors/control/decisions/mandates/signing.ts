@@ -1,10 +1,11 @@
 /** The work of `halo mandate sign`. It is loaded only by that command. */
+
+import type { Output } from '../../../../command-line/command.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import { othersCanRead } from '../../../../command-line/private-file.js';
+import { publicKeyOf, readPrivateKey } from '../../../../command-line/signing-key.js';
 import { systemRandom } from '../../../../runtime/random.js';
 import { systemClock } from '../../../../runtime/time/clock.js';
-import type { Output } from '../../../../terminal/command.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import { othersCanRead } from '../../../../terminal/private-file.js';
-import { publicKeyOf, readPrivateKey } from '../../../../terminal/signing-key.js';
 import { signMandate } from './jws.js';
 import { MANDATE_BYTES_MAX, type mandateSigner } from './schemas.js';
 import { readTerms } from './terms-file.js';

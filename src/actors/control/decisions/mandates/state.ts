@@ -1,7 +1,8 @@
 /** A mandate's document, and its status under the current kills, roles and keys. */
+
+import { mayActAs } from '../../../../credentials/roles.js';
 import type { Policy } from '../../../../policy/policy.js';
 import type { DocumentKey } from '../../../../storage/store.js';
-import { mayActAs } from '../../../../unit/roles.js';
 import { isBlocked } from '../../../identity/directory/state.js';
 import { rolesFile, rolesOf } from '../../../identity/sessions/settings.js';
 import { killedParty } from '../kill-history.js';

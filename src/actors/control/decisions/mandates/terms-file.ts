@@ -1,12 +1,12 @@
 /** Reads the terms file of `halo mandate sign`. */
 import { array, define, object, optional, refine } from 'superstruct';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import { parseDurationMs } from '../../../../command-line/option-values.js';
+import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { YamlReader } from '../../../../policy/files/yaml-reader.js';
 import { name, text, wholeNumber } from '../../../../policy/files/yaml-values.js';
 import { entityNamed } from '../../../../policy/request/entity-name.js';
 import type { PolicyIssue } from '../../../../policy/validation/issue.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import { parseDurationMs } from '../../../../terminal/option-values.js';
-import { readText, whyUnreadable } from '../../../../terminal/private-file.js';
 import type { MandateClaims } from './jws.js';
 import { LIFETIME_MAX_MS, USES_MAX } from './schemas.js';
 

@@ -4,6 +4,7 @@
  * later revocation finds it.
  */
 
+import { digestOf } from '../../../../credentials/secrets.js';
 import { bearerCredential } from '../../../../http/callers/authorization.js';
 import {
   countFailure,
@@ -24,7 +25,6 @@ import { fieldProblem } from '../../../../http/schema/validation.js';
 import { describe, isFailure, toError } from '../../../../runtime/failure.js';
 import { refused } from '../../../../runtime/problem.js';
 import { isStale } from '../../../../runtime/streams/freshness.js';
-import { digestOf } from '../../../../unit/secrets.js';
 import type { GatewaysClient } from '../contract.js';
 import { parseSince, requestsSubprotocol, SUBPROTOCOL } from './frames.js';
 import type { KillListFeed } from './kill-list-feed.js';

@@ -1,14 +1,15 @@
 /** Prints a new token, or writes it to a file and optionally keeps that file fresh. */
+
+import { ApiError } from '../../../../command-line/api.js';
+import type { CommandOutput, Output } from '../../../../command-line/command.js';
+import { printable } from '../../../../command-line/console.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import type { GivenOptions } from '../../../../command-line/option-table.js';
+import { replacePrivateFile } from '../../../../command-line/private-file.js';
+import { readAs } from '../../../../command-line/read-response.js';
 import { systemRandom } from '../../../../runtime/random.js';
 import { type Clock, delay, systemClock } from '../../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../../runtime/time/keep-alive.js';
-import { ApiError } from '../../../../terminal/api.js';
-import type { CommandOutput, Output } from '../../../../terminal/command.js';
-import { printable } from '../../../../terminal/console.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import type { GivenOptions } from '../../../../terminal/option-table.js';
-import { replacePrivateFile } from '../../../../terminal/private-file.js';
-import { readAs } from '../../../../terminal/read-response.js';
 import { tokenResponse } from '../schemas.js';
 
 const PAUSE_MIN_MS = 1_000;

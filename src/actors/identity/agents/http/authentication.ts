@@ -2,6 +2,8 @@
  * Forward authentication of agent tokens. The cache is keyed by the token's text instead of a
  * digest: a cache miss needs the text to verify the signature, and a hit then hashes nothing.
  */
+
+import { unpackAdmission } from '../../../../credentials/auth-cache.js';
 import { bearerCredential } from '../../../../http/callers/authorization.js';
 import type { Refusal } from '../../../../http/callers/failed-attempts.js';
 import type { Admitting } from '../../../../http/forward-auth/credential-cache.js';
@@ -14,7 +16,6 @@ import { headerEncoded } from '../../../../http/response/header-encoding.js';
 import type { Client } from '../../../../runtime/actors/contract.js';
 import { isFailure, toFailure } from '../../../../runtime/failure.js';
 import { type Problem, refusal } from '../../../../runtime/problem.js';
-import { unpackAdmission } from '../../../../unit/admission.js';
 import { type Claims, isFor, TOKEN_BYTES_MAX, userOf, words } from '../claims.js';
 import type { agents } from '../contract.js';
 import { agentProblems } from '../problems.js';

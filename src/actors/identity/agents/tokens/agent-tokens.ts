@@ -7,7 +7,7 @@ import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import type { AcceptedSettings } from '../../../../unit/accepted-settings.js';
+import type { AcceptedSettings } from '../../../../writes/accepted-settings.js';
 import type { AgentCredential } from '../../../control/decisions/credential.js';
 import { agentContextOf, type Claims, isFor, words } from '../claims.js';
 import { agents, type IssuePersonal, type WorkloadToken } from '../contract.js';

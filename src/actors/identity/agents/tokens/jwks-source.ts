@@ -1,9 +1,9 @@
 /** Loads a workload issuer's keys from the URL or file in its `workloads.yaml` entry. */
 import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
+import { readTextInside, whyUnreadable } from '../../../../command-line/private-file.js';
 import { decodeText } from '../../../../runtime/text/decode-text.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import { readTextInside, whyUnreadable } from '../../../../terminal/private-file.js';
 import type { Workload } from '../settings.js';
 
 const FETCH_WITHIN_MS = 5_000;

@@ -4,8 +4,8 @@
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, type JWK } from 'jose';
+import { digestOf } from '../../../../credentials/secrets.js';
 import { refused } from '../../../../runtime/problem.js';
-import { digestOf } from '../../../../unit/secrets.js';
 import { type Claims, TOKEN_BYTES_MAX } from '../claims.js';
 import type { AgentSettings } from '../options.js';
 import { agentProblems } from '../problems.js';

@@ -1,9 +1,9 @@
 /** Finds the one `workloads.yaml` entry that matches and verifies a workload token. */
 import { calculateJwkThumbprint, compactVerify, type JWK } from 'jose';
+import { digestOf } from '../../../../credentials/secrets.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import { digestOf } from '../../../../unit/secrets.js';
 import type { Holder, WorkloadToken } from '../contract.js';
 import { agentProblems } from '../problems.js';
 import { rejected } from '../replay.js';

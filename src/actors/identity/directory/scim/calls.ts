@@ -1,5 +1,5 @@
 /** The directory actor's SCIM calls, as plain data that crosses threads. */
-import type { Party } from '../../../../evidence/event.js';
+import type { Party } from '../../../../audit-format/event.js';
 import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
 import type { NewPerson, PersonChange } from './http/parse-user.js';

@@ -1,6 +1,6 @@
 /** Logic for users that a SCIM client creates, changes and deletes. */
 
-import type { Party } from '../../../../evidence/event.js';
+import type { Party } from '../../../../audit-format/event.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';

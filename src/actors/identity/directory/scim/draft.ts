@@ -1,6 +1,6 @@
 /** A write batch's pending changes to SCIM users and groups. */
-import { SERVER } from '../../../../unit/audit-event-kinds.js';
-import type { Unit } from '../../../../unit/unit.js';
+import { SERVER } from '../../../../writes/audit-event-kinds.js';
+import type { Unit } from '../../../../writes/unit-of-work.js';
 import { MembershipsDraft } from './memberships.js';
 import {
   type KnownGroup,

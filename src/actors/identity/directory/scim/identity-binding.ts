@@ -1,9 +1,9 @@
 /** Binds user names to SCIM identities (`id` and `externalId`). */
-import type { Party } from '../../../../evidence/event.js';
+import type { Party } from '../../../../audit-format/event.js';
 import { refused } from '../../../../runtime/problem.js';
-import { distinct, mergedNames } from '../../../../unit/bindings/draft.js';
-import { type Binding, isClosed, NAMES_MAX, oidcKey } from '../../../../unit/bindings/record.js';
 import { isInForce } from '../../../control/kill-list/state.js';
+import { distinct, mergedNames } from '../../bindings/draft.js';
+import { type Binding, isClosed, NAMES_MAX, oidcKey } from '../../bindings/record.js';
 import type { CombinedDraft, DirectoryView } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { blockingNames } from '../linked-users.js';

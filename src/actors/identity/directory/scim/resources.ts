@@ -1,7 +1,7 @@
 /** Users or groups indexed by their lookup keys, and a write batch's overlay on them. */
-import { MultiMap } from '../../../../unit/multi-map.js';
-import type { OverlaidMap } from '../../../../unit/overlaid-map.js';
-import type { Unit } from '../../../../unit/unit.js';
+import { MultiMap } from '../../../../runtime/collections/multi-map.js';
+import type { OverlaidMap } from '../../../../runtime/collections/overlaid-map.js';
+import type { Unit } from '../../../../writes/unit-of-work.js';
 import type { Resource } from './records.js';
 
 /** Of one view. */

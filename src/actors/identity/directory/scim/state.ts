@@ -1,7 +1,7 @@
 /** The directory actor's state of SCIM users and groups. */
 
+import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { StoredRecord } from '../../../../storage/store.js';
-import { MultiMap } from '../../../../unit/multi-map.js';
 import { addressesIn } from './attributes.js';
 import { Memberships } from './memberships.js';
 import { type KnownGroup, type KnownPerson, type MassRemoval, readScimRecord } from './records.js';

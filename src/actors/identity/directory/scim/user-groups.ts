@@ -6,9 +6,9 @@
  * claims, unless SCIM managed it after that sign-in; otherwise removed members would regain it.
  */
 
+import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { SharedStreams } from '../../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../../storage/store.js';
-import { MultiMap } from '../../../../unit/multi-map.js';
 import { Memberships } from './memberships.js';
 import {
   type FormerName,

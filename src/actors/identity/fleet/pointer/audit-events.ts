@@ -1,5 +1,5 @@
 /** Audit events for the release pointer. */
-import type { AuditEventTable } from '../../../../unit/audit-event-kinds.js';
+import type { AuditEventTable } from '../../../../writes/audit-event-kinds.js';
 
 export const pointerAuditEvents = {
   'release-pointer.accepted': {
@@ -27,6 +27,6 @@ export const pointerAuditEvents = {
   },
 } as const satisfies AuditEventTable;
 
-declare module '../../../../unit/audit-event-kinds.js' {
+declare module '../../../../writes/audit-event-kinds.js' {
   interface AuditEventKinds extends Readonly<typeof pointerAuditEvents> {}
 }

@@ -1,14 +1,14 @@
 /** `halo fleet keygen | sign-pointer`. Neither contacts a server. */
 import { resolve } from 'node:path';
-import { systemClock } from '../../../../runtime/time/clock.js';
-import { type Call, type CommandSpec, Offline } from '../../../../terminal/command.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
+import { type Call, type CommandSpec, Offline } from '../../../../command-line/command.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
 import {
   parseDurationMs,
   parsePath,
   parseWholeNumber,
-} from '../../../../terminal/option-values.js';
-import { keygenCommand } from '../../../../terminal/signing-key.js';
+} from '../../../../command-line/option-values.js';
+import { keygenCommand } from '../../../../command-line/signing-key.js';
+import { systemClock } from '../../../../runtime/time/clock.js';
 import { POINTER_LIFETIME_MAX_MS, type PointerClaims, pointerClaims } from './schemas.js';
 
 const DURATION = { minMs: 1_000, maxMs: POINTER_LIFETIME_MAX_MS };

@@ -1,8 +1,8 @@
 /** Accepts, rejects and discards release pointers, on a batch's draft. */
 import { hash } from 'node:crypto';
 import { timeText } from '../../../../runtime/time/instant.js';
-import { SERVER } from '../../../../unit/audit-event-kinds.js';
-import type { Unit } from '../../../../unit/unit.js';
+import { SERVER } from '../../../../writes/audit-event-kinds.js';
+import type { Unit } from '../../../../writes/unit-of-work.js';
 import { type FleetState, fetchStateRecord, pointerRecord } from '../state.js';
 import { type Fetched, type FetchFailure, type SignedPointer, UNREACHABLE } from './contract.js';
 import type { FetchState, StoredPointer } from './record.js';

@@ -4,7 +4,7 @@ import { CodedError } from '../../../../runtime/failure.js';
 import { untilAborted } from '../../../../runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED } from '../../../../runtime/leases/thread-terms.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import type { AcceptedSettings } from '../../../../unit/accepted-settings.js';
+import type { AcceptedSettings } from '../../../../writes/accepted-settings.js';
 import { CONTROLLER_DEFAULTS, type ControllerTiming } from '../../../control/releases/options.js';
 import { fleet } from '../contract.js';
 import { postureFile } from '../settings.js';

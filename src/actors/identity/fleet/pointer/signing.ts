@@ -1,8 +1,8 @@
 /** The work of `halo fleet sign-pointer`. It is loaded only by that command. */
-import type { CommandOutput, Output } from '../../../../terminal/command.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import { othersCanRead } from '../../../../terminal/private-file.js';
-import { readPrivateKey, writeSignedFile } from '../../../../terminal/signing-key.js';
+import type { CommandOutput, Output } from '../../../../command-line/command.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import { othersCanRead } from '../../../../command-line/private-file.js';
+import { readPrivateKey, writeSignedFile } from '../../../../command-line/signing-key.js';
 import { signPointer } from './jws.js';
 import { POINTER_BYTES_MAX, type PointerClaims } from './schemas.js';
 

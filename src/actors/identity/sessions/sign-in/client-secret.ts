@@ -1,6 +1,7 @@
 /** Reads the `--oidc-client-secret-file`. */
+
+import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { CodedError } from '../../../../runtime/failure.js';
-import { readText, whyUnreadable } from '../../../../terminal/private-file.js';
 
 /** In quotes it would be another secret, which the provider does not know. */
 const QUOTED = /^(["'`]).*\1$/;

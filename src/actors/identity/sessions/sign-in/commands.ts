@@ -1,8 +1,8 @@
 /** `halo login-link`. */
 
-import type { Api } from '../../../../terminal/api.js';
-import type { CommandSpec } from '../../../../terminal/command.js';
-import { readAs } from '../../../../terminal/read-response.js';
+import type { Api } from '../../../../command-line/api.js';
+import type { CommandSpec } from '../../../../command-line/command.js';
+import { readAs } from '../../../../command-line/read-response.js';
 import { loginLink } from './schemas.js';
 
 export const LOGIN_LINK_COMMAND: CommandSpec = {

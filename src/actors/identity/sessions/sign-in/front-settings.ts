@@ -1,5 +1,5 @@
 /** The sign-in settings that are passed to HTTP threads. */
-import type { Keyring } from '../../../../evidence/keyring.js';
+import type { Keyring } from '../../../../audit-format/keyring.js';
 import { readClientSecret } from './client-secret.js';
 import type { SignInOptions } from './options.js';
 import { SIGN_IN_KEY_LABEL } from './seal.js';

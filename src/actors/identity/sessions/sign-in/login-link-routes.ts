@@ -1,6 +1,7 @@
 /** Single-use sign-in links, for trying Halos without an identity provider. */
 
 import { optional } from 'superstruct';
+import { digestOf, isWellFormedSecret, mintSecret } from '../../../../credentials/secrets.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { defineRoute, type Route, requirePermanentAdmin } from '../../../../http/routes/route.js';
 import {
@@ -12,7 +13,6 @@ import {
   userName,
 } from '../../../../http/schema/schema.js';
 import { refused } from '../../../../runtime/problem.js';
-import { digestOf, isWellFormedSecret, mintSecret } from '../../../../unit/secrets.js';
 import { directoryProblems } from '../../directory/problems.js';
 import { sessionProblems } from '../problems.js';
 import { signedInCookies } from './cookies.js';

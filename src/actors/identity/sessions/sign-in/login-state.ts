@@ -3,9 +3,9 @@
  * encrypted, as `state`, so that anonymous visits write nothing to storage.
  */
 
+import { digestOf } from '../../../../credentials/secrets.js';
 import type { Random } from '../../../../runtime/random.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import { digestOf } from '../../../../unit/secrets.js';
 import { browserCookie, type CookieScope, hostCookie } from './cookies.js';
 import type { Seal } from './seal.js';
 

@@ -1,13 +1,13 @@
 /** Parses the sign-in options of `serve` into one consistent value. */
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import type { GivenOptions, OptionSpec } from '../../../../terminal/option-table.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '../../../../command-line/option-table.js';
 import {
   formatDuration,
   isLoopback,
   type ListenAddress,
   parseDurationMs,
   parsePath,
-} from '../../../../terminal/option-values.js';
+} from '../../../../command-line/option-values.js';
 
 /** Everything about one identity provider. */
 export interface ProviderOptions {

@@ -3,13 +3,13 @@
  * the browser, and sessions belong to their actor.
  */
 
+import { digestOf } from '../../../../credentials/secrets.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { Random } from '../../../../runtime/random.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import { digestOf } from '../../../../unit/secrets.js';
 import { COOKIE_NAMES } from '../authentication-cookies.js';
 import {
   type SignIn as SessionSignIn,

@@ -1,11 +1,11 @@
 /** `halo budget holds | release | purge`. */
-import type { Api } from '../../../../terminal/api.js';
-import type { CommandOutput, CommandSpec } from '../../../../terminal/command.js';
-import { type Column, factsText, tableText } from '../../../../terminal/console.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../../terminal/pages.js';
-import { type Received, readAs } from '../../../../terminal/read-response.js';
-import { reasonOf } from '../../../../terminal/reason-option.js';
+import type { Api } from '../../../../command-line/api.js';
+import type { CommandOutput, CommandSpec } from '../../../../command-line/command.js';
+import { type Column, factsText, tableText } from '../../../../command-line/console.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import { itemsOf, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
+import { type Received, readAs } from '../../../../command-line/read-response.js';
+import { reasonOf } from '../../../../command-line/reason-option.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
 import { amountText, budgetPath } from './cli-output.js';
 

@@ -1,10 +1,10 @@
 /** CLI output for budgets. */
 
-import { type Api, ApiError } from '../../../../terminal/api.js';
-import type { CommandOutput } from '../../../../terminal/command.js';
-import { type Column, factsText, tableText } from '../../../../terminal/console.js';
-import { itemsOf } from '../../../../terminal/pages.js';
-import { type Received, readAs } from '../../../../terminal/read-response.js';
+import { type Api, ApiError } from '../../../../command-line/api.js';
+import type { CommandOutput } from '../../../../command-line/command.js';
+import { type Column, factsText, tableText } from '../../../../command-line/console.js';
+import { itemsOf } from '../../../../command-line/pages.js';
+import { type Received, readAs } from '../../../../command-line/read-response.js';
 import { dollarsText } from '../dollars.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
 

@@ -1,15 +1,15 @@
 /** The `halo budget` commands. */
 
+import type { Api } from '../../../../command-line/api.js';
+import type { CommandSpec, Output, ServerCommand } from '../../../../command-line/command.js';
+import { UsageError } from '../../../../command-line/exit-codes.js';
+import type { GivenOptions } from '../../../../command-line/option-table.js';
+import { parseDurationMs } from '../../../../command-line/option-values.js';
+import { readAs } from '../../../../command-line/read-response.js';
+import { reasonOf } from '../../../../command-line/reason-option.js';
+import { isUnknownUser, warnOfUnknownUser } from '../../../../command-line/unknown-user.js';
 import { systemClock } from '../../../../runtime/time/clock.js';
 import { instantMs, isInstant } from '../../../../runtime/time/instant.js';
-import type { Api } from '../../../../terminal/api.js';
-import type { CommandSpec, Output, ServerCommand } from '../../../../terminal/command.js';
-import { UsageError } from '../../../../terminal/exit-codes.js';
-import type { GivenOptions } from '../../../../terminal/option-table.js';
-import { parseDurationMs } from '../../../../terminal/option-values.js';
-import { readAs } from '../../../../terminal/read-response.js';
-import { reasonOf } from '../../../../terminal/reason-option.js';
-import { isUnknownUser, warnOfUnknownUser } from '../../../../terminal/unknown-user.js';
 import { dollarsText, parseDollars, unitWarning } from '../dollars.js';
 import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';

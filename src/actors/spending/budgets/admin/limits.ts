@@ -1,6 +1,6 @@
 /** Administrative changes for one subject: limit overrides and usage adjustments. */
 import { refused } from '../../../../runtime/problem.js';
-import { actTime } from '../../../../unit/audit-event-kinds.js';
+import { actTime } from '../../../../writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
 import { type BudgetsDraft, found } from '../draft.js';
 import { budgetProblems } from '../problems.js';

@@ -1,5 +1,5 @@
 /** Shared by the SCIM routes: the base path and the caller. */
-import type { Party } from '../../../../../evidence/event.js';
+import type { Party } from '../../../../../audit-format/event.js';
 import type { Call, RouteCaller } from '../../../../../http/routes/route.js';
 import type { Base } from '../serialize.js';
 

@@ -1,0 +1,95 @@
+/**
+ * Records audit events for actors. An event is created while a batch is decided and goes into the
+ * same commit as the change it records (`Changes.evidence`); its ref can be returned as soon as
+ * that commit completes. Events are masked and size-limited here, before anything is stored.
+ */
+import { timingSafeEqual } from 'node:crypto';
+import type { JsonObject } from '../audit-format/canonical-json.js';
+import { encodeEvent, type Party } from '../audit-format/event.js';
+import { type Hmac, hmacSha256 } from '../audit-format/hmac.js';
+import type { Keyring, SigningKey } from '../audit-format/keyring.js';
+import type { Masking } from '../audit-format/masking.js';
+import type { Random } from '../runtime/random.js';
+import type { Clock } from '../runtime/time/clock.js';
+import { newRef } from '../storage/chain-linker.js';
+import type { EvidenceEvent } from '../storage/evidence-store.js';
+
+/** What a recorder refuses an event with. */
+export type EvidenceCode = 'evidence_too_large' | 'evidence_invalid';
+
+/** Who did what, at which time of the store's clock. */
+export interface Attribution {
+  /** Such as `device.revoked`. */
+  readonly kind: string;
+  readonly by: Party;
+  /** ms since the Unix epoch on the store's clock. */
+  readonly atMs: number;
+  readonly data: JsonObject;
+}
+
+/** Makes the events of one thread's actors. */
+export interface EvidenceRecorder {
+  /**
+   * A masked, bounded and encoded event under a fresh ref. Throws `CodedError` `evidence_too_large`
+   * or `evidence_invalid`.
+   */
+  event(act: Attribution): EvidenceEvent;
+  /**
+   * A text as it may stand outside of evidence, in records and rows: without what the profile masks
+   * in a field of that name.
+   */
+  mask(field: string, text: string): string;
+  /** Masks an object as if it were the data of an event. */
+  maskData(data: Readonly<Record<string, unknown>>): JsonObject;
+  /**
+   * HMAC-SHA256 behind the id of its key, by which something is recognised again on any replica
+   * without being kept. `label` keeps purposes apart.
+   */
+  hmac(label: string, text: string): string;
+  /** Whether that is the HMAC of the text by any held key, in constant time. */
+  isHmac(label: string, text: string, hmac: string): boolean;
+}
+
+/** The recorder of a process that holds these keys. */
+export function evidenceRecorder(options: {
+  readonly keyring: Keyring;
+  readonly masking: Masking;
+  readonly clock: Clock;
+  readonly random: Random;
+}): EvidenceRecorder {
+  const { keyring, masking, clock, random } = options;
+  // All events of a batch have one time.
+  let time = { atMs: Number.NaN, text: '' };
+  const timeOf = (atMs: number): string => {
+    if (atMs !== time.atMs) time = { atMs, text: new Date(atMs).toISOString() };
+    return time.text;
+  };
+  // Deriving a secret costs five times as much as using it; there is one for each key and label.
+  const hmacs = new Map<string, Hmac>();
+  const hmacBy = (key: SigningKey, label: string, text: string): string => {
+    const name = `${key.id}/${label}`;
+    const hmac = hmacs.get(name) ?? hmacSha256(key.derive(label));
+    hmacs.set(name, hmac);
+    return `${key.id}.${hmac(text)}`;
+  };
+  return {
+    event: ({ kind, by, atMs, data }) => {
+      const ref = newRef(random, clock);
+      const draft = { ref, kind, at: timeOf(atMs), by, data };
+      return { ref, text: encodeEvent(draft, masking) };
+    },
+    mask: (field, text) => {
+      const { value } = masking.mask({ [field]: text }, 'data');
+      return (value as Readonly<Record<string, string>>)[field] ?? '';
+    },
+    maskData: (data) => masking.mask(data, 'data').value as JsonObject,
+    hmac: (label, text) => hmacBy(keyring.current, label, text),
+    isHmac: (label, text, hmac) => {
+      const key = keyring.find(hmac.split('.')[0] ?? '');
+      if (key === undefined) return false;
+      const expected = Buffer.from(hmacBy(key, label, text));
+      const given = Buffer.from(hmac);
+      return expected.length === given.length && timingSafeEqual(expected, given);
+    },
+  };
+}

@@ -1,0 +1,249 @@
+/**
+ * Builds a stream-following actor from its contract, state, read handlers and write handlers. A
+ * contract call without a handler does not compile.
+ */
+
+import type {
+  ActorContext,
+  ActorDefinition,
+  ActorHandlers,
+  Escalate,
+  WriteAsk,
+} from '../runtime/actors/actor.js';
+import {
+  type ActorContract,
+  type AnswerOf,
+  type BroadcastOf,
+  isWriteOf,
+  type KindsOf,
+  type PayloadOf,
+} from '../runtime/actors/contract.js';
+import { CodedError, type Failure } from '../runtime/failure.js';
+import type { Fence, UnderTerm } from '../runtime/leases/lease.js';
+import type { Log } from '../runtime/log/log.js';
+import { StreamActor } from '../runtime/streams/stream-actor.js';
+import type { Overlay, ReadView, StreamBehavior } from '../runtime/streams/stream-behavior.js';
+import type { RowKey, Store } from '../storage/store.js';
+import type { AcceptedSettings } from './accepted-settings.js';
+import type { EvidenceRecorder } from './audit-recorder.js';
+import { withAuditRef } from './audited-response.js';
+import { type Idempotency, idempotencyKvKeys, stillInProgress } from './idempotency.js';
+import type { StorageTypes } from './storage-types.js';
+import { Unit } from './unit-of-work.js';
+
+/** What every such actor is given; what else it needs, it asks for itself. */
+export interface StreamEnvironment {
+  readonly store: Store;
+  readonly log: Log;
+  readonly evidence: EvidenceRecorder;
+}
+
+/** Of a stream with a file in the policy directory. */
+export interface SettledEnvironment extends StreamEnvironment {
+  readonly settings: AcceptedSettings;
+}
+
+/** A read that every such actor answers, after a catch-up as for any: for hints of others. */
+export const CATCH_UP = 'catchUp';
+
+/** Answers one read from the state: at once, later, with a refusal, or by way of a write. */
+export type Reads<C extends ActorContract, State> = {
+  readonly [Kind in KindsOf<C, 'read'>]: (
+    state: State,
+    payload: PayloadOf<C, Kind>,
+    view: ReadView<StorageTypes>,
+  ) => AnswerOf<C, Kind> | Failure | Escalate | Promise<AnswerOf<C, Kind> | Failure>;
+};
+
+/**
+ * Decides one write on a batch's draft. Throws a `CodedError` to refuse it, and changes the draft
+ * only after it can no longer throw.
+ */
+export type Decide<Draft, Payload, Answer> = (draft: Draft, payload: Payload) => Answer;
+
+/** A write on documents: these are locked before there are any, and it looks at no others. */
+export interface DocumentWrite<Draft, Payload, Answer, Settings> {
+  readonly rows: (payload: Payload, settings: Settings) => readonly RowKey[];
+  readonly decide: Decide<Draft, Payload, Answer>;
+}
+
+/** How each write is decided. */
+export type Writes<C extends ActorContract, Draft, Settings = undefined> = {
+  readonly [Kind in KindsOf<C, 'write'>]:
+    | Decide<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>>
+    | DocumentWrite<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>, Settings>;
+};
+
+/** What is the actor's own; what is optional is as in `StreamBehavior`. */
+export interface StreamParts<C extends ActorContract, State, Draft, Settings = undefined>
+  extends Pick<
+    StreamBehavior<State, StorageTypes>,
+    | 'follows'
+    | 'shares'
+    | 'emptyState'
+    | 'apply'
+    | 'prefetch'
+    | 'ahead'
+    | 'background'
+    | 'due'
+    | 'close'
+    | 'problem'
+    | 'inspect'
+  > {
+  /** Streams that it appends to; default: those that it follows. */
+  readonly appendsTo?: readonly string[];
+  readonly reads: Reads<C, State>;
+  /** Read once for each batch, so that its rows and its decisions go by the same ones. */
+  readonly settings?: () => Settings;
+  /** What a batch is decided on: the state, seen through the unit. */
+  readonly draft: (state: State, unit: Unit, settings: Settings) => Draft;
+  readonly writes: Writes<C, Draft, Settings>;
+  /** What deciding reads under the lock beside `rows` of writes and those of idempotent calls. */
+  readonly needs?: (batch: readonly WriteAsk[], state: State) => StorageTypes['needs'];
+  /** Called when a whole batch is decided: for what its decisions change together. */
+  readonly decided?: (draft: Draft) => void;
+  /** See `StreamBehavior.broadcast`. */
+  readonly broadcast?: (
+    state: State,
+    view: ReadView<StorageTypes>,
+    routine: boolean,
+  ) => BroadcastOf<C> | undefined;
+  /** Called after a draft's commit, for what is not in the store. Must not throw. */
+  readonly committed?: (draft: Draft) => void;
+}
+
+/** After a storage outage, an idle actor keeps its replica unready until its next catch-up read. */
+const BACKGROUND_PERIOD_MAX_MS = 2_000;
+
+/** The actor for a host. `parts` is called at the start and after every crash. */
+export function streamActor<C extends ActorContract, State, Draft, Settings = undefined>(
+  contract: C,
+  environment: StreamEnvironment,
+  parts: (context: ActorContext) => StreamParts<C, State, Draft, Settings>,
+  bounds: ActorDefinition['bounds'] = {},
+): ActorDefinition {
+  const { store, log } = environment;
+  if ((bounds.backgroundPeriodMs ?? 0) > BACKGROUND_PERIOD_MAX_MS) {
+    throw new RangeError(`The background period of ${contract.name} would delay recovery.`);
+  }
+  return {
+    name: contract.name,
+    isWrite: isWriteOf(contract),
+    bounds,
+    create: (context): ActorHandlers => {
+      const behavior = behaviorOf(contract, environment, parts(context));
+      return new StreamActor<State, StorageTypes>(contract.name, behavior, store, log, context);
+    },
+  };
+}
+
+function behaviorOf<C extends ActorContract, State, Draft, Settings>(
+  contract: C,
+  { evidence }: StreamEnvironment,
+  parts: StreamParts<C, State, Draft, Settings>,
+): StreamBehavior<State, StorageTypes> {
+  const { reads, writes, follows, appendsTo = follows } = parts;
+  const hinted = contract.facts.hints === undefined ? [] : [contract.facts.hints];
+  const answers = reads as unknown as Readonly<Record<string, AnyRead<State> | undefined>>;
+  const decisions = writes as unknown as Readonly<
+    Record<string, AnyWrite<Draft, Settings> | undefined>
+  >;
+  let settings = undefined as Settings;
+  return {
+    follows,
+    writes: appendsTo,
+    shares: parts.shares ?? [],
+    emptyState: (views) => parts.emptyState(views),
+    apply: (state, record) => parts.apply(state, record),
+    read: (state, kind, payload, view) => {
+      if (kind === CATCH_UP) return true;
+      const answer = answers[kind];
+      if (answer === undefined) throw unknownKind(contract, kind);
+      return answer(state, payload, view);
+    },
+    commitGroup: (ask) => termName(fenceOf(contract, ask)),
+    needs: (batch, state) => {
+      settings = parts.settings?.() as Settings;
+      const { kv = [], rows = [], ...others } = parts.needs?.(batch, state) ?? {};
+      const all = [...rows];
+      for (const { kind, payload } of batch) {
+        const write = decisions[kind];
+        if (typeof write === 'object') all.push(...write.rows(payload, settings));
+      }
+      const fence = batch[0] && fenceOf(contract, batch[0]);
+      const keys = [...kv, ...idempotencyKvKeys(batch)];
+      return { rows: all, kv: keys, ...others, ...(fence && { fence }) };
+    },
+    overlay: (state, locked): Overlay<StorageTypes> => {
+      const unit = new Unit(locked, evidence, hinted);
+      const draft = parts.draft(state, unit, settings);
+      return {
+        decide: (kind, payload) => {
+          const write = decisions[kind];
+          if (write === undefined) throw unknownKind(contract, kind);
+          const decide = typeof write === 'object' ? write.decide : write;
+          unit.beginWrite();
+          const { idempotency } = (payload ?? {}) as { readonly idempotency?: Idempotency };
+          const answer = contract.calls[kind]?.facts.replaysItself
+            ? decide(draft, payload)
+            : unit.once(idempotency, () => decide(draft, payload));
+          return withAuditRef(payload, answer, unit.auditRef);
+        },
+        changes: () => {
+          parts.decided?.(draft);
+          return unit.changes();
+        },
+        committed: () => parts.committed?.(draft),
+      };
+    },
+    ...hooksOf(parts),
+    expired: stillInProgress,
+    revokes: (kind) => contract.calls[kind]?.facts.revokes === true,
+  };
+}
+
+/** The parts that pass to the behavior unchanged. */
+function hooksOf<C extends ActorContract, State, Draft, Settings>(
+  parts: StreamParts<C, State, Draft, Settings>,
+): Pick<StreamBehavior<State, StorageTypes>, Hook> {
+  return {
+    prefetch: (batch) => parts.prefetch?.(batch),
+    ...(parts.ahead === undefined ? {} : { ahead: (ask) => parts.ahead?.(ask) }),
+    background: async (state) => parts.background?.(state),
+    due: (state, storeTimeMs) => parts.due?.(state, storeTimeMs) ?? [],
+    broadcast: (state, view, routine) => parts.broadcast?.(state, view, routine),
+    close: async () => parts.close?.(),
+    problem: () => parts.problem?.(),
+    inspect: (state) => parts.inspect(state),
+  };
+}
+
+function fenceOf({ calls }: ActorContract, { kind, payload }: WriteAsk): Fence | undefined {
+  return calls[kind]?.facts.fenced ? (payload as UnderTerm).fence : undefined;
+}
+
+/** Each term gets its own commits, so a deposed leader's write cannot fail any other. */
+function termName(fence: Fence | undefined): string {
+  return fence === undefined ? '' : `${fence.lease} ${fence.holder} ${fence.token}`;
+}
+
+type Hook =
+  | 'prefetch'
+  | 'ahead'
+  | 'background'
+  | 'due'
+  | 'broadcast'
+  | 'close'
+  | 'problem'
+  | 'inspect';
+type AnyRead<State> = (state: State, payload: unknown, view: ReadView<StorageTypes>) => unknown;
+type AnyWrite<Draft, Settings> =
+  | Decide<Draft, unknown, unknown>
+  | DocumentWrite<Draft, unknown, unknown, Settings>;
+
+function unknownKind({ name }: ActorContract, kind: string): CodedError {
+  return new CodedError(
+    'internal_error',
+    `The actor ${name} has no handler for message kind ${kind}.`,
+  );
+}

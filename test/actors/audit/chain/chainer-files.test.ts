@@ -1,0 +1,76 @@
+/** The audit chainer on files, where what is recorded is chained in its own commit. */
+import t, { type Test } from 'tap';
+import { evidenceProblems } from '../../../../src/actors/audit/chain/metrics.js';
+import { KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '../../../../src/audit-format/format.js';
+import { systemRandom } from '../../../../src/runtime/random.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import type { DirectLinker } from '../../../../src/storage/chain-linker.js';
+import {
+  checkpointsInMemory,
+  type PublishedCheckpoints,
+} from '../../../../src/storage/published-checkpoints.js';
+import type { Store } from '../../../../src/storage/store.js';
+import { StoreError } from '../../../../src/storage/store-error.js';
+import { codeOf, until } from '../../../fixtures/postgres/stores.js';
+import {
+  type ChainingReplica,
+  evidenceParts,
+  newSigningKeyPem,
+  openChainer,
+} from '../../../fixtures/replicas/chaining-replica.js';
+import { openInProcess } from '../../../fixtures/replicas/file-store-in-process.js';
+
+const by = { type: 'admin', id: 'ada' };
+
+async function open(
+  t: Test,
+  published: PublishedCheckpoints,
+  prepare: (store: Store) => void = () => undefined,
+): Promise<ChainingReplica> {
+  const parts = evidenceParts(newSigningKeyPem(), systemClock, systemRandom);
+  const files = openInProcess(t.testdir(), { linker: parts.store.linker as DirectLinker });
+  t.teardown(() => files.close());
+  const environment = { clock: systemClock, random: systemRandom, parts, published };
+  const store = files.connect();
+  prepare(store);
+  return openChainer(t, { store, ...environment });
+}
+
+async function kinds({ audit }: ChainingReplica): Promise<string[]> {
+  const records = await audit.records({ afterSeq: -1, limit: 10 });
+  return records.map(({ text }) => (JSON.parse(text) as { kind: string }).kind);
+}
+
+t.test(
+  'behind a lost checkpoint nothing is recorded until somebody accepts the loss',
+  async (t) => {
+    const published = checkpointsInMemory([{ seq: 999, hash: 'a'.repeat(64) }]);
+    const one = await open(t, published);
+    t.notOk(one.allowed());
+    t.match(evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
+    t.equal(await codeOf(() => one.audit.checkpoint({ by })), 'chain_rewound');
+    t.same(await kinds(one), []);
+    await one.audit.acceptRestore({ by });
+    t.ok(one.allowed());
+    t.same(evidenceProblems(one.host.snapshots()), []);
+    t.same(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
+  },
+);
+
+t.test('what stopped the chain is told as long as it does, and no longer', async (t) => {
+  let isAway = false;
+  const one = await open(t, checkpointsInMemory(), (store) => {
+    const { evidence } = store;
+    const head = evidence.head.bind(evidence);
+    Object.assign(evidence, {
+      head: async () => {
+        if (isAway) throw new StoreError('store_unavailable', 'The disk is away.');
+        return head();
+      },
+    });
+  });
+  isAway = true;
+  await until('it is told', () => /The disk is away/.test(String(one.facts()['stopped'])));
+  isAway = false;
+  await until('all is well again', () => one.facts()['stopped'] === '');
+});

@@ -1,0 +1,115 @@
+/** `halo audit tail | export` on the data itself, where no server runs or none is asked. */
+import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
+import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Ran, runCommand } from '../../../fixtures/programs/halo-program.js';
+import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+
+const halo = (...args: readonly string[]): Promise<Ran> => runCommand('halo', 'audit', ...args);
+
+async function verdict(path: string): Promise<{ status: string; records: number }> {
+  return JSON.parse((await runCommand('halo-verify', path, '--json')).out);
+}
+
+function kinds(out: string): string[] {
+  return out
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line).kind);
+}
+
+t.test('a data directory is read while no server has it', async (t) => {
+  const installation = newInstallation();
+  const dataDir = join(installation.directory, 'data');
+  const place = ['--data-dir', dataDir];
+  const key = ['--signing-key-file', installation.keyFile];
+  const file = join(installation.directory, 'chain.jsonl');
+  const server = await HaloServer.start(installation, place);
+  t.teardown(() => server.stop('SIGKILL'));
+  await server.enrol();
+  for (const command of [['tail'], ['export', file]]) {
+    const { code, err } = await halo(...command, ...place);
+    t.equal(code, 3, 'refused beside a server');
+    t.match(err, /is using the data directory .* Omit --data-dir to call that server/);
+  }
+  await server.stop();
+
+  const tail = await halo('tail', '-n', '2', '--json', ...place);
+  t.strictSame([tail.code, kinds(tail.out)], [0, ['device.enrolled', 'server.stopped']], tail.err);
+  const one = await halo('tail', '--kind', 'device.enrolled', ...place);
+  t.match(one.out, /^ +\d+ {2}\S+Z {2}device\.enrolled {2}.*\n$/);
+  t.equal((await halo('tail', '--follow', ...place)).code, 2, 'nobody else writes there');
+
+  const unsigned = await halo('export', file, ...place);
+  t.equal(unsigned.code, 0);
+  t.match(unsigned.err, /without a signing key the export has no final checkpoint/);
+  t.match(await verdict(file), { status: 'incomplete', records: 5 }, 'all of it, and no end');
+
+  const signed = await halo('export', file, ...place, ...key, '--json');
+  t.match(JSON.parse(signed.out), { file, records: 6, endsInCheckpoint: true });
+  t.match(await verdict(file), { status: 'verified', records: 6 });
+  const published = JSON.parse(readFileSync(join(dataDir, 'published-checkpoints.json'), 'utf8'));
+  t.equal(published.checkpoints.at(-1).seq, 5, 'what was given out binds the server too');
+  const standard = await halo('export', '-', ...place, ...key);
+  t.equal(kinds(standard.out).length, 7, 'nothing but the chain is written there');
+
+  const again = await HaloServer.start(installation, place);
+  t.match((await again.admin('GET', '/api/v1/audit?tail=1')).json.items, [{ seq: 7 }]);
+  await again.stop();
+});
+
+t.test('a directory without evidence stays as it is', async (t) => {
+  const dir = t.testdir({ empty: {} });
+  for (const name of ['empty', 'missing']) {
+    const { code, err } = await halo('tail', '--data-dir', join(dir, name));
+    t.strictSame([code, /check that it is a data directory/.test(err)], [1, true]);
+  }
+  t.strictSame(readdirSync(join(dir, 'empty')), []);
+  const key = ['--signing-key-file', 'x'];
+  t.equal((await halo('export', 'x', ...key)).code, 2, 'a server has its own key');
+});
+
+t.test('a database is read beside servers, and without any', async (t) => {
+  const { installation, database, servers, stop } = await startHaloCluster(2);
+  t.teardown(stop);
+  const path = (name: string): string => join(installation.directory, name);
+  const urlFile = (name: string, url: string): string[] => {
+    writeFileSync(path(name), url);
+    chmodSync(path(name), 0o600);
+    return ['--database-url-file', path(name)];
+  };
+  const place = urlFile('command.url', database.url);
+  const key = ['--signing-key-file', installation.keyFile];
+  mkdirSync(path('out'));
+  const file = path('out/chain.jsonl');
+
+  const following = halo('tail', '-n', '1', '--follow', '--for', '6s', '--json', ...place);
+  await servers[0]?.enrol();
+  t.match((await following).out, /"kind":"device.enrolled"/, 'what is chained meanwhile');
+  const beside = await halo('export', file, ...place, ...key);
+  t.equal(beside.code, 0, beside.err);
+  t.equal((await verdict(file)).status, 'verified');
+
+  const release = await holdDrains(t, database.url);
+  await servers[0]?.enrol('bea');
+  await Promise.all(servers.map((server) => server.stop('SIGKILL')));
+  const waiting = await halo('export', file, ...place);
+  t.match(waiting.err, /halo: 2 more events are waiting to be chained\n/);
+  await release();
+  const whole = await halo('export', file, ...place, ...key);
+  t.strictSame([whole.code, whole.err], [0, '']);
+  t.match(readFileSync(file, 'utf8'), /"user":"bea"/, 'chained by the command itself');
+  t.equal((await verdict(file)).status, 'verified');
+  t.strictSame(readdirSync(path('out')), ['chain.jsonl']);
+
+  await database.sql("CREATE ROLE auditor LOGIN PASSWORD 'reads'");
+  await database.sql('GRANT SELECT ON ALL TABLES IN SCHEMA public TO auditor');
+  const url = new URL(database.url);
+  url.username = 'auditor';
+  url.password = 'reads';
+  const auditor = await halo('export', file, ...urlFile('auditor.url', url.href));
+  t.equal(auditor.code, 0, `who may only read can: ${auditor.err}`);
+  t.match(await verdict(file), { status: 'verified' }, 'it ended in a checkpoint already');
+});

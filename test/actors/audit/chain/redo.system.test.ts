@@ -1,0 +1,96 @@
+/** After a restore `halo audit redo` shuts out again who was shut out after the backup. */
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { runCommand } from '../../../fixtures/programs/halo-program.js';
+import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+
+const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
+
+/** In which a role can be asked for. */
+function policyFolder(parent: string): string {
+  const folder = join(parent, 'policies');
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'requests.yaml'), 'requests: [{kind: role, item: viewer}]');
+  return folder;
+}
+
+/** Resolves with the request's id. */
+async function giveRole(server: HaloServer, user: string): Promise<string> {
+  const asked = { user, kind: 'role', item: 'viewer', reason: 'r' };
+  const { id } = (await server.admin('POST', '/api/v1/requests', asked)).json;
+  const approve = { token: BOSS_TOKEN, body: { reason: 'r' } };
+  await server.call('POST', `/api/v1/requests/${id}/approve`, approve);
+  return id;
+}
+
+t.test('what a restore has undone is done again by an export', async (t) => {
+  const installation = newInstallation();
+  const folder = t.testdir();
+  const [dataDir, backup, file] = ['data', 'backup', 'evidence.jsonl'].map((name) =>
+    join(folder, name),
+  ) as [string, string, string];
+  appendFileSync(installation.tokenFile, `boss:${BOSS_TOKEN}\n`);
+  const options = ['--data-dir', dataDir, '--policy-dir', policyFolder(folder)];
+  const start = () => HaloServer.start(installation, options);
+  let server = await start();
+  t.teardown(() => server.stop('SIGKILL'));
+  const halo = async (...words: string[]) => {
+    const to = ['--url', server.url, '--token-file', installation.tokenFile];
+    const { code, out, err } = await runCommand('halo', ...words, ...to);
+    return { code, out, err };
+  };
+  const [lost, kept, carls] = [
+    await server.enrol('ann'),
+    await server.enrol('bob'),
+    await server.enrol('carl'),
+  ];
+  await halo('kill', 'agent', 'old', '--reason', 'r', '--yes');
+  const request = await giveRole(server, 'ann');
+  await server.stop();
+  cpSync(dataDir, backup, { recursive: true, filter: (name) => !name.endsWith('.sock') });
+
+  server = await start();
+  await halo('devices', 'revoke', lost.id, '--reason', 'lost on a train');
+  await halo('user', 'deprovision', 'carl', '--reason', 'he left');
+  await halo('kill', 'agent', 'rogue', '--reason', 'leaks', '--yes');
+  await halo('kill', 'agent', 'over', '--reason', 'r', '--expires-in', '1s', '--yes');
+  await halo('lift', 'agent', 'old');
+  await halo('request', 'end', request, '--reason', 'a mistake');
+  const late = await server.enrol('dora');
+  await halo('audit', 'export', file);
+  await server.stop();
+  rmSync(dataDir, { recursive: true });
+  cpSync(backup, dataDir, { recursive: true });
+  server = await start();
+  t.equal(await server.authenticate(lost.credential), 'in', 'the restore lets it in again');
+  writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
+  const dry = await halo('audit', 'redo', '--dry-run', file);
+  t.match(dry.out, `revoke ${lost.id}: would be done\n`);
+  t.equal(await server.authenticate(lost.credential), 'in', 'which changes nothing');
+  writeFileSync(file, Buffer.from(readFileSync(file, 'utf8'), 'utf16le'));
+  const { code, out } = await halo('audit', 'redo', file);
+  t.equal(code, 0, out);
+  for (const line of [
+    `revoke ${lost.id}: done`,
+    'deprovision carl: done',
+    'kill agent/rogue: done',
+    'lift agent/old: done',
+    'take role viewer from ann: done',
+    `${late.id} of dora: has to enrol again`,
+  ]) {
+    t.match(out, `${line}\n`);
+  }
+  t.notMatch(out, 'kill agent/over', 'an expired kill is none');
+  t.equal(await server.authenticate(lost.credential), 'device_revoked');
+  t.equal(await server.authenticate(carls.credential), 'device_revoked');
+  t.equal(await server.authenticate(kept.credential), 'in');
+  t.equal((await server.admin('GET', `/api/v1/requests/${request}`)).json.status, 'ended');
+  const { json } = await server.admin('GET', '/api/v1/kill-list');
+  t.same(
+    json.entries.map(({ id }: { id: string }) => id),
+    ['rogue'],
+  );
+  writeFileSync(file, 'a shopping list\n');
+  t.match(await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
+});

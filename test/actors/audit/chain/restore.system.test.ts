@@ -1,0 +1,59 @@
+/** Replicas forward their chain while the database under them goes back to an earlier state. */
+import t from 'tap';
+import { copyTables, STORE_TABLES } from '../../../fixtures/postgres/backup.js';
+import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+import { act } from '../fixtures/chained-acts.js';
+import {
+  allTaken,
+  chainOf,
+  cursorSaved,
+  DELIVERED_WITHIN_MS,
+  openSite,
+  sinksOf,
+} from '../fixtures/forwarding-site.js';
+
+for (const [what, tables] of [
+  ['with its cursors', STORE_TABLES],
+  ['without its cursors', STORE_TABLES.filter((table) => table !== 'halo_documents')],
+] as const) {
+  t.test(`a database restored ${what} is forwarded as it is then`, async (t) => {
+    const site = await openSite(t, { leaseTtl: '2s' });
+    const { servers, receiver, database } = site;
+    const [a, b] = servers as [HaloServer, HaloServer];
+    await act(a, 5);
+    await allTaken(t, site, receiver);
+    await cursorSaved(a);
+    const restore = await copyTables(database, tables);
+    await act(a, 90, 100);
+    await allTaken(t, site, receiver);
+    await cursorSaved(a);
+    const lost = receiver.records.length;
+    await restore();
+    // Of the one the newest evidence is gone, of the other it is not.
+    for (const [server, from] of [
+      [b, 200],
+      [a, 300],
+    ] as const) {
+      const acts = async (): Promise<boolean> =>
+        act(server, 3, from).then(
+          () => true,
+          () => false,
+        );
+      await eventually(acts, 30_000, 'the replica has replayed');
+      await act(server, 10, from + 10);
+    }
+    const isTaken = async (): Promise<boolean> => {
+      // What was done since is in the chain by then: without it nothing would be new.
+      const waiting = await database.sql('SELECT 1 FROM halo_evidence_outbox LIMIT 1');
+      const got = new Set(receiver.records.map(({ hash }) => hash));
+      return waiting.length === 0 && (await chainOf(site)).every(({ hash }) => got.has(hash));
+    };
+    await eventually(isTaken, DELIVERED_WITHIN_MS, 'the chain as it is now is delivered');
+    t.ok((await chainOf(site)).length < lost, 'although it is shorter than what was lost');
+    await cursorSaved(a);
+    const [status] = await sinksOf(a);
+    t.match(status, { lastError: null, lagRecords: 0 });
+    // A cursor that was restored with the chain may simply be gone on from.
+    if (what === 'without its cursors') t.not(status?.restored, null, 'and it is said');
+  });
+}

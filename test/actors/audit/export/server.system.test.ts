@@ -1,0 +1,183 @@
+/** Replicas on one PostgreSQL that forward their chain: leaders die, receivers misbehave. */
+import { createHmac } from 'node:crypto';
+import t from 'tap';
+import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+import { act } from '../fixtures/chained-acts.js';
+import { allTaken, open, openSite, SECRET, sinksOf } from '../fixtures/forwarding-site.js';
+import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
+
+const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
+
+/** Which server holds the sink's lease, by its replica's id. */
+async function leaderOf(site: HaloCluster, sink = 'siem'): Promise<HaloServer | undefined> {
+  const alive = site.servers.filter((server) => !server.exited);
+  for (const server of alive) {
+    const { json } = await server.admin('GET', '/v1/status');
+    const leases = json.leases as { lease: string; isLeader: boolean }[];
+    const isLeader = leases.some((one) => one.lease === `audit-export-${sink}` && one.isLeader);
+    if (isLeader) return server;
+  }
+  return undefined;
+}
+
+async function metric(server: HaloServer, name: string, sink: string): Promise<number> {
+  const text = await (await fetch(`${server.metricsUrl}/metrics`)).text();
+  return Number(new RegExp(`halo_audit_sink_${name}\\{sink="${sink}"\\} (\\d+)`).exec(text)?.[1]);
+}
+
+t.test('when the leader of a sink is killed the other replica goes on', async (t) => {
+  const site = await openSite(t, FAILOVER);
+  const { servers, receiver } = site;
+  receiver.delayMs = 50;
+  const [a, b] = servers as [HaloServer, HaloServer];
+  await act(a, 30);
+  await eventually(() => receiver.kept.length > 10, 30_000, 'it has begun');
+  const leader = (await leaderOf(site)) ?? a;
+  const other = leader === a ? b : a;
+  await leader.stop('SIGKILL');
+  await act(other, 30, 100);
+  await allTaken(t, site, receiver);
+  await eventually(async () => (await leaderOf(site)) === other, 30_000, 'the other one leads');
+  const [status] = await sinksOf(other);
+  t.match(status, { name: 'siem', lastError: null });
+  t.ok(status?.leader?.startsWith('rep_'));
+  const repeats = receiver.records.length - receiver.kept.length;
+  t.ok(repeats <= 10, `${repeats} came twice: a batch or two`);
+});
+
+t.test('a leader that was stopped past its lease moves no cursor when it goes on', async (t) => {
+  const site = await openSite(t, FAILOVER);
+  const { servers, receiver, database } = site;
+  const [a, b] = servers as [HaloServer, HaloServer];
+  await act(a, 5);
+  await allTaken(t, site, receiver);
+  const leader = (await leaderOf(site)) ?? a;
+  const other = leader === a ? b : a;
+  const cursor = async (): Promise<number> => {
+    const [row] = await database.sql("SELECT body FROM halo_documents WHERE kind = 'audit-sink'");
+    return (JSON.parse(String(row?.body)) as { seq: number }).seq;
+  };
+  // In the middle of a delivery that is answered only when the lease is long another's.
+  receiver.holds = true;
+  await act(other, 5, 50);
+  await eventually(() => receiver.underWay === 1, 20_000, 'a delivery is under way');
+  const before = await cursor();
+  leader.signal('SIGSTOP');
+  receiver.holds = false;
+  await act(other, 20, 100);
+  await eventually(async () => (await cursor()) > before + 20, 30_000, 'the other goes on');
+  const reached = await cursor();
+  leader.signal('SIGCONT');
+  receiver.answerHeld();
+  for (let look = 0; look < 20; look += 1) {
+    t.ok((await cursor()) >= reached, 'the cursor never goes back');
+    await act(other, 1, 200 + look);
+  }
+  await allTaken(t, site, receiver);
+  t.equal((await leader.call('GET', '/readyz')).status, 200, 'and the replica is well');
+  const repeats = receiver.records.length - receiver.kept.length;
+  t.ok(repeats <= 10, `${repeats} came twice: what was under way`);
+});
+
+t.test('when every replica stops in order nothing comes twice', async (t) => {
+  const site = await openSite(t);
+  const { servers, receiver } = site;
+  await act(servers[0] as HaloServer, 20);
+  await allTaken(t, site, receiver);
+  for (const server of servers) t.equal(await server.stop('SIGTERM'), 0);
+  const last = await site.add();
+  await act(last, 5, 50);
+  await allTaken(t, site, receiver);
+  t.equal(receiver.records.length, receiver.kept.length);
+});
+
+t.test('hashicorp/vault#5361: decisions go on while a sink swallows everything', async (t) => {
+  const site = await openSite(t);
+  const { servers, receiver } = site;
+  const [a, b] = servers as [HaloServer, HaloServer];
+  receiver.manner = 'swallow';
+  await act(a, 1);
+  await eventually(() => receiver.underWay === 1, 30_000, 'a delivery hangs');
+  const gateway = await a.admin('POST', '/api/v1/gateways', { name: 'edge' });
+  const request = {
+    principal: { type: 'Agent', id: 'writer' },
+    action: 'read',
+    resource: { type: 'Document', id: 'plan' },
+  };
+  let duringOneDelivery = 0;
+  for (let index = 0; index < 50; index += 1) {
+    await eventually(() => receiver.underWay === 1, 90_000, 'a delivery hangs');
+    const deliveries = receiver.calls.length;
+    const server = index % 2 === 0 ? a : b;
+    const token = gateway.json.token as string;
+    const answer = await server.call('POST', '/api/v1/decisions', { token, body: request });
+    t.equal(answer.status, 200, answer.text);
+    if (receiver.underWay === 1 && receiver.calls.length === deliveries) duringOneDelivery += 1;
+  }
+  // A delivery times out after 15 s, which can coincide with a decision.
+  t.ok(duringOneDelivery >= 45, `${duringOneDelivery} decisions returned while it hung`);
+  t.equal(receiver.taken.length, 0);
+  for (const server of servers) t.equal((await server.call('GET', '/readyz')).status, 200);
+  const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
+  await eventually(failed, 30_000, 'and it is said on every replica');
+  t.match((await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
+  receiver.manner = 200;
+  await allTaken(t, site, receiver);
+});
+
+t.test('a sink that refuses delays no other, and gets all when it takes again', async (t) => {
+  const [bad, good] = [await WebhookReceiver.start(), await WebhookReceiver.start()];
+  t.teardown(() => Promise.all([bad.close(), good.close()]));
+  bad.manner = 500;
+  const site = await open(t, [
+    { name: 'bad', url: bad.url },
+    { name: 'good', url: good.url },
+  ]);
+  const [a, b] = site.servers as [HaloServer, HaloServer];
+  for (const [manner, from] of [
+    [500, 0],
+    [404, 100],
+    [307, 200],
+  ] as const) {
+    bad.manner = manner;
+    const before = bad.calls.length;
+    await act(a, 10, from);
+    await eventually(() => bad.calls.length > before, 90_000, 'it is asked');
+    await allTaken(t, site, good);
+    t.equal(bad.taken.length, 0);
+  }
+  const [refused, fine] = await sinksOf(b);
+  t.match(refused, { name: 'bad', cursor: -1 });
+  t.ok((refused?.lastError?.attempts ?? 0) > 1);
+  t.match(fine, { name: 'good', lastError: null });
+  for (const server of site.servers) {
+    const lag = async (): Promise<number> => metric(server, 'lag_records', 'bad');
+    await eventually(async () => (await lag()) > 30, 20_000, 'the lag is a metric everywhere');
+  }
+  t.ok((await metric(a, 'errors_total', 'bad')) + (await metric(b, 'errors_total', 'bad')) > 1);
+  const delivered = await Promise.all(
+    site.servers.map((one) => metric(one, 'delivered_total', 'good')),
+  );
+  t.ok(delivered[0] === 0 || delivered[1] === 0, 'one replica forwards');
+  t.equal(Math.max(...delivered), good.records.length);
+  bad.manner = 204;
+  await allTaken(t, site, bad);
+});
+
+t.test('what a sink gets is signed, in lines, and named by its batch', async (t) => {
+  const site = await openSite(t);
+  const { servers, receiver } = site;
+  await act(servers[0] as HaloServer, 3);
+  await allTaken(t, site, receiver);
+  const { epoch } = (await (servers[0] as HaloServer).admin('GET', '/v1/status')).json;
+  for (const { headers, body } of receiver.taken) {
+    t.match(headers, { 'content-type': 'application/x-ndjson' });
+    const lines = body.split('\n').slice(0, -1);
+    const [first, last] = [lines[0], lines.at(-1)].map((line) => JSON.parse(line ?? '').seq);
+    t.equal(headers['x-halo-event-id'], `audit-siem-${epoch}-${first}-${last}`);
+    const signed = `${String(headers['x-halo-timestamp'])}.${body}`;
+    const signature = createHmac('sha256', SECRET).update(signed).digest('hex');
+    t.equal(headers['x-halo-signature'], `v1=${signature}`);
+  }
+});

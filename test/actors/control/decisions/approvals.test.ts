@@ -1,0 +1,243 @@
+/** What people say to decisions: the first word stays, and lets one request through once. */
+import t from 'tap';
+import { KillHistory } from '../../../../src/actors/control/decisions/kill-history.js';
+import type { Party } from '../../../../src/audit-format/event.js';
+import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { HALOS, policyFiles, SCHEMA } from '../../../fixtures/policy-files.js';
+import {
+  type Asking,
+  asking,
+  DEAR,
+  openDecidingReplicas,
+} from '../../../fixtures/replicas/decision-replica.js';
+import { codeOf } from '../../../fixtures/replicas/device-replica.js';
+
+keepAlive(t);
+
+const APPROVAL_TTL_MS = 1_800_000;
+
+t.test('what was said stays said after the approval has expired', async (t) => {
+  const { one, two, clock } = await openDecidingReplicas(t);
+  const asked = await Promise.all([0, 1, 2, 3].map(() => one.decisions.decide(asking(DEAR))));
+  const [approved, denied, redeemed, pending] = asked.map(({ ref }) => ref) as string[];
+  const by = adminParty('ann');
+  await one.decisions.approve({ ref: approved!, by, reason: 'fine' });
+  await two.decisions.deny({ ref: denied!, by, reason: 'no' });
+  await one.decisions.approve({ ref: redeemed!, by, reason: 'fine' });
+  const allowed = await two.decisions.decide(asking(DEAR, { approval: redeemed! }));
+  t.equal(allowed.decision, 'allow');
+  clock.advance(APPROVAL_TTL_MS);
+  for (const [ref, status] of [
+    [approved!, 'approved'],
+    [denied!, 'denied'],
+    [redeemed!, 'redeemed'],
+  ] as const) {
+    t.match(await two.decisions.get({ ref }), { approval: { status, by: by.id } }, status);
+    const settled = await two.decisions.deny({ ref, by: adminParty('bob'), reason: 'late' });
+    t.match(
+      settled,
+      { isDone: false, approval: { status, by: by.id } },
+      `${status}: settled before`,
+    );
+  }
+  t.match(await two.decisions.decide(asking(DEAR, { approval: approved! })), {
+    decision: 'deny',
+    reasons: ['approval_unknown'],
+  });
+  t.match(await one.decisions.get({ ref: pending! }), { approval: { status: 'expired' } });
+  const late = two.decisions.approve({ ref: pending!, by, reason: 'late' });
+  t.equal(await codeOf(late), 'approval_unknown');
+});
+
+t.test(
+  'nobody settles what was asked for them, through whomever and under any spelling',
+  async (t) => {
+    const { one, two, swap } = await openDecidingReplicas(t);
+    const people = `@id("people") @approval("required")
+permit (principal is User, action, resource is Tool);
+@id("devices") @approval("required")
+permit (principal is Device, action, resource is Tool);`;
+    const declared = `${HALOS}
+  - { type: Agent, id: theirs, owner: { device: dev_alice } }
+  - { type: Agent, id: deeper, owner: { user: robot } }
+  - { type: User, id: robot, owner: { user: ALICE } }
+`;
+    const schema = SCHEMA.replace('entity Team;', 'entity Team; entity Device;').replace(
+      'principal: [Agent, User]',
+      'principal: [Agent, User, Device]',
+    );
+    const files = { 'people.cedar': people, 'halos.yaml': declared, 'schema.cedarschema': schema };
+    await swap(policyFiles(files));
+    const device = { type: 'device', id: 'dev_1', user: 'alice' } as const;
+    const builder = { principal: { type: 'Agent', id: 'builder' }, ...DEAR };
+    const asked: ReadonlyArray<[string, Asking]> = [
+      ['an administrator', asking(DEAR, { caller: { type: 'admin', id: 'alice' } })],
+      ['a person', asking(DEAR, { caller: { type: 'user', id: 'alice' } })],
+      ['a device', asking(builder, { caller: device })],
+      ['a gateway for the user’s agent', asking(builder)],
+      ['a gateway for the user', asking({ principal: { type: 'User', id: 'Alice' } })],
+      ['a gateway for the device', asking({ principal: { type: 'Device', id: 'dev_alice' } })],
+      ['an agent on the device', asking({ principal: { type: 'Agent', id: 'theirs' }, ...DEAR })],
+      ['an agent of an account', asking({ principal: { type: 'Agent', id: 'deeper' }, ...DEAR })],
+    ];
+    for (const [who, call] of asked) {
+      const { decision, ref } = await one.decisions.decide(call);
+      t.equal(decision, 'needs_approval', who);
+      for (const by of [adminParty('alice'), adminParty(' Alice'), userParty('alice')]) {
+        t.equal(await codeOf(two.decisions.approve({ ref, by, reason: 'mine' })), 'approval_own');
+        t.equal(await codeOf(two.decisions.deny({ ref, by, reason: 'mine' })), 'approval_own');
+      }
+      t.match(await two.decisions.approve({ ref, by: adminParty('bob'), reason: 'fine' }), {
+        isDone: true,
+      });
+    }
+  },
+);
+
+t.test('of two people at once on two replicas one decides, and both are told who', async (t) => {
+  const { one, two } = await openDecidingReplicas(t);
+  for (let round = 0; round < 10; round += 1) {
+    const { ref } = await one.decisions.decide(asking(DEAR));
+    const said = await Promise.all([
+      one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' }),
+      two.decisions.deny({ ref, by: adminParty('bob'), reason: 'no' }),
+      one.decisions.approve({ ref, by: adminParty('eve'), reason: 'fine' }),
+    ]);
+    t.equal(said.filter(({ isDone }) => isDone).length, 1);
+    t.equal(new Set(said.map(({ approval }) => `${approval.status} ${approval.by}`)).size, 1);
+  }
+});
+
+t.test('an approval is no use where kills or policies say no by now', async (t) => {
+  const { one, two, swap, clock } = await openDecidingReplicas(t);
+  const approved = async (): Promise<string> => {
+    const { ref } = await one.decisions.decide(asking(DEAR));
+    await two.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
+    return ref;
+  };
+  const before = await approved();
+  clock.advance(1_000);
+  await two.kills.kill({ kind: 'agent', id: 'a', reason: 'stolen', by: adminParty('root') });
+  const killed = await one.decisions.decide(asking(DEAR, { approval: before }));
+  t.match(killed, { reasons: ['killed:agent/a'] });
+  await two.kills.lift({ kind: 'agent', id: 'a', by: adminParty('root') });
+  const lifted = await one.decisions.decide(asking(DEAR, { approval: before }));
+  t.match(lifted, { decision: 'deny', reasons: ['approval_before_kill'] });
+  t.match(one.acts.at(-1)?.data, { decision: 'deny', approval: before }, 'evidence names it');
+  clock.advance(1_000);
+  const after = await approved();
+  const none = '@id("none") forbid (principal, action, resource is Tool);';
+  await swap(policyFiles({ 'more.cedar': none }));
+  t.match(await two.decisions.decide(asking(DEAR, { approval: after })), { reasons: ['none'] });
+  await swap(policyFiles());
+  const allowed = await two.decisions.decide(asking(DEAR, { approval: after }));
+  t.match(allowed, { decision: 'allow' });
+});
+
+t.test('whoever is deprovisioned is denied, and nothing approved before outlives it', async (t) => {
+  const { one, two, swap, clock } = await openDecidingReplicas(t);
+  const rules = `@id("people") @approval("required")
+permit (principal is User, action, resource is Tool);`;
+  await swap(policyFiles({ 'people.cedar': rules }));
+  const own = { caller: { type: 'device', id: 'dev_ann', user: 'ann' } } as const;
+  const asked = { principal: { type: 'User', id: 'Ann' } };
+  const { decision, ref } = await one.decisions.decide(asking(asked, own));
+  t.equal(decision, 'needs_approval');
+  await two.decisions.approve({ ref, by: adminParty('root'), reason: 'fine' });
+  clock.advance(1_000);
+  await two.directory.deprovision({ user: 'ann', reason: 'she left', by: adminParty('root') });
+  const out = { decision: 'deny', reasons: ['deprovisioned:user/ann'] };
+  t.match(await one.decisions.decide(asking(asked)), out, 'as principal');
+  t.match(await one.decisions.decide(asking(asked, { ...own, approval: ref })), out);
+  await two.directory.reinstate({ user: 'ann', reason: 'she is back', by: adminParty('root') });
+  t.match(await one.decisions.decide(asking(asked, { ...own, approval: ref })), {
+    decision: 'deny',
+    reasons: ['approval_before_kill'],
+  });
+  t.equal((await one.decisions.decide(asking(asked, own))).decision, 'needs_approval');
+});
+
+t.test('what was killed is known for ten thousand kills, and then nothing older counts', (t) => {
+  const kills = new KillHistory();
+  const party = (id: number): Party => ({ type: 'Agent', id: `a${id}` });
+  for (let id = 1; id <= 10_001; id += 1) kills.note({ kind: 'agent', id: `a${id}` }, id * 10);
+  t.ok(kills.hasAnySince(100_000, [party(0), party(10_000)]));
+  t.notOk(kills.hasAnySince(100_001, [party(0), party(10_000)]));
+  t.ok(kills.hasAnySince(10, [party(0)]), 'that may have been the first one');
+  t.notOk(kills.hasAnySince(11, [party(0)]));
+  t.end();
+});
+
+t.test('an approval is withdrawn until it is redeemed, by whomever', async (t) => {
+  const { one, two } = await openDecidingReplicas(t);
+  const asked = await Promise.all([0, 1, 2].map(() => one.decisions.decide(asking(DEAR))));
+  const [pending, approved, redeemed] = asked.map(({ ref }) => ref) as [string, string, string];
+  for (const ref of [approved, redeemed]) {
+    await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
+  }
+  t.match(await two.decisions.decide(asking(DEAR, { approval: redeemed })), { decision: 'allow' });
+  for (const ref of [pending, approved]) {
+    const withdrawn = await two.decisions.withdraw({
+      ref,
+      by: adminParty('bob'),
+      reason: 'no more',
+    });
+    t.match(withdrawn, { isDone: true, approval: { status: 'withdrawn', by: 'bob' } });
+    t.match(two.acts.at(-1), {
+      kind: 'decision.withdrawn',
+      data: { decision: ref, reason: 'no more' },
+    });
+    const used = await one.decisions.decide(asking(DEAR, { approval: ref }));
+    t.match(used, { decision: 'deny', reasons: ['approval_withdrawn'] });
+    const late = await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
+    t.match(late, { isDone: false, approval: { status: 'withdrawn', by: 'bob' } });
+  }
+  const spent = await two.decisions.withdraw({
+    ref: redeemed,
+    by: adminParty('bob'),
+    reason: 'late',
+  });
+  t.match(spent, { isDone: false, approval: { status: 'redeemed' } });
+});
+
+t.test('what waits for a person is listed in pages, and what does not is told why', async (t) => {
+  const { one, two, clock } = await openDecidingReplicas(t);
+  const refs: string[] = [];
+  for (let count = 0; count < 7; count += 1) {
+    refs.push((await one.decisions.decide(asking(DEAR))).ref);
+  }
+  refs.sort();
+  const [denied = '', ...waiting] = refs;
+  await two.decisions.deny({ ref: denied, by: adminParty('ann'), reason: 'no' });
+  const found: string[] = [];
+  let after = '';
+  for (const size of [4, 2]) {
+    const page = await two.decisions.waiting({ limit: 4, after });
+    t.equal(page.items.length, size);
+    found.push(...page.items.map(({ ref }) => ref));
+    after = page.next ?? '';
+  }
+  t.same([found, after], [waiting, '']);
+  const [first] = (await one.decisions.waiting({ limit: 1, after: '' })).items;
+  t.match(first?.asked, {
+    by: { type: 'gateway', id: 'gw_1' },
+    principal: { type: 'Agent', id: 'a' },
+    action: 'tool:call',
+    resource: { type: 'Tool', id: 'search' },
+    reasons: ['dear-calls'],
+  });
+  const { ref: allowed } = await one.decisions.decide(asking());
+  clock.advance(APPROVAL_TTL_MS);
+  t.same(await one.decisions.waiting({ limit: 4, after: '' }), { items: [] });
+  for (const [ref, why] of [
+    [allowed, /is allow: it needs no approval/],
+    [waiting[0] ?? '', /expired unanswered at/],
+    ['ev_nope', /No decision has this ref/],
+  ] as const) {
+    for (const word of ['approve', 'deny', 'withdraw'] as const) {
+      const refused = two.decisions[word]({ ref, by: adminParty('ann'), reason: 'fine' });
+      await t.rejects(refused, { code: 'approval_unknown', message: why }, word);
+    }
+  }
+});

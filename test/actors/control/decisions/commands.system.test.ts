@@ -1,0 +1,230 @@
+/** `halo check | approvals | approve | deny | withdraw | policy`: of a server, and of the data. */
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { runHalo } from '../../../../src/cli/halo/program.js';
+import { CHECKPOINTS_NAME } from '../../../../src/command-line/data-location.js';
+import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { policyFiles } from '../../../fixtures/policy-files.js';
+import { openDatabases } from '../../../fixtures/postgres/database.js';
+import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+
+keepAlive(t);
+
+function policyDir(changes: Readonly<Record<string, string | undefined>> = {}): string {
+  const directory = mkdtempSync(join(tmpdir(), 'halo-policy-'));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  for (const { name, text } of policyFiles(changes)) writeFileSync(join(directory, name), text);
+  return directory;
+}
+
+function badPolicyDir(): string {
+  return policyDir({ 'x.cedar': 'permit (principal, action, resource);' });
+}
+
+/** As a server leaves it that has published a checkpoint, which a restore then lost. */
+const LOST_CHECKPOINT = JSON.stringify({ checkpoints: [{ seq: 999, hash: 'a'.repeat(64) }] });
+const LOST = /is missing published checkpoint 999/;
+
+interface Ran {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+  readonly json: any;
+}
+
+async function halo(...args: readonly string[]): Promise<Ran> {
+  const said = { out: '', err: '' };
+  const code = await runHalo(args, {
+    environment: {},
+    out: (text) => {
+      said.out += text;
+    },
+    err: (text) => {
+      said.err += text;
+    },
+  });
+  let json: unknown;
+  try {
+    json = JSON.parse(said.out);
+  } catch {
+    // It was text for people.
+  }
+  return { code, ...said, json };
+}
+
+const SEARCH = ['Agent::a', 'tool:call', 'Tool::search'];
+const DEAR = [...SEARCH, '--context', '{"amount":500}'];
+
+t.test('a policy repository’s CI is told file, line and column, and an exit code', async (t) => {
+  const good = await halo('policy', 'check', policyDir());
+  t.match(good, { code: 0, out: /^accepted: 4 policies, digest [0-9a-f]{64}\n$/ });
+  const bad = policyDir({ 'x.cedar': '\npermit (principal, action, resource);' });
+  const told = await halo('policy', 'check', bad);
+  t.equal(told.code, 1);
+  t.match(told.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 errors\n$/);
+  const json = await halo('policy', 'check', bad, '--json');
+  t.match(json.json, { accepted: false, issues: [{ file: 'x.cedar', line: 2, column: 1 }] });
+  t.equal((await halo('policy', 'check', '/nonexistent')).code, 1);
+  t.equal((await halo('policy', 'check')).code, 2);
+});
+
+t.test('against a server', async (t) => {
+  const installation = newInstallation();
+  const dataDir = join(installation.directory, 'data');
+  const server = await HaloServer.start(
+    installation,
+    ['--data-dir', dataDir],
+    ['--policy-dir', policyDir()],
+  );
+  t.teardown(() => server.stop('SIGKILL'));
+  const tokenFile = join(installation.directory, 'operator');
+  writeFileSync(tokenFile, 'a-token-for-tests-of-40-characters-00000', { mode: 0o600 });
+  const to = ['--url', server.url, '--token-file', tokenFile, '--json'];
+  t.match(await halo('check', ...SEARCH, ...to), { code: 0, json: { decision: 'allow' } });
+  t.match(await halo('check', 'User::u', 'tool:call', 'Tool::x', ...to), {
+    code: 1,
+    json: { decision: 'deny' },
+  });
+  const dear = await halo('check', ...DEAR, ...to);
+  t.match(dear, { code: 1, json: { decision: 'needs_approval' } });
+  const own = await halo('approve', dear.json.ref, '--reason', 'mine', ...to);
+  t.match(own, { code: 1, err: /another user must do this.*approval_own/ });
+  t.match(await halo('approve', dear.json.ref, ...to), { code: 2, err: /--reason/ });
+  const nope = await halo('approve', 'ev_nope', '--reason', 'x', ...to);
+  t.match(nope, { code: 2, err: /ev_nope is not a valid ref/ });
+  const { ref } = dear.json;
+  t.match(await halo('approvals', ...to), { code: 0, json: { items: [{ ref }], more: false } });
+  const withdrawn = await halo('withdraw', ref, '--reason', 'no more', ...to);
+  t.match(withdrawn, { code: 0, json: { status: 'withdrawn' } });
+  t.match(await halo('approvals', ...to), { code: 0, json: { items: [] } });
+  const { digest } = (await halo('status', ...to)).json.policy;
+  const shown = await halo('policy', 'show', digest, ...to.slice(0, -1));
+  t.match(shown, { code: 0, out: /^--- halos\.yaml\nversion: 1$/m });
+  t.match(await halo('check', 'a', 'b', 'c', ...to), { code: 2, err: /Type::id/ });
+  t.match(await halo('check', ...SEARCH, '--attrs', '7', ...to), { code: 2, err: /JSON object/ });
+});
+
+t.test('on files without a server: recorded, chained, and refused beside one', async (t) => {
+  const installation = newInstallation();
+  const dataDir = join(installation.directory, 'data');
+  const policy = policyDir();
+  const started = await HaloServer.start(installation, ['--data-dir', dataDir]);
+  const place = [
+    '--data-dir',
+    dataDir,
+    '--signing-key-file',
+    installation.keyFile,
+    '--policy-dir',
+    policy,
+    '--json',
+  ];
+  t.match(await halo('check', ...SEARCH, ...place), {
+    code: 3,
+    err: /is using the data directory/,
+  });
+  await started.stop('SIGTERM');
+  t.match(await halo('check', ...SEARCH, ...place), { code: 0, json: { pending: false } });
+  const dear = await halo('check', ...DEAR, ...place);
+  t.match(dear, { code: 1, json: { decision: 'needs_approval' } });
+  const own = await halo('approve', dear.json.ref, '--reason', 'x', ...place);
+  t.match(own, { code: 1, err: /may not approve or deny their own/ });
+  t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
+  const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
+  t.match(await halo('check', ...SEARCH, ...refused), { code: 1, err: /x\.cedar:1:1/ });
+  writeFileSync(join(dataDir, CHECKPOINTS_NAME), LOST_CHECKPOINT);
+  t.match(await halo('check', ...SEARCH, ...place), { code: 1, err: LOST });
+  rmSync(join(dataDir, CHECKPOINTS_NAME));
+  t.match(await halo('check', ...SEARCH, '--policy-dir', policy), { code: 2 });
+  const typo = place.map((word) => (word === dataDir ? `${dataDir}-typo` : word));
+  t.match(await halo('check', ...SEARCH, ...typo), {
+    code: 1,
+    err: /check that it is a data directory/,
+  });
+  t.notOk(existsSync(`${dataDir}-typo`), 'a new store would know of no kill');
+  t.match(await halo('check', 'Agent::""', 'tool:call', 'Tool::x', ...place), {
+    code: 2,
+    err: /an ID must be text of 1 to 256 characters/,
+  });
+  t.match(await halo('approve', dear.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
+});
+
+t.test('on PostgreSQL beside two servers: what a command records it chains', async (t) => {
+  const policy = policyDir();
+  const { installation, database, servers, stop } = await startHaloCluster(2, {}, [
+    '--policy-dir',
+    policy,
+  ]);
+  t.teardown(stop);
+  const urlFile = join(installation.directory, 'command.url');
+  writeFileSync(urlFile, database.url, { mode: 0o600 });
+  const place = [
+    '--database-url-file',
+    urlFile,
+    '--signing-key-file',
+    installation.keyFile,
+    '--policy-dir',
+    policy,
+    '--json',
+  ];
+  const refs: string[] = [];
+  for (let round = 0; round < 5; round += 1) {
+    const { code, json } = await halo('check', ...SEARCH, ...place);
+    t.equal(code, 0);
+    refs.push(json.ref);
+    const found = await servers[round % 2]?.call('GET', `/v1/evidence/by-ref/${json.ref}`, {
+      token: 'a-token-for-tests-of-40-characters-00000',
+    });
+    t.match(found?.json, { pending: false, record: { by: { id: userInfo().username } } });
+  }
+  const gateway = await servers[0]?.call('POST', '/api/v1/gateways', {
+    token: 'a-token-for-tests-of-40-characters-00000',
+    body: { name: 'edge' },
+  });
+  const dear = await servers[0]?.call('POST', '/api/v1/decisions', {
+    token: gateway?.json.token,
+    body: {
+      principal: { type: 'Agent', id: 'a' },
+      action: 'tool:call',
+      resource: { type: 'Tool', id: 'search' },
+      context: { amount: 500 },
+    },
+  });
+  await Promise.all(servers.map((server) => server.stop('SIGTERM')));
+  const alone = await halo('check', ...SEARCH, ...place);
+  t.equal(alone.code, 0);
+  t.match(await halo('approve', dear?.json.ref, '--reason', 'fine', ...place), {
+    code: 0,
+    json: { status: 'approved', by: userInfo().username },
+  });
+  t.match(await halo('deny', dear?.json.ref, '--reason', 'late', ...place), {
+    code: 1,
+    json: { status: 'approved' },
+  });
+  const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
+  t.match(await halo('check', ...SEARCH, ...refused), { code: 1, err: /x\.cedar:1:1/ });
+  const waiting = await database.sql('SELECT record FROM halo_evidence_outbox');
+  t.same(waiting, [], 'also where no server runs, and of a policy that was refused');
+  t.match(await verdictOf('--database-url-file', urlFile), { status: 'verified' });
+});
+
+t.test('a command extends no chain that lacks what was published', async (t) => {
+  const cluster = await openDatabases();
+  t.teardown(() => cluster.stop());
+  const database = await cluster.database();
+  const { directory, keyFile } = newInstallation();
+  const urlFile = join(directory, 'command.url');
+  writeFileSync(urlFile, database.url, { mode: 0o600 });
+  const data = ['--database-url-file', urlFile, '--signing-key-file', keyFile];
+  const check = () => halo('check', ...SEARCH, ...data, '--policy-dir', policyDir(), '--json');
+  const checkpoints = `${keyFile}.${CHECKPOINTS_NAME}`;
+  writeFileSync(checkpoints, LOST_CHECKPOINT);
+  t.match(await check(), { code: 0, json: { decision: 'allow', pending: true }, err: LOST });
+  t.same(await database.sql('SELECT seq FROM halo_audit'), []);
+  rmSync(checkpoints);
+  t.match(await check(), { code: 0, json: { pending: false }, err: '' });
+  t.same(await database.sql('SELECT record FROM halo_evidence_outbox'), [], 'all of it');
+});

@@ -1,0 +1,137 @@
+/** The policy that decides while its directory changes, disappears, or holds nonsense. */
+import { setImmediate } from 'node:timers/promises';
+import t from 'tap';
+import {
+  type ArchivedPolicy,
+  archivePolicy,
+  keptWith,
+  POLICY_INDEX,
+} from '../../../../src/actors/control/decisions/policy-history.js';
+import { policyDigest } from '../../../../src/policy/validation/check-policy.js';
+import { seededRandom } from '../../../../src/runtime/random.js';
+import { Unit } from '../../../../src/writes/unit-of-work.js';
+import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { HALOS, POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
+import { until } from '../../../fixtures/postgres/stores.js';
+import { asking, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
+import { manualClock } from '../../../fixtures/replicas/device-replica.js';
+import { ModelDatabase } from '../../../simulation/model/model-database.js';
+import { ModelStore } from '../../../simulation/model/model-store.js';
+
+keepAlive(t);
+
+t.test('the last good policy decides, whatever becomes of its directory', async (t) => {
+  const { one, two, swap, spoil, restore } = await openDecidingReplicas(t);
+  const goesOn = async (what: string): Promise<void> => {
+    t.equal((await one.decisions.decide(asking())).decision, 'allow', what);
+    const refused = await two.decisions.decide(asking({ principal: { type: 'User', id: 'u' } }));
+    t.strictSame(refused.reasons, ['no_policy_permits'], what);
+  };
+  t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
+  await goesOn('without a directory');
+  await restore();
+  await goesOn('when those who decide begin anew meanwhile');
+  t.match(await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
+  await goesOn('with an empty one');
+  const half = POLICIES.slice(0, POLICIES.length / 2);
+  t.match(await spoil(policyFiles({ 'agents.cedar': half })), { issues: [{ code: 'syntax' }] });
+  await goesOn('with half a file');
+  const deep = `permit (principal is User, action, resource) 
+when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
+  t.match(await spoil(policyFiles({ 'x.cedar': deep })), { issues: [{ code: 'too_deep' }] });
+  await goesOn('with a text that ends the engine');
+  await swap(policyFiles());
+  await goesOn('when it is back');
+  await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
+  const issue = { code: 'entity_unnamed', file: 'x.cedar', line: 2 };
+  t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'what is in force and doubtful');
+});
+
+t.test('while policies are swapped, each decision names the one that made it', async (t) => {
+  const { one, two, swap } = await openDecidingReplicas(t);
+  const named = (id: string): string => POLICIES.replace('agents-call-tools', id);
+  let swapping = true;
+  const said = new Set<string>();
+  const asks = [one, two, one, two].map(async ({ decisions }) => {
+    while (swapping) {
+      const { decision, reasons } = await decisions.decide(asking());
+      said.add(`${decision}: ${reasons.join()}`);
+      // The model answers at once, and timers would never have their turn.
+      await setImmediate();
+    }
+  });
+  for (const id of ['one', 'two', 'three']) {
+    await swap(policyFiles({ 'agents.cedar': named(id) }));
+    await until('it decides', () => said.has(`allow: ${id}`));
+  }
+  swapping = false;
+  await Promise.all(asks);
+  const ids = ['agents-call-tools', 'one', 'three', 'two'];
+  t.strictSame(
+    [...said].sort(),
+    ids.map((id) => `allow: ${id}`),
+  );
+  const digests = new Map(
+    ids.map((id) => [id, policyDigest(policyFiles({ 'agents.cedar': named(id) }))]),
+  );
+  for (const { acts } of [one, two]) {
+    const accepted = new Set<unknown>();
+    for (const { kind, data } of acts) {
+      if (kind === 'policy.accepted') {
+        accepted.add(data['digest']);
+        continue;
+      }
+      const { policy, reasons } = data as { policy: string; reasons: string[] };
+      if (policy !== digests.get(reasons[0] ?? '')) return t.fail('another policy is named');
+      if (!accepted.has(policy)) return t.fail('it decided before that was recorded');
+    }
+    t.equal(accepted.size, ids.length);
+  }
+});
+
+t.test('an accepted policy is found by its digest on every replica, later too', async (t) => {
+  const { one, two, swap } = await openDecidingReplicas(t);
+  const first = policyFiles();
+  const other = policyFiles({ 'halos.yaml': `${HALOS}  - { type: Agent, id: new }\n` });
+  await swap(other);
+  for (const files of [first, other]) {
+    t.same(await two.decisions.policy(policyDigest(files)), files);
+  }
+  t.equal(await one.decisions.policy('0'.repeat(64)), null);
+  const [accepted] = one.acts.filter(({ kind }) => kind === 'policy.accepted');
+  t.match(accepted?.data, { digest: policyDigest(first), replica: 'r1' });
+});
+
+t.test('what is kept of policies is bounded, and the longest unused goes first', (t) => {
+  const policy = (id: number, characters = 1): ArchivedPolicy => {
+    return { digest: `d${id}`, characters, atMs: id };
+  };
+  let index: readonly ArchivedPolicy[] = [];
+  for (let id = 0; id < 2_000; id += 1) ({ index } = keptWith(index, policy(id)));
+  const again = keptWith(index, policy(0));
+  t.same([again.index.length, again.index[0], again.forgotten], [2_000, policy(0), []]);
+  const more = keptWith(again.index, policy(2_000));
+  t.same([more.index.length, more.forgotten], [2_000, [policy(1)]]);
+  const large = keptWith(more.index, policy(2_001, 32 * 1024 * 1024 - 3));
+  t.same([large.index.length, large.forgotten.length], [4, 1_997]);
+  t.end();
+});
+
+t.test('a policy that there is no room for any more leaves the store', async (t) => {
+  const store = new ModelStore(new ModelDatabase(manualClock(), seededRandom(1)), {});
+  const keep = async (digest: string, packed: string): Promise<void> => {
+    const position = await store.position();
+    await store.commit({ streams: [], position, documents: [POLICY_INDEX] }, (locked) => {
+      const unit = new Unit(locked, testRecorder);
+      archivePolicy(unit, digest, packed);
+      return unit.changes();
+    });
+  };
+  const kept = async (): Promise<string[]> =>
+    (await store.listDocuments('policy', '', 10)).map(({ id }) => id);
+  await keep('d1', 'x'.repeat(32 * 1024 * 1024));
+  t.same(await kept(), ['d1']);
+  await keep('d2', 'x');
+  t.same(await kept(), ['d2']);
+});

@@ -1,0 +1,99 @@
+/** `Idempotency-Key` on decisions: a repeated answer never lets in what it would refuse now. */
+import t from 'tap';
+import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import type { Idempotency } from '../../../../src/writes/idempotency.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
+import { asking, DEAR, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
+
+keepAlive(t);
+
+const idempotency: Idempotency = { principal: 'gateway:gw_1', call: 'decide 1', bodyHmac: 'h' };
+
+t.test('the same call again is the same decision, under the same ref', async (t) => {
+  const { one, two } = await openDecidingReplicas(t);
+  const first = await one.decisions.decide(asking({}, { idempotency }));
+  t.equal(first.decision, 'allow');
+  t.strictSame(await two.decisions.decide(asking({}, { idempotency })), first);
+  const dear = { ...idempotency, call: 'decide 2' };
+  const needed = await one.decisions.decide(asking(DEAR, { idempotency: dear }));
+  t.strictSame(await two.decisions.decide(asking(DEAR, { idempotency: dear })), needed);
+});
+
+t.test('an allow is not repeated for what was killed since: it is decided anew', async (t) => {
+  const { one, two } = await openDecidingReplicas(t);
+  for (const [kind, id] of [
+    ['agent', 'a'],
+    ['tool', 'search'],
+    ['gateway', 'gw_1'],
+  ] as const) {
+    const call = asking({}, { idempotency: { ...idempotency, call: kind } });
+    const first = await one.decisions.decide(call);
+    t.equal(first.decision, 'allow', kind);
+    await two.kills.kill({ kind, id, reason: 'stolen', by: adminParty('root') });
+    const again = await one.decisions.decide(call);
+    t.match(again, { decision: 'deny', reasons: [`killed:${kind}/${id}`] });
+    t.not(again.ref, first.ref, 'with evidence of its own');
+    t.match(await one.decisions.get({ ref: again.ref }), { decision: 'deny' });
+    t.strictSame(await two.decisions.decide(call), again, 'which is then what is repeated');
+    await two.kills.lift({ kind, id, by: adminParty('root') });
+  }
+});
+
+t.test('nor for what the policies have forbidden since, or given to a person', async (t) => {
+  const { one, two, swap } = await openDecidingReplicas(t);
+  const [free, cheap] = ['free', 'cheap'].map((call) => ({ ...idempotency, call }));
+  const context = { amount: 50 };
+  t.equal((await one.decisions.decide(asking({}, { idempotency: free! }))).decision, 'allow');
+  t.equal(
+    (await one.decisions.decide(asking({ context }, { idempotency: cheap! }))).decision,
+    'allow',
+  );
+  await swap(policyFiles({ 'agents.cedar': POLICIES.replaceAll('> 100', '> 10') }));
+  t.equal((await two.decisions.decide(asking({}, { idempotency: free! }))).decision, 'allow');
+  t.equal(
+    (await two.decisions.decide(asking({ context }, { idempotency: cheap! }))).decision,
+    'needs_approval',
+  );
+  const none = '@id("none") forbid (principal, action, resource is Tool);';
+  await swap(policyFiles({ 'more.cedar': none }));
+  t.match(await one.decisions.decide(asking({}, { idempotency: free! })), { reasons: ['none'] });
+});
+
+t.test(
+  'a redeemed approval is repeated to the call that redeemed it, while it lives',
+  async (t) => {
+    const { one, two, clock } = await openDecidingReplicas(t);
+    const { ref: approval } = await one.decisions.decide(asking(DEAR));
+    await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
+    const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
+    t.equal(first.decision, 'allow');
+    t.strictSame(await two.decisions.decide(asking(DEAR, { approval, idempotency })), first);
+    const other = { ...idempotency, call: 'decide 2' };
+    t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency: other })), {
+      decision: 'deny',
+      reasons: ['approval_redeemed'],
+    });
+    clock.advance(1_800_000);
+    t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency })), {
+      decision: 'deny',
+      reasons: ['approval_unknown'],
+    });
+  },
+);
+
+t.test('an allow that needed no approval then consumes one when it needs it now', async (t) => {
+  const { one, two, swap } = await openDecidingReplicas(t);
+  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
+  await swap(policyFiles({ 'agents.cedar': POLICIES.replaceAll('> 100', '> 1000') }));
+  const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
+  t.equal(first.decision, 'allow');
+  await swap(policyFiles());
+  const again = await two.decisions.decide(asking(DEAR, { approval, idempotency }));
+  t.equal(again.decision, 'allow');
+  t.not(again.ref, first.ref);
+  t.match(await one.decisions.decide(asking(DEAR, { approval })), {
+    reasons: ['approval_redeemed'],
+  });
+});

@@ -1,0 +1,263 @@
+/** What front threads remember of devices: asked about together, or not at all, and never wrong. */
+import t, { type Test } from 'tap';
+import { devices, packAllowed } from '../../../../src/actors/identity/devices/contract.js';
+import type { ForgetCredentials } from '../../../../src/credentials/auth-cache.js';
+import { digestOf } from '../../../../src/credentials/secrets.js';
+import {
+  type Admission,
+  CredentialCache,
+} from '../../../../src/http/forward-auth/credential-cache.js';
+import type { ActorRef, AnswerSink } from '../../../../src/runtime/actors/ask.js';
+import { clientOf } from '../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../src/runtime/failure.js';
+import { seededRandom } from '../../../../src/runtime/random.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import type { Position, SharedRevision } from '../../../../src/storage/store.js';
+import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import {
+  type DeviceReplica,
+  enrol,
+  letIn,
+  manualClock,
+  openReplica,
+} from '../../../fixtures/replicas/device-replica.js';
+import { ModelDatabase } from '../../../simulation/model/model-database.js';
+import { ModelStore } from '../../../simulation/model/model-store.js';
+
+keepAlive(t);
+
+/** A store whose revision moves with every commit, as that of the file backend does. */
+class RevisedStore extends ModelStore {
+  readonly word = new Int32Array(new SharedArrayBuffer(4));
+  revisionOf(_position: Position): SharedRevision {
+    return { word: this.word, value: Atomics.load(this.word, 0) };
+  }
+  override async commit(
+    ...unit: Parameters<ModelStore['commit']>
+  ): ReturnType<ModelStore['commit']> {
+    const committed = await super.commit(...unit);
+    Atomics.add(this.word, 0, 1);
+    return committed;
+  }
+}
+
+interface ForwardAuth {
+  readonly replica: DeviceReplica;
+  readonly remembered: CredentialCache<string>;
+  /** The kinds that the actor was asked since the last look. */
+  asked(): string[];
+  /** Who is let in, or the failure's code. */
+  pass(credential: string): Promise<string>;
+}
+
+async function openDoor(t: Test, Store = ModelStore): Promise<ForwardAuth> {
+  const clock = manualClock();
+  const random = seededRandom(1);
+  const store = new Store(new ModelDatabase(clock, random));
+  const replica = await openReplica(store, clock, random);
+  t.teardown(() => replica.host.close());
+  const kinds: string[] = [];
+  const local = replica.host.localRef(devices.name);
+  const ref: ActorRef = {
+    ask: (kind, ...rest) => {
+      kinds.push(kind);
+      local.ask(kind, ...rest);
+    },
+  };
+  const remembered = new CredentialCache(clientOf(devices, ref), letIn, clock);
+  replica.host.subscribe({
+    postMessage: (message) => {
+      if (message.type === 'publish') remembered.hear(message.message as ForgetCredentials);
+    },
+  });
+  const pass = (credential: string): Promise<string> => admitted(remembered, credential);
+  return { replica, remembered, asked: () => kinds.splice(0), pass };
+}
+
+function admitted(remembered: CredentialCache<string>, credential: string): Promise<string> {
+  return new Promise((resolve) => {
+    const admission: Admission = {
+      digest: digestOf(credential),
+      startedMs: systemClock.monotonicMs(),
+      isCached: remembered.has(digestOf(credential)),
+      answered: (answer, freshSinceMs) => {
+        if (isFailure(answer)) return resolve(answer.failure);
+        const nowMs = systemClock.monotonicMs();
+        const allowed = remembered.allowedBy(admission, answer, freshSinceMs, nowMs);
+        if (allowed !== undefined) resolve(allowed);
+      },
+    };
+    remembered.ask(admission);
+  });
+}
+
+t.test('who was let in is only asked about, until an act ends it', async (t) => {
+  const forwardAuth = await openDoor(t);
+  const { devices } = forwardAuth.replica;
+  const acts: [name: string, refusal: string, (id: string) => Promise<unknown>][] = [
+    [
+      'a revocation',
+      'device_revoked',
+      (id) => devices.revoke({ id, reason: 'r', by: adminParty('root') }),
+    ],
+    [
+      'a rotation without overlap',
+      'device_unknown',
+      (id) =>
+        devices.rotate({
+          id,
+          overlapSeconds: 0,
+          caller: { kind: 'admin', by: adminParty('root') },
+        }),
+    ],
+  ];
+  for (const [name, refusal, act] of acts) {
+    const device = await enrol(forwardAuth.replica);
+    const passed = `${device.id}ann`;
+    t.equal(await forwardAuth.pass(device.credential), passed);
+    await forwardAuth.pass(device.credential);
+    forwardAuth.asked();
+    t.equal(await forwardAuth.pass(device.credential), passed);
+    t.same(forwardAuth.asked(), ['stillAllowed'], 'it is not looked up again');
+    await act(device.id);
+    t.equal(await forwardAuth.pass(device.credential), refusal, name);
+    t.same(forwardAuth.asked(), ['authenticate']);
+  }
+});
+
+t.test('a credential that will end by itself is looked up each time', async (t) => {
+  const forwardAuth = await openDoor(t);
+  const { id, credential } = await enrol(forwardAuth.replica);
+  const caller = { kind: 'admin', by: adminParty('root') } as const;
+  await forwardAuth.replica.devices.rotate({ id, overlapSeconds: 60, caller });
+  for (let at = 0; at < 3; at += 1) t.equal(await forwardAuth.pass(credential), `${id}ann`);
+  t.same(forwardAuth.asked(), ['authenticate', 'authenticate', 'authenticate']);
+});
+
+t.test('nobody is asked while a number says that nothing was written', async (t) => {
+  const forwardAuth = await openDoor(t, RevisedStore);
+  const { id, credential } = await enrol(forwardAuth.replica);
+  const digest = digestOf(credential);
+  t.equal(forwardAuth.remembered.now(digest), undefined, 'nothing is known yet');
+  // Its first authentication is a write; the second is remembered, the third asked about.
+  for (let at = 0; at < 4; at += 1) await forwardAuth.pass(credential);
+  t.equal(forwardAuth.remembered.now(digest), `${id}ann`);
+  const other = await enrol(forwardAuth.replica);
+  t.equal(forwardAuth.remembered.now(digest), undefined, 'any write has to be asked about');
+  t.equal(await forwardAuth.pass(credential), `${id}ann`);
+  t.equal(forwardAuth.remembered.now(digest), `${id}ann`, 'once');
+  t.equal(forwardAuth.remembered.now(digestOf(other.credential)), undefined);
+  await forwardAuth.replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') });
+  t.equal(forwardAuth.remembered.now(digest), undefined);
+  t.equal(await forwardAuth.pass(credential), 'device_revoked');
+});
+
+t.test('during a read lease nobody is asked, but for the next one in time', (t) => {
+  const asked: { kind: string; sink: AnswerSink }[] = [];
+  const ref: ActorRef = {
+    ask: (kind, _, sink) => asked.push({ kind, sink }),
+  };
+  let nowMs = 5_000;
+  const clock = { ...systemClock, monotonicMs: () => nowMs };
+  const remembered = new CredentialCache(clientOf(devices, ref), letIn, clock);
+  const answered = (isCached: boolean, answer: unknown): unknown => {
+    const admission = { digest: 'd', startedMs: nowMs, isCached, answered: () => undefined };
+    return remembered.allowedBy(admission, answer, nowMs, nowMs);
+  };
+  const word = { view: 'v', leaseMs: 20 };
+  const device = 'dev_'.padEnd(40, '1');
+  answered(true, word);
+  answered(false, packAllowed(device, 'ann', 'lasting'));
+  asked.length = 0;
+  t.equal(answered(true, word), `${device}ann`);
+  nowMs += 9;
+  t.equal(remembered.now('d'), `${device}ann`);
+  t.equal(remembered.now('unknown'), undefined);
+  t.same(asked, []);
+  nowMs += 2;
+  for (let time = 0; time < 3; time += 1) t.equal(remembered.now('d'), `${device}ann`);
+  t.same(
+    asked.map(({ kind }) => kind),
+    ['stillAllowed'],
+    'the next lease is asked for once, when half of this one is over',
+  );
+  const since = nowMs;
+  nowMs += 9;
+  t.equal(remembered.now('d'), undefined, 'whoever comes after the lease has to ask');
+  asked[0]?.sink.answered(word, since);
+  t.equal(remembered.now('d'), `${device}ann`, 'the next one counts from when it was asked for');
+  nowMs = since + 20;
+  t.equal(remembered.now('d'), undefined);
+  answered(true, { ...word, leaseMs: 0 });
+  t.equal(remembered.now('d'), undefined, 'a store without leases gives none');
+  t.end();
+});
+
+t.test('what is old is looked up again, so that the actor sees the device', async (t) => {
+  const forwardAuth = await openDoor(t);
+  const { credential } = await enrol(forwardAuth.replica);
+  for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
+  forwardAuth.remembered.age();
+  forwardAuth.asked();
+  await forwardAuth.pass(credential);
+  t.same(forwardAuth.asked(), ['stillAllowed'], 'after half of the time it is remembered');
+  forwardAuth.remembered.age();
+  await forwardAuth.pass(credential);
+  t.same(forwardAuth.asked(), ['authenticate'], 'after the whole it is not');
+});
+
+t.test('the word of an actor that started over does not count for what another said', async (t) => {
+  const forwardAuth = await openDoor(t);
+  const { id, credential } = await enrol(forwardAuth.replica);
+  for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
+  const admission = {
+    digest: digestOf(credential),
+    startedMs: 0,
+    isCached: true,
+    answered: () => undefined,
+  };
+  forwardAuth.asked();
+  const nowMs = 1;
+  const word = (view: string): unknown =>
+    forwardAuth.remembered.allowedBy({ ...admission }, { view }, nowMs, nowMs);
+  t.equal(word('another'), undefined);
+  t.same(forwardAuth.asked(), ['authenticate'], 'it is asked');
+  t.equal(await forwardAuth.pass(credential), `${id}ann`);
+});
+
+t.test('what is remembered is bounded, in answers and in characters', (t) => {
+  const ref: ActorRef = { ask: () => undefined };
+  for (const [length, most] of [
+    [50, 32_768],
+    [1_000_000, 8],
+  ] as const) {
+    const remembered = new CredentialCache(clientOf(devices, ref), () => '', systemClock);
+    const packed = packAllowed('', 'x'.repeat(length - 1), 'lasting');
+    const admit = (digest: string): unknown => {
+      const admission = { digest, startedMs: 1, isCached: false, answered: () => undefined };
+      return remembered.allowedBy(admission, packed, 1, 1);
+    };
+    for (let at = 0; at <= most; at += 1) admit(`${at}`);
+    t.ok(remembered.has(`${most - 1}`));
+    t.notOk(remembered.has(`${most}`), `${length} characters each`);
+    remembered.age();
+    admit('after');
+    t.ok(remembered.has('after'), 'there is room again');
+  }
+  t.end();
+});
+
+t.test('who waited long for the word is not made to wait for another', async (t) => {
+  const forwardAuth = await openDoor(t);
+  const admission = {
+    digest: digestOf('unknown'),
+    startedMs: 1,
+    isCached: true,
+    answered: () => undefined,
+  };
+  const nowMs = 2_000;
+  const word = forwardAuth.remembered.allowedBy(admission, { view: 'v' }, nowMs, nowMs);
+  t.equal(word, 'stale');
+  t.same(forwardAuth.asked(), []);
+});

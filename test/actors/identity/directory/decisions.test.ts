@@ -1,0 +1,63 @@
+/** What the directory decides and stores, without actors. */
+import t from 'tap';
+import { DirectoryDraft } from '../../../../src/actors/identity/directory/draft.js';
+import {
+  applyDirectory,
+  DirectoryState,
+  userRecord,
+} from '../../../../src/actors/identity/directory/state.js';
+import type { Append, Locked } from '../../../../src/storage/store.js';
+import { Unit } from '../../../../src/writes/unit-of-work.js';
+import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
+
+const ADMIN = { type: 'admin', id: 'root' };
+const SERVICE = { type: 'directory-service', id: 'okta' };
+
+/** Decides on one draft after another, each of which is committed. */
+function directoryOf(): (decide: (draft: DirectoryDraft) => unknown) => readonly Append[] {
+  const state = new DirectoryState();
+  let nowMs = 1_000;
+  return (decide) => {
+    nowMs += 1_000;
+    const unit = new Unit({ storeTimeMs: nowMs, writeFormat: 2 } as Locked, testRecorder);
+    decide(new DirectoryDraft(state, unit));
+    const { appends = [] } = unit.changes();
+    for (const append of appends) applyDirectory(state, { ...append, id: 1, batch: '' });
+    return appends;
+  };
+}
+
+t.test('a directory service never lets in again whom an administrator has shut out', (t) => {
+  const commit = directoryOf();
+  commit((draft) => {
+    t.match(draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 1 });
+    t.match(draft.reinstate('ann', SERVICE, 'back'), { active: true, generation: 1 });
+    t.match(draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 2 });
+  });
+  commit((draft) => {
+    const own = draft.deprovision('ann', ADMIN, 'stolen');
+    t.match(own, { active: false, generation: 2, endedAtMs: 2_000, last: { by: ADMIN } });
+    t.equal(draft.reinstate('ann', SERVICE, 'back').active, false, 'it is an administrator’s now');
+    t.match(draft.deprovision('ann', SERVICE, 'left').last, { by: ADMIN }, 'and stays so');
+  });
+  commit((draft) => t.equal(draft.reinstate('ann', ADMIN, 'back').active, true));
+  t.same(
+    commit((draft) => draft.reinstate('ann', ADMIN, 'again')),
+    [],
+    'what changes nothing writes nothing',
+  );
+  t.end();
+});
+
+t.test('a user is stored and read in both formats', (t) => {
+  const last = { by: ADMIN, reason: 'left', atMs: 7, ref: 'ev_1' };
+  const numbers = { generation: 3, signedOut: 2, endedAtMs: 5 };
+  const flags = { active: false, isProvisioned: true };
+  const user = { user: 'ann', groups: ['staff'], ...flags, ...numbers, last };
+  for (const format of [1, 2] as const) {
+    const state = new DirectoryState();
+    applyDirectory(state, { ...userRecord(user, format), id: 1, batch: '' });
+    t.same(state.get('ann'), user);
+  }
+  t.end();
+});

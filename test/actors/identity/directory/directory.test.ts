@@ -1,0 +1,110 @@
+/** Users who are deprovisioned, and what was issued to them; on both backends. */
+import t from 'tap';
+import { devices } from '../../../../src/actors/identity/devices/contract.js';
+import { directory } from '../../../../src/actors/identity/directory/contract.js';
+import { digestOf } from '../../../../src/credentials/secrets.js';
+import type { Ask } from '../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../src/runtime/failure.js';
+import { COMMIT_WAIT_MS } from '../../../../src/runtime/streams/freshness.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { until } from '../../../fixtures/postgres/stores.js';
+import { codeOf, letIn } from '../../../fixtures/replicas/device-replica.js';
+import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+
+keepAlive(t);
+
+const WANTED = { actors: ['devices', 'directory', 'kill-list'] } as const;
+const SHAPE = { name: 'laptop', platform: 'linux' };
+const LEFT = { user: 'ann', reason: 'she left', by: adminParty('root') };
+const BACK = { user: 'ann', reason: 'she is back', by: adminParty('root') };
+
+async function mint(ask: Ask, user = 'ann'): Promise<string> {
+  const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, by: adminParty('root') });
+  return digestOf(token);
+}
+
+async function enrol(ask: Ask, user = 'ann'): Promise<{ id: string; credential: string }> {
+  const enrolled = await ask(devices).enroll({ tokenDigest: await mint(ask, user), ...SHAPE });
+  return { id: enrolled.device.id, credential: enrolled.credential };
+}
+
+function authenticate(ask: Ask, credential: string): Promise<string> {
+  return new Promise((resolve) => {
+    ask(devices).authenticate(digestOf(credential), {
+      answered: (answer) => resolve(isFailure(answer) ? answer.failure : letIn(answer as string)),
+    });
+  });
+}
+
+onEachBackend('a deprovisioned user is out everywhere at once', WANTED, async (one, two, t) => {
+  const device = await enrol(one.ask);
+  const neighbour = await enrol(one.ask, 'bob');
+  const unspent = await mint(one.ask);
+  t.equal(await authenticate(two.ask, device.credential), `${device.id}ann`);
+  t.equal((await one.ask(directory).get('ann')).generation, 0, 'nobody has provisioned her');
+
+  const beganMs = systemClock.monotonicMs();
+  const out = await one.ask(directory).deprovision(LEFT);
+  const tookMs = systemClock.monotonicMs() - beganMs;
+  t.ok(
+    !one.store.isShared || tookMs >= COMMIT_WAIT_MS,
+    'no read lease is left when it is answered',
+  );
+  t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
+  for (const { ask } of [two, one]) {
+    t.equal(await authenticate(ask, device.credential), 'device_revoked');
+    t.equal(await authenticate(ask, neighbour.credential), `${neighbour.id}bob`);
+    t.equal(await ask(devices).endedOf('ann'), 1);
+    t.equal(
+      await codeOf(ask(devices).enroll({ tokenDigest: unspent, ...SHAPE })),
+      'enrollment_token_invalid',
+    );
+    t.equal(await codeOf(mint(ask)), 'user_inactive');
+    t.ok((await ask(devices).get(device.id)).revokedAtMs, 'lists show it');
+  }
+  t.same(await two.ask(directory).deprovision(LEFT), out, 'again it changes nothing');
+
+  const back = await two.ask(directory).reinstate(BACK);
+  t.match(back, { active: true, generation: 1 });
+  const late = { tokenDigest: unspent, ...SHAPE };
+  t.equal(await codeOf(one.ask(devices).enroll(late)), 'enrollment_token_invalid');
+  const renewed = await enrol(one.ask);
+  for (const { ask } of [one, two]) {
+    t.equal(await authenticate(ask, device.credential), 'device_revoked', 'old ones stay out');
+    t.equal(await authenticate(ask, renewed.credential), `${renewed.id}ann`);
+  }
+  t.equal((await one.ask(directory).deprovision(LEFT)).generation, 2);
+  t.equal(await authenticate(two.ask, renewed.credential), 'device_revoked');
+  t.equal(await two.ask(devices).endedOf('ann'), 1, 'each ending counts its own');
+});
+
+onEachBackend(
+  'no program lets in whom a person or an admin token has shut out',
+  WANTED,
+  async (one, two, t) => {
+    const scim = { type: 'scim', id: 'okta' };
+    for (const by of [adminParty('root'), userParty('eve')]) {
+      await one.ask(directory).deprovision({ ...LEFT, by });
+      const kept = await two.ask(directory).reinstate({ ...BACK, by: scim });
+      t.match(kept, { active: false, last: { by } }, by.type);
+      t.match(await two.ask(directory).reinstate({ ...BACK, by }), { active: true });
+    }
+  },
+);
+
+onEachBackend('an ended device gets a revocation of its own', WANTED, async (one, two, t) => {
+  const ended = [await enrol(one.ask), await enrol(two.ask)];
+  const { endedAtMs } = await one.ask(directory).deprovision(LEFT);
+  const revoked = async (): Promise<unknown[]> =>
+    (await one.recorded()).filter(({ kind }) => kind === 'device.revoked');
+  await until('both are revoked', async () => (await revoked()).length === 2);
+  const fresh = await one.another();
+  for (const { id, credential } of ended) {
+    t.match(await fresh.ask(devices).get(id), { revokedAtMs: endedAtMs });
+    t.equal(await authenticate(fresh.ask, credential), 'device_revoked');
+  }
+  t.equal(await fresh.ask(devices).endedOf('ann'), 2);
+  t.equal((await revoked()).length, 2, 'once, whoever noticed');
+});

@@ -1,0 +1,117 @@
+/** Whoever the directory lacks is let in until it is required; on both backends. */
+import t from 'tap';
+import { devices } from '../../../../src/actors/identity/devices/contract.js';
+import { directory } from '../../../../src/actors/identity/directory/contract.js';
+import { sessions } from '../../../../src/actors/identity/sessions/contract.js';
+import { digestOf } from '../../../../src/credentials/secrets.js';
+import type { Ask } from '../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../src/runtime/failure.js';
+import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { until } from '../../../fixtures/postgres/stores.js';
+import { codeOf } from '../../../fixtures/replicas/device-replica.js';
+import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+
+keepAlive(t);
+
+const WANTED = { actors: ['devices', 'sessions', 'directory', 'kill-list'] } as const;
+const BY = { type: 'directory-service', id: 'okta' };
+const ROOT = { by: adminParty('root') };
+
+/** Asks with a secret whether it lets somebody in: 'in', or the code of the refusal. */
+type Check = (ask: Ask) => Promise<string>;
+
+function checkOf(contract: typeof devices | typeof sessions, secret: string): Check {
+  return (ask) =>
+    new Promise((resolve) => {
+      const answered = (answer: unknown): void =>
+        resolve(isFailure(answer) ? answer.failure : 'in');
+      ask(contract as typeof devices).authenticate(digestOf(secret), { answered });
+    });
+}
+
+async function enrol(ask: Ask, user: string): Promise<Check> {
+  const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, ...ROOT });
+  const shape = { name: 'laptop', platform: 'linux' };
+  const { credential } = await ask(devices).enroll({ tokenDigest: digestOf(token), ...shape });
+  return checkOf(devices, credential);
+}
+
+onEachBackend('who was only lacking has lost nothing for good', WANTED, async (one, two, t) => {
+  const ofDan = await enrol(one.ask, 'dan');
+  await enrol(one.ask, 'eve');
+  await one.ask(directory).require({ isRequired: true, ...ROOT });
+  await one.ask(directory).signOut({ user: 'dan', ...ROOT });
+  await two.ask(directory).deprovision({ user: 'eve', reason: 'she left', ...ROOT });
+  const revoked = async (): Promise<number> =>
+    (await one.recorded()).filter(({ kind }) => kind === 'device.revoked').length;
+  // Whatever is to be written of both is written together.
+  await until('her device is revoked', async () => (await revoked()) > 0);
+  await two.ask(directory).require({ isRequired: false, ...ROOT });
+  t.equal(await ofDan(two.ask), 'in');
+  t.equal(await revoked(), 1);
+});
+
+let attempts = 0;
+
+async function signIn(ask: Ask, user: string): Promise<Check> {
+  attempts += 1;
+  const times = { idleMs: 3_600_000, maxMs: 3_600_000, withNeighbors: false };
+  const input = { user, groups: [], attempt: `attempt ${attempts}`, ...times };
+  return checkOf(sessions, (await ask(sessions).signIn(input)).secret);
+}
+
+function create(ask: Ask, userName: string): Promise<unknown> {
+  const person = { userName, attributes: '{}' };
+  return ask(directory).createPerson({ id: `id-${userName}`, person, by: BY });
+}
+
+onEachBackend(
+  'who is not in the directory is out while it is required',
+  WANTED,
+  async (one, two, t) => {
+    const ofAnn = [await enrol(one.ask, 'ann'), await signIn(two.ask, 'ann')];
+    const ofBob = [await enrol(two.ask, 'bob'), await signIn(one.ask, 'bob')];
+    await create(one.ask, 'Ann');
+    const codes = async (checks: readonly Check[]): Promise<string[]> =>
+      (
+        await Promise.all([one, two].flatMap(({ ask }) => checks.map((check) => check(ask))))
+      ).sort();
+    const everywhere = (...each: string[]): string[] => [...each, ...each].sort();
+    t.same(
+      await codes([...ofAnn, ...ofBob]),
+      everywhere('in', 'in', 'in', 'in'),
+      'an import shuts out nobody',
+    );
+    for (const contract of [devices, sessions] as const) {
+      t.same(
+        await two.ask(contract).unprovisioned(),
+        ['bob'],
+        `${contract.name} know who is lacking`,
+      );
+    }
+
+    const require = (isRequired: boolean) => one.ask(directory).require({ isRequired, ...ROOT });
+    await require(true);
+    const out = everywhere('device_revoked', 'session_over');
+    t.same(await codes(ofBob), out);
+    t.same(await codes(ofAnn), everywhere('in', 'in'));
+    for (const user of ['bob', 'somebody new']) {
+      t.equal(await codeOf(enrol(two.ask, user)), 'user_inactive');
+      t.equal(await codeOf(signIn(two.ask, user)), 'user_inactive');
+    }
+    const back = { user: 'bob', reason: 'he is needed', ...ROOT };
+    t.equal(await codeOf(two.ask(directory).reinstate(back)), 'user_not_in_directory');
+    t.equal((await two.ask(directory).get('bob')).active, false);
+    const fresh = await one.another();
+    t.equal(await ofBob[0]!(fresh.ask), 'device_revoked', 'also after a replay');
+
+    await require(false);
+    t.same(await codes(ofBob), everywhere('in', 'in'), 'it can be taken back');
+    await require(true);
+    await create(two.ask, 'bob');
+    t.same(await codes(ofBob), out, 'whoever is added gets nothing back');
+    const renewed = [await enrol(one.ask, 'bob'), await signIn(one.ask, 'bob')];
+    t.same(await codes(renewed), everywhere('in', 'in'));
+  },
+);

@@ -1,0 +1,93 @@
+/** Groups of the directory count for who is signed in, at once and on every replica. */
+import t from 'tap';
+import { directory } from '../../../../../src/actors/identity/directory/contract.js';
+import { personIn, sessions } from '../../../../../src/actors/identity/sessions/contract.js';
+import { digestOf } from '../../../../../src/credentials/secrets.js';
+import type { Ask } from '../../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../../src/runtime/failure.js';
+import { keepAlive } from '../../../../fixtures/keep-alive.js';
+import { onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
+
+keepAlive(t);
+
+const HOUR_MS = 3_600_000;
+const BY = { type: 'directory-service', id: 'okta' };
+const WANTED = {
+  actors: ['sessions', 'directory'],
+  policy: { 'roles.yaml': 'admin: {groups: [ops, 5c1e]}\nviewer: {groups: [staff]}' },
+} as const;
+
+/** What is said of somebody who is signed in: `groups > roles`, or the code of the refusal. */
+function saidOf(ask: Ask, secret: string): Promise<string> {
+  return new Promise((resolve) => {
+    ask(sessions).authenticate(digestOf(secret), {
+      answered: (answer) => {
+        if (isFailure(answer)) return resolve(answer.failure);
+        const { groups, roles } = personIn(answer as string);
+        resolve(`${[...groups].sort().join()} > ${roles.join()}`);
+      },
+    });
+  });
+}
+
+let attempts = 0;
+
+async function signIn(ask: Ask, groups: readonly string[]): Promise<string> {
+  attempts += 1;
+  const times = { idleMs: HOUR_MS, maxMs: 12 * HOUR_MS, withNeighbors: false };
+  const { secret } = await ask(sessions).signIn({
+    ...{ user: 'ann', groups, attempt: `attempt ${attempts}` },
+    ...times,
+  });
+  return secret;
+}
+
+onEachBackend('a group that the directory knows counts as it says', WANTED, async (one, two, t) => {
+  const service = one.ask(directory);
+  const secret = await signIn(one.ask, ['ops', 'staff', '5c1e']);
+  const bothSay = async (expected: string, why: string): Promise<void> => {
+    for (const { ask } of [two, one]) t.equal(await saidOf(ask, secret), expected, why);
+  };
+  await bothSay('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
+  const person = { userName: 'Ann', attributes: '{}' };
+  const ann = await service.createPerson({ id: 'ann-1', person, by: BY });
+  await bothSay('5c1e,ops,staff > viewer,admin', 'no group is known yet');
+
+  const made = { group: { displayName: 'ops', externalId: '5c1e' }, withMembers: true, by: BY };
+  const group = await service.createGroup({ id: 'ops-1', ...made });
+  await bothSay('staff > viewer', 'the directory knows the group by both names, and nobody in it');
+  const members = (op: 'add' | 'remove') =>
+    service.changeGroup({
+      ...{ id: group.id, withMembers: false, by: BY },
+      change: { members: [{ op, ids: [ann.id] }] },
+    });
+  await members('add');
+  await bothSay('5c1e,ops,staff > viewer,admin', 'she was put into it');
+  t.same((await two.ask(directory).get('ann')).groups, ['ops']);
+  await members('remove');
+  await bothSay('staff > viewer', 'and taken out');
+
+  await service.deleteGroup({ id: group.id, by: BY });
+  await bothSay('staff > viewer', 'what an old sign-in said does not bring her back');
+  await one.pass(1_000);
+  const later = await signIn(two.ask, ['ops']);
+  t.equal(await saidOf(one.ask, later), 'ops > admin', 'what a new one says counts again');
+
+  await service.createGroup({ id: 'ops-2', ...made });
+  await two.ask(directory).changeGroup({
+    ...{ id: 'ops-2', withMembers: false, by: BY },
+    change: {
+      displayName: 'operations',
+      externalId: null,
+      members: [{ op: 'add', ids: ['ann-1'] }],
+    },
+  });
+  t.equal(
+    await saidOf(one.ask, later),
+    'operations > ',
+    'renamed, it gives what the new name does',
+  );
+  const fresh = await one.another();
+  t.equal(await saidOf(fresh.ask, later), 'operations > ', 'so it is after a replay');
+  t.equal(await saidOf(fresh.ask, secret), 'operations,staff > viewer');
+});

@@ -1,0 +1,102 @@
+/** Whatever directory services do at once, each replica knows the same of it, a new one as well. */
+import { directory } from '../../../../../src/actors/identity/directory/contract.js';
+import { CodedError } from '../../../../../src/runtime/failure.js';
+import { type BackendReplica, onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
+import { Dice } from '../../../../simulation/dice.js';
+
+const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
+const ROUNDS = 60;
+const AT_ONCE = 12;
+const LOOK_EVERY = 10;
+const BY = { type: 'directory-service', id: 'okta' };
+const NAMES = ['ann', 'Ann', 'bob', 'eve', 'kim', 'leo', 'mia', 'Mia', 'noa', 'tom'];
+const ALL = { conditions: [], skip: 0, limit: 1_000 };
+
+/** All that can be asked, by every way that leads to it. */
+async function known({ ask }: BackendReplica): Promise<unknown> {
+  const asked = ask(directory);
+  const by = (attribute: string, equals: string) => ({
+    ...ALL,
+    conditions: [{ attribute, equals }],
+  });
+  const answers = await Promise.all([
+    asked.findPeople(ALL),
+    asked.findGroups({ ...ALL, withMembers: true }),
+    ...NAMES.flatMap((name) => [
+      ...['username', 'externalid', 'emails'].map((what) => asked.findPeople(by(what, name))),
+      asked.findGroups({ ...by('displayname', name), withMembers: false }),
+      asked.get(name.toLowerCase()),
+    ]),
+  ]);
+  // Members, and the groups of a person, are in no order.
+  const text = JSON.stringify(answers, (key, value) =>
+    key === 'members' || key === 'groups'
+      ? value.map((one: unknown) => JSON.stringify(one)).sort()
+      : value,
+  );
+  return JSON.parse(text);
+}
+
+/** Of whom there are, and somebody who is not. */
+async function idsIn({ ask }: BackendReplica): Promise<{ people: string[]; groups: string[] }> {
+  const people = await ask(directory).findPeople(ALL);
+  const groups = await ask(directory).findGroups({ ...ALL, withMembers: false });
+  const idsOf = ({ items }: { items: readonly { id: string }[] }) => items.map(({ id }) => id);
+  return { people: ['nobody', ...idsOf(people)], groups: ['nothing', ...idsOf(groups)] };
+}
+
+/** One call of a service; it may well be refused. */
+function act(
+  { ask }: BackendReplica,
+  dice: Dice,
+  newId: string,
+  { people, groups }: { readonly people: string[]; readonly groups: string[] },
+): Promise<unknown> {
+  const asked = ask(directory);
+  const name = dice.pick(NAMES);
+  const attributes = JSON.stringify({ emails: [{ value: dice.pick(NAMES) }] });
+  const person = { userName: name, externalId: dice.pick(NAMES), attributes };
+  // A name stays bound to its identity, so with the same few names most creations would fail.
+  const userName = dice.chance(0.5) ? name : newId;
+  const created = { userName, externalId: userName.toLowerCase(), attributes };
+  const op = dice.pick(['add', 'remove', 'replace'] as const);
+  const members = [{ op, ids: [dice.pick(people), dice.pick(people)] }];
+  const group = { displayName: name, externalId: dice.pick(NAMES), members };
+  const them = { id: dice.pick(people), by: BY };
+  const it = { id: dice.pick(groups), withMembers: true, by: BY };
+  const active = dice.chance(0.6);
+  return dice.pick([
+    () => asked.createPerson({ id: newId, person: created, by: BY }),
+    () => asked.changePerson({ ...them, change: { ...person, active } }),
+    () => asked.changePerson({ ...them, change: { active } }),
+    () => asked.deletePerson(them),
+    () => asked.createGroup({ id: newId, group, withMembers: true, by: BY }),
+    () => asked.changeGroup({ ...it, change: { members } }),
+    () => asked.changeGroup({ ...it, change: group }),
+    () => asked.deleteGroup(it),
+  ])();
+}
+
+const TEST = `every replica has the same directory, seed ${SEED}`;
+onEachBackend(TEST, { actors: ['directory'] }, async (one, two, t) => {
+  const dice = new Dice(SEED);
+  // It is asked so rarely that it misses what was replaced in between.
+  const late = await one.another();
+  let done = 0;
+  for (let round = 1; round <= ROUNDS; round += 1) {
+    const ids = await idsIn(one);
+    const acts = Array.from({ length: AT_ONCE }, (_, at) =>
+      act(dice.pick([one, two]), dice, `id-${round}-${at}`, ids),
+    );
+    for (const result of await Promise.allSettled(acts)) {
+      if (result.status === 'fulfilled') done += 1;
+      else if (!(result.reason instanceof CodedError)) throw result.reason;
+    }
+    if (round % LOOK_EVERY !== 0) continue;
+    const expected = await known(one);
+    t.same(await known(two), expected, `the other one after ${round} rounds`);
+    t.same(await known(late), expected, `a late one after ${round} rounds`);
+    t.same(await known(await one.another()), expected, `a new one after ${round} rounds`);
+  }
+  t.ok(done > ROUNDS, `${done} calls changed something`);
+});

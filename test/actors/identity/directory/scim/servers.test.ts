@@ -1,0 +1,148 @@
+/** Directory services on three replicas: races, tokens, limits, and a database that is away. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { runHalo } from '../../../../../src/cli/halo/program.js';
+import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { type HaloCluster, startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
+import {
+  eventually,
+  HaloServer,
+  newInstallation,
+} from '../../../../fixtures/programs/halo-server.js';
+
+const TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
+const SOON_MS = 15_000;
+
+let halo: HaloCluster;
+let tokenFile = '';
+let services: readonly [Scim, Scim, Scim];
+t.before(async () => {
+  tokenFile = join(t.testdir(), 'scim-tokens');
+  writeFileSync(tokenFile, `okta:${TOKEN}\n`);
+  halo = await startHaloCluster(3, {}, ['--scim-token-file', tokenFile]);
+  services = halo.servers.map(({ url }) => scimAt(url, TOKEN)) as unknown as typeof services;
+});
+t.teardown(() => halo.stop());
+
+t.test('of 50 who create one user at once one does', async (t) => {
+  const spellings = ['ann@example.com', 'Ann@Example.com', ' ANN@example.com '];
+  const answers = await Promise.all(
+    Array.from({ length: 50 }, (_, at) =>
+      services[at % 3]!('POST', '/Users', { userName: spellings[at % 3] }),
+    ),
+  );
+  const created = answers.filter(({ status }) => status === 201);
+  t.equal(created.length, 1);
+  const refused = answers.filter(({ status }) => status === 409);
+  t.equal(refused.length, 49);
+  t.ok(refused.every(({ json }) => json.scimType === 'uniqueness'));
+  const found = await services[2]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
+  t.same(
+    found.json.Resources.map(({ id }: any) => id),
+    created.map(({ json }) => json.id),
+  );
+});
+
+t.test('a group of 20,000 is sent whole, and one leaves it', async (t) => {
+  const [one, two] = services;
+  const ids: string[] = [];
+  const create = async (): Promise<void> => {
+    while (ids.length < 300) {
+      const at = ids.push('') - 1;
+      ids[at] = (await one('POST', '/Users', { userName: `member-${at}` })).json.id;
+    }
+  };
+  await Promise.all(Array.from({ length: 30 }, create));
+  // Each is named many times: what counts is the size of what is sent.
+  const members = Array.from({ length: 20_000 }, (_, at) => ({
+    value: ids[at % ids.length],
+    $ref: `https://halo.example.com/scim/v2/Users/${ids[at % ids.length]}`,
+    display: `Somebody With A Long Name ${at}`,
+  }));
+  const made = await one('POST', '/Groups', { displayName: 'Everybody', members });
+  t.equal(made.status, 201);
+  t.equal(made.json.members.length, ids.length);
+  const path = `/Groups/${made.json.id}`;
+  const Operations = [{ op: 'Remove', path: 'members', value: [{ value: ids[0] }] }];
+  t.equal((await two('PATCH', path, { Operations })).status, 204);
+  t.equal((await one('GET', path)).json.members.length, ids.length - 1);
+  t.match(await shownUser('member-1'), /^groups +Everybody$/m);
+  t.notMatch(await shownUser('member-0'), /^groups/m);
+});
+
+/** What an administrator reads of that user. */
+async function shownUser(user: string): Promise<string> {
+  let shown = '';
+  const environment = {
+    HALO_URL: halo.servers[2]!.url,
+    HALO_TOKEN_FILE: halo.installation.tokenFile,
+  };
+  const out = (text: string): void => {
+    shown += text;
+  };
+  t.equal(await runHalo(['user', 'show', user], { environment, out, err: out }), 0);
+  return shown;
+}
+
+t.test('a good token is let in from an address that guesses, and can be replaced', async (t) => {
+  const [server] = halo.servers as [HaloServer];
+  const guess = (): Promise<number> =>
+    scimAt(server.url, 'halo_scim_guess')('GET', '/Users').then(({ status }) => status);
+  const codes = new Set<number>();
+  for (let guesses = 0; guesses < 15; guesses += 1) codes.add(await guess());
+  t.same([...codes], [401, 429], 'guesses are counted');
+  t.equal((await services[0]('GET', '/Users?count=1')).status, 200);
+  t.equal((await server.admin('GET', '/v1/status')).status, 200, 'nor is an administrator blocked');
+
+  const next = TOKEN.replace('0000', '1111');
+  writeFileSync(tokenFile, `okta:${next}\nentra:viewer:${TOKEN}\n`);
+  const nextUser = scimAt(server.url, next);
+  await eventually(async () => (await nextUser('GET', '/Users')).status === 200, SOON_MS);
+  t.equal((await services[0]('GET', '/Users')).status, 200);
+  const refused = await services[0]('POST', '/Users', { userName: 'eve' });
+  t.equal(refused.status, 403, 'a viewer may only look');
+  writeFileSync(tokenFile, `okta:${TOKEN}\n`);
+  await eventually(async () => (await nextUser('GET', '/Users')).status !== 200, SOON_MS);
+});
+
+t.test('a missing file is made with a token, and without one nobody is let in', async (t) => {
+  const installation = newInstallation();
+  const file = join(installation.directory, 'scim-token');
+  const storage = ['--data-dir', join(installation.directory, 'data')];
+  const server = await HaloServer.start(installation, storage, ['--scim-token-file', file]);
+  t.teardown(() => server.stop('SIGKILL'));
+  const token = readFileSync(file, 'utf8').trim();
+  t.match(token, /^halo_scim_\w+$/);
+  const scim = scimAt(server.url, token);
+  const created = await scim('POST', '/Users', { userName: 'ann' });
+  t.equal(created.json.meta.location, `${server.url}/scim/v2/Users/${created.json.id}`);
+  t.equal(created.headers.get('location'), created.json.meta.location);
+  await server.stop();
+  const without = await HaloServer.start(installation, storage);
+  t.teardown(() => without.stop('SIGKILL'));
+  t.equal((await scimAt(without.url, token)('GET', '/Users')).status, 401);
+  t.match((await without.admin('GET', '/api/v1/users/ann')).json, { active: true });
+});
+
+// Last: the others need the database.
+t.test('without the database the service is told to come back', async (t) => {
+  const [one] = services;
+  const sent = async (): Promise<void> => {
+    const answers = await Promise.all([
+      one('POST', '/Users', { userName: 'late' }),
+      one('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`),
+    ]);
+    for (const { status, headers, json } of answers) {
+      t.equal(status, 503);
+      t.ok(Number(headers.get('retry-after')) > 0);
+      t.match(json, { status: '503', schemas: ['urn:ietf:params:scim:api:messages:2.0:Error'] });
+    }
+  };
+  await halo.cluster.server.halt('immediate');
+  await sent();
+  await halo.cluster.server.restart();
+  await eventually(async () => {
+    return (await one('POST', '/Users', { userName: 'late' })).status !== 503;
+  }, SOON_MS);
+});

@@ -1,0 +1,91 @@
+/** Who is let in when a directory service renames, deletes and creates people; on both backends. */
+import t from 'tap';
+import { devices } from '../../../../../src/actors/identity/devices/contract.js';
+import { directory } from '../../../../../src/actors/identity/directory/contract.js';
+import type { PersonChange } from '../../../../../src/actors/identity/directory/scim/http/parse-user.js';
+import { digestOf } from '../../../../../src/credentials/secrets.js';
+import type { Ask } from '../../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../../src/runtime/failure.js';
+import { adminParty } from '../../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../../fixtures/keep-alive.js';
+import { codeOf } from '../../../../fixtures/replicas/device-replica.js';
+import { onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
+
+keepAlive(t);
+
+const WANTED = { actors: ['devices', 'directory', 'kill-list'] } as const;
+const BY = { type: 'directory-service', id: 'okta' };
+const ROOT = { by: adminParty('root') };
+
+/** Enrols a device, and asks with it: 'in', or the code of the refusal. */
+async function enrol(ask: Ask, user: string): Promise<(ask: Ask) => Promise<string>> {
+  const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, ...ROOT });
+  const shape = { name: 'laptop', platform: 'linux' };
+  const { credential } = await ask(devices).enroll({ tokenDigest: digestOf(token), ...shape });
+  return (other) =>
+    new Promise((resolve) => {
+      other(devices).authenticate(digestOf(credential), {
+        answered: (answer) => resolve(isFailure(answer) ? answer.failure : 'in'),
+      });
+    });
+}
+
+let ids = 0;
+
+function create(ask: Ask, userName: string): Promise<{ id: string; active: boolean }> {
+  ids += 1;
+  const person = { userName, attributes: '{}' };
+  return ask(directory).createPerson({ id: `id-${ids}`, person, by: BY });
+}
+
+function change(ask: Ask, id: string, said: PersonChange): Promise<{ active: boolean }> {
+  return ask(directory).changePerson({ id, change: said, by: BY });
+}
+
+onEachBackend('a changed user name is another user', WANTED, async (one, two, t) => {
+  const { id } = await create(one.ask, 'ann');
+  const old = await enrol(one.ask, 'ann');
+  await change(one.ask, id, { userName: 'ANN' });
+  t.equal(await old(two.ask), 'in', 'another case is the same name');
+  t.match(await change(two.ask, id, { userName: 'ann.lee' }), { active: true });
+  t.equal(await old(one.ask), 'device_revoked', 'what the old name had is over at once');
+  t.equal(await codeOf(enrol(one.ask, 'ann')), 'user_inactive');
+  const renewed = await enrol(one.ask, 'ann.lee');
+  t.equal(await renewed(two.ask), 'in');
+
+  await change(one.ask, id, { active: false });
+  t.equal(await renewed(two.ask), 'device_revoked', 'renamed, then deprovisioned');
+  for (const user of ['ann', 'ann.lee']) {
+    t.match(await two.ask(directory).get(user), { active: false }, user);
+  }
+  t.notSame((await create(two.ask, 'ann')).id, id, 'the old name is free for somebody else');
+  t.equal(await old(two.ask), 'device_revoked');
+});
+
+onEachBackend('whom an administrator shut out no service lets in', WANTED, async (one, two, t) => {
+  const { id } = await create(one.ask, 'ann');
+  await two.ask(directory).deprovision({ user: 'ann', reason: 'stolen', ...ROOT });
+  t.match(await change(one.ask, id, { active: true }), { active: false });
+  t.equal(await codeOf(create(one.ask, 'ann')), 'user_name_taken');
+  t.match(await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
+  t.equal(await codeOf(enrol(two.ask, 'anna')), 'user_inactive', 'nor under another name');
+  await one.ask(directory).deletePerson({ id, by: BY });
+  t.match(await create(one.ask, 'anna'), { active: false }, 'nor by creating them anew');
+  const back = { user: 'anna', reason: 'found', ...ROOT };
+  t.match(await two.ask(directory).reinstate(back), { active: true });
+  t.equal(await (await enrol(two.ask, 'anna'))(one.ask), 'in');
+});
+
+onEachBackend('who was deactivated comes back under the same id', WANTED, async (one, two, t) => {
+  const { id } = await create(one.ask, 'ann');
+  const old = await enrol(one.ask, 'ann');
+  t.equal(await codeOf(create(two.ask, 'Ann')), 'user_name_taken');
+  await change(one.ask, id, { active: false });
+  t.match(await create(two.ask, 'Ann'), { id, active: true }, 'as Okta assigns somebody again');
+  t.equal(await old(one.ask), 'device_revoked', 'and has nothing of before');
+  await one.ask(directory).deletePerson({ id, by: BY });
+  t.equal(await codeOf(two.ask(directory).getPerson(id)), 'directory_entry_not_found');
+  const again = await create(two.ask, 'ann');
+  t.notSame(again.id, id, 'who was deleted is somebody new');
+  t.match(await one.ask(directory).get('ann'), { active: true, generation: 2 });
+});

@@ -1,0 +1,78 @@
+/** `halo` commands that name a user, against a real server. */
+
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { scimOf } from '../../../fixtures/http/scim-client.js';
+import { type Ran, runCommand } from '../../../fixtures/programs/halo-program.js';
+import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+
+const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
+const BUDGETS = `budgets:
+  - {name: spend, unit: tokens, period: day, limit: 10, subjects: user}
+  - {name: teams, unit: tokens, period: day, limit: 10, subjects: any}`;
+const REASON = ['--reason', 'A test.'];
+const installation = newInstallation();
+let server: HaloServer;
+
+t.before(async () => {
+  const path = (name: string): string => join(installation.directory, name);
+  chmodSync(installation.tokenFile, 0o600);
+  mkdirSync(path('policy'));
+  writeFileSync(path('policy/requests.yaml'), 'requests: [{kind: role, item: viewer}]');
+  writeFileSync(path('policy/budgets.yaml'), BUDGETS);
+  writeFileSync(path('scim'), `okta:${SCIM_TOKEN}\n`);
+  const options = ['--policy-dir', path('policy'), '--scim-token-file', path('scim')];
+  server = await HaloServer.start(installation, ['--data-dir', path('data')], options);
+  await server.enrol('ann');
+});
+t.teardown(() => server.stop());
+
+function halo(...args: string[]): Promise<Ran> {
+  return runCommand('halo', ...args, '--url', server.url, '--token-file', installation.tokenFile);
+}
+
+const COMMANDS: readonly ((user: string) => string[])[] = [
+  (user) => ['user', 'show', user],
+  (user) => ['session', '--user', user],
+  (user) => ['session', 'revoke', '--user', user],
+  (user) => ['devices', '--user', user],
+  (user) => ['enroll-token', user],
+  (user) => ['request', '--user', user],
+  (user) => ['request', 'create', 'role', 'viewer', '--user', user, ...REASON],
+  (user) => ['budget', 'explain', 'spend', user],
+  (user) => ['budget', 'limit', 'spend', user, '5', ...REASON],
+  (user) => ['budget', 'adjust', 'spend', user, '5', ...REASON],
+  (user) => ['kill', 'user', user, ...REASON],
+  (user) => ['lift', 'user', user],
+  (user) => ['user', 'deprovision', user, ...REASON],
+  (user) => ['user', 'reinstate', user, ...REASON],
+];
+
+t.test('every command reports an unknown user, and still runs', async (t) => {
+  for (const command of COMMANDS) {
+    const [known, unknown] = await Promise.all([halo(...command('ann')), halo(...command('anne'))]);
+    t.same([known.code, known.err], [0, ''], command('ann').join(' '));
+    t.match(unknown, { code: 0, err: /unknown user anne/ }, command('anne').join(' '));
+  }
+  t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'a subject that is no user');
+});
+
+t.test('halo user relink', async (t) => {
+  const to = ['--issuer', 'https://id.example.com', '--subject', 's1'];
+  t.match((await halo('user', 'relink', 'ann', ...to, ...REASON)).out, /^identity +s1 at https:/m);
+  t.match((await halo('user', 'relink', '--all', ...REASON)).out, /^relinked +1$/m);
+  t.match(await halo('user', 'relink', 'anne', ...REASON), { code: 1, err: /Unknown user/ });
+  for (const args of [[], ['ann', '--all'], ['ann', '--subject', 's1'], ['--all', ...to]]) {
+    t.equal((await halo('user', 'relink', ...args, ...REASON)).code, 2, args.join(' '));
+  }
+});
+
+t.test('the new name is killed before a SCIM rename returns', async (t) => {
+  const scim = scimOf(server, SCIM_TOKEN);
+  const { id } = (await scim('POST', '/Users', { userName: 'bob' })).json;
+  await halo('kill', 'user', 'bob', ...REASON);
+  await scim('PUT', `/Users/${id}`, { userName: 'rob' });
+  const { entries } = (await server.admin('GET', '/api/v1/kill-list')).json;
+  t.match(entries, [{ id: 'bob' }, { id: 'rob', reason: 'A test.' }]);
+});

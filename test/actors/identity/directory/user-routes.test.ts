@@ -1,0 +1,58 @@
+/** What people do with a session of their own, from the cookie to the evidence; both backends. */
+import t from 'tap';
+import { directory } from '../../../../src/actors/identity/directory/contract.js';
+import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+import { openPage, signIn } from '../fixtures/signed-in.js';
+
+keepAlive(t);
+
+const ACTORS = ['sessions', 'directory', 'kill-list', 'devices'] as const;
+const WANTED = { actors: ACTORS, policy: { 'roles.yaml': 'admin: {groups: [ops]}' } };
+const DEPROVISION = '/api/v1/users/bob/deprovision';
+const REVOKE = '/api/v1/sessions/revoke';
+const LEFT = { reason: 'left' };
+
+onEachBackend('the evidence names the person who did it', WANTED, async (one, two, t) => {
+  const send = await openPage(t, two, ACTORS);
+  const ann = await signIn(one, 'ann', 'ops');
+  const out = await send(ann.secret, 'POST', DEPROVISION, LEFT);
+  t.match(out, { status: 200, json: { active: false, by: 'ann' } });
+  const act = { kind: 'user.deprovisioned', by: userParty('ann'), data: { user: 'bob' } };
+  t.match((await one.recorded()).at(-1), act);
+  await one.ask(directory).deprovision({ user: 'ann', ...LEFT, by: adminParty('root') });
+  const late = await send(ann.secret, 'POST', '/api/v1/users/bob/reinstate', LEFT);
+  t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their own end');
+});
+
+onEachBackend('without a role people see and end what is theirs', WANTED, async (one, _two, t) => {
+  const send = await openPage(t, one, ACTORS);
+  const [bob, again, ann] = [
+    await signIn(one, 'bob'),
+    await signIn(one, 'bob'),
+    await signIn(one, 'ann', 'ops'),
+  ];
+  const idsFor = async (secret: string, query = ''): Promise<unknown[]> => {
+    const { json } = await send(secret, 'GET', `/api/v1/sessions${query}`);
+    return json.items.map((item: any) => [item.id, item.current]);
+  };
+  const own = [
+    [bob.session.id, true],
+    [again.session.id, undefined],
+  ];
+  t.same(await idsFor(bob.secret), own);
+  t.same(await idsFor(bob.secret, '?user=BOB'), own);
+  t.equal((await idsFor(ann.secret)).length, 3, 'an administrator sees all');
+  const admin = { status: 403, json: { code: 'role_missing', detail: /role admin/ } };
+  t.match(await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
+  t.match(await send(bob.secret, 'POST', REVOKE, { user: 'ann' }), admin);
+  t.match(await send(bob.secret, 'POST', DEPROVISION, LEFT), admin);
+  const others = await send(bob.secret, 'POST', REVOKE, { sessionId: ann.session.id });
+  t.match(others, { status: 404, json: { code: 'session_not_found' } });
+  const single = await send(bob.secret, 'POST', REVOKE, { sessionId: again.session.id });
+  t.match(single, { status: 200, json: { revoked: 1 } });
+  t.match(await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
+  t.equal((await send(bob.secret, 'GET', '/api/v1/sessions')).status, 401);
+  t.same(await idsFor(ann.secret), [[ann.session.id, true]]);
+});

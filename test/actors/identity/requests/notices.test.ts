@@ -1,0 +1,68 @@
+/** What the webhook of access requests is told after a long time without one. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { notificationOutbox } from '../../../../src/actors/identity/requests/delivery.js';
+import { NOTICE_KIND } from '../../../../src/actors/identity/requests/notifications.js';
+import { HostLookup } from '../../../../src/effects/host-lookup.js';
+import { silentLog } from '../../../../src/runtime/log/log.js';
+import { systemRandom } from '../../../../src/runtime/random.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { CONTROLLER_LEASE } from '../../../../src/writes/lease-names.js';
+import { settingsOf } from '../../../fixtures/policy-settings.js';
+import { eventually } from '../../../fixtures/programs/halo-server.js';
+import { ModelDatabase } from '../../../simulation/model/model-database.js';
+import { ModelLeases } from '../../../simulation/model/model-leases.js';
+import { ModelStore } from '../../../simulation/model/model-store.js';
+import { WebhookReceiver } from '../../audit/fixtures/webhook-receiver.js';
+
+const DAY_MS = 86_400_000;
+
+t.test('a new webhook hears of the last 30 days, and the rest is forgotten', async (t) => {
+  const receiver = await WebhookReceiver.start();
+  const secretFile = join(t.testdir(), 'secret');
+  writeFileSync(secretFile, 'what-the-webhook-is-signed-with-in-tests');
+  const database = new ModelDatabase(systemClock, systemRandom);
+  const store = new ModelStore(database);
+  const documents = [1, 29, 31, 400].map((days) => {
+    const at = new Date(Date.now() - days * DAY_MS).toISOString();
+    const body = JSON.stringify({ event: 'access-request.approved', at });
+    return {
+      op: 'put',
+      kind: NOTICE_KIND,
+      id: `req_${days}.approved`,
+      body,
+      expiresAtMs: null,
+    } as const;
+  });
+  const position = await store.position();
+  await store.commit({ streams: [], position }, () => ({ documents }));
+
+  const claim = { lease: CONTROLLER_LEASE, holder: 'one' };
+  const [fence] = await new ModelLeases(database).claim([claim], DAY_MS);
+  const stop = new AbortController();
+  const webhook = `{url: "${receiver.url}", secretFile: "${secretFile}", allowPrivate: true}`;
+  const delivery = notificationOutbox({
+    ...{ store, clock: systemClock, random: systemRandom, log: silentLog },
+    settings: settingsOf({ 'requests.yaml': `requests: []\nwebhook: ${webhook}` }),
+    hosts: new HostLookup(),
+    terms: {
+      follow: (_lease, work) => {
+        const working = work({ fence: fence!, signal: stop.signal, isTrusted: () => true });
+        return () => working;
+      },
+    },
+  });
+  delivery.begin();
+  t.teardown(async () => {
+    stop.abort();
+    await Promise.all([delivery.end(), receiver.close()]);
+  });
+  const isForgotten = async (): Promise<boolean> =>
+    (await store.listDocuments(NOTICE_KIND, '', 10)).length === 0;
+  await eventually(isForgotten, 20_000, 'nothing left to tell');
+  t.same(receiver.calls.map(({ headers }) => headers['x-halo-event-id']).sort(), [
+    'req_1.approved',
+    'req_29.approved',
+  ]);
+});

@@ -1,0 +1,256 @@
+/** Access requests: who may ask for what, who gives it, and what it is good for; both backends. */
+import t from 'tap';
+import { directory } from '../../../../src/actors/identity/directory/contract.js';
+import {
+  type RequestsEnvironment,
+  requestsActor,
+} from '../../../../src/actors/identity/requests/actor.js';
+import {
+  type CreateRequest,
+  type DecideRequest,
+  type RequestView,
+  requests,
+} from '../../../../src/actors/identity/requests/contract.js';
+import { personIn, sessions } from '../../../../src/actors/identity/sessions/contract.js';
+import { rolesFile } from '../../../../src/actors/identity/sessions/settings.js';
+import { isCacheable } from '../../../../src/credentials/auth-cache.js';
+import { digestOf } from '../../../../src/credentials/secrets.js';
+import type { ActorDefinition } from '../../../../src/runtime/actors/actor.js';
+import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
+import type { EvidenceRecorder } from '../../../../src/writes/audit-recorder.js';
+import type { StreamEnvironment } from '../../../../src/writes/stream.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { codeOf } from '../../../fixtures/replicas/device-replica.js';
+import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+import { openPage, signIn } from '../fixtures/signed-in.js';
+
+keepAlive(t);
+
+const ACTORS = ['requests', 'sessions', 'directory', 'kill-list', 'devices'] as const;
+const WANTED = {
+  actors: ACTORS,
+  policy: {
+    'roles.yaml': 'approver: {users: [bob, eve]}',
+    'requests.yaml': `
+      requests:
+        - {kind: role, item: admin, seconds: 7200}
+        - {kind: role, item: approver}
+        - {kind: repository, item: payments, seconds: 60}
+      webhook: {url: 'https://tickets.example.com/', secretFile: /nobody-leads-here}`,
+  },
+} as const;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+async function make(
+  { ask }: BackendReplica,
+  changes: Partial<CreateRequest> = {},
+): Promise<RequestView> {
+  const user = changes.user ?? 'ann';
+  const role = { kind: 'role', item: 'approver', reason: 'on call' };
+  return (await ask(requests).create({ user, by: userParty(user), ...role, ...changes })).request;
+}
+
+function by(user: string, ...roles: DecideRequest['roles']): Omit<DecideRequest, 'id'> {
+  return { by: userParty(user), reason: 'fine', roles: roles.length === 0 ? ['approver'] : roles };
+}
+
+async function seen({ ask }: BackendReplica, secret: string): Promise<[string, boolean]> {
+  const answer = await ask(sessions).authenticate(digestOf(secret));
+  return [personIn(answer).roles.join(), isCacheable(answer)];
+}
+
+onEachBackend('a role is given for a time, on every replica', WANTED, async (one, two, t) => {
+  const { secret } = await signIn(one, 'ann');
+  const { id } = await make(one);
+  t.same(await seen(two, secret), ['', true]);
+  const approved = await two.ask(requests).approve({ id, ...by('bob') });
+  t.match(approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
+  for (const replica of [one, two]) t.same(await seen(replica, secret), ['approver', true]);
+  await one.pass(HOUR_MS - MINUTE_MS / 2);
+  t.same(await seen(one, secret), ['approver', false], 'nobody remembers it past its end');
+  await one.pass(MINUTE_MS / 2);
+  for (const replica of [one, two]) t.same(await seen(replica, secret), ['', true]);
+  t.match(await one.ask(requests).get({ id }), { status: 'ended' });
+});
+
+onEachBackend('a page can do more at once, and less', WANTED, async (one, two, t) => {
+  const [sendOne, sendTwo] = [await openPage(t, one, ACTORS), await openPage(t, two, ACTORS)];
+  const ann = (await signIn(one, 'ann')).secret;
+  const bob = (await signIn(one, 'bob')).secret;
+  const devicesFor = async (): Promise<number> =>
+    (await sendTwo(ann, 'GET', '/api/v1/devices')).status;
+  t.equal(await devicesFor(), 403);
+  const body = { kind: 'role', item: 'approver', reason: 'on call' };
+  const asked = await sendTwo(ann, 'POST', '/api/v1/requests', body);
+  t.match(asked, { status: 201, json: { status: 'pending', user: 'ann', seconds: 3600 } });
+  const path = `/api/v1/requests/${asked.json.id}`;
+  const again = await sendOne(ann, 'POST', '/api/v1/requests', body);
+  t.match(again, { status: 409, json: { code: 'request_pending', id: asked.json.id } });
+  t.match(await sendOne(ann, 'POST', `${path}/approve`, body), { status: 403 });
+  t.equal((await sendOne(bob, 'POST', `${path}/approve`, { reason: 'yes' })).status, 200);
+  t.equal(await devicesFor(), 200, 'without another sign-in');
+  t.equal((await sendOne(ann, 'POST', `${path}/end`, { reason: 'done' })).status, 200);
+  t.equal(await devicesFor(), 403);
+  const late = await sendOne(bob, 'POST', `${path}/end`, { reason: 'done' });
+  const decision = { status: 'ended', by: 'bob' };
+  t.match(late, { status: 409, json: { code: 'not_in_force', decision } });
+  t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
+    ...{ status: 409, json: { code: 'already_decided', decision } },
+  });
+  await make(one, { user: 'eve' });
+  const listed = async (who: string, query = ''): Promise<unknown> =>
+    (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
+      ({ user }: RequestView) => user,
+    );
+  t.same(await listed(bob), ['eve', 'ann'], 'the newest first');
+  t.same(await listed(bob, '?status=pending'), ['eve']);
+  t.same(await listed(ann), ['ann'], 'without a role only one’s own');
+  t.same(await listed(ann, '?user=eve'), []);
+});
+
+onEachBackend('nobody gives what they may not give', WANTED, async (one, two, t) => {
+  const { id } = await make(one, { item: 'admin' });
+  const { approve, deny, end } = two.ask(requests);
+  t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
+  t.equal(await codeOf(deny({ id, ...by('ann', 'admin') })), 'request_own');
+  t.equal(await codeOf(approve({ id, ...by('bob') })), 'role_not_held');
+  t.match(await end({ id, ...by('bob') }), { isDone: false, request: { status: 'pending' } });
+  t.match(await approve({ id, ...by('root', 'admin') }), { isDone: true });
+
+  const token = adminParty('Root');
+  const forEve = await make(one, { user: 'eve', by: token });
+  const asEve = { ...by('eve'), id: forEve.id };
+  t.equal(await codeOf(approve(asEve)), 'request_own', 'who gets it did not ask');
+  t.equal(await codeOf(approve({ ...asEve, by: token })), 'request_own');
+  t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
+  const mistaken = await make(one, { user: 'dan', by: token });
+  const takenBack = { id: mistaken.id, by: token, reason: 'not him' };
+  t.match(await end(takenBack), { isDone: true, request: { status: 'ended' } }, 'who asked may');
+  t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
+  t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'it bars no new one');
+});
+
+onEachBackend('only what is listed is given, and for no longer', WANTED, async (one, _two, t) => {
+  const ask = (changes: Partial<CreateRequest>): Promise<unknown> => codeOf(make(one, changes));
+  t.equal(await ask({ item: 'auditor' }), 'request_not_listed');
+  t.equal(await ask({ kind: 'Role' }), 'request_not_listed');
+  t.equal(await ask({ seconds: 3601 }), 'request_too_long');
+  const payments = { kind: 'repository', item: 'payments' };
+  t.match(await make(one, payments), { seconds: 60 }, 'an hour, or the longest');
+  const { id } = await make(one, { item: 'admin', seconds: 7200 });
+  const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
+  const changed = await one.another(shorter);
+  const approve = { id, ...by('bob', 'admin') };
+  t.equal(await codeOf(changed.ask(requests).approve(approve)), 'request_too_long');
+  const without = await one.another({});
+  t.equal(await codeOf(without.ask(requests).approve(approve)), 'request_not_listed');
+  t.match(await one.ask(requests).approve(approve), { isDone: true });
+});
+
+onEachBackend('what nobody decides ends, and so does who is out', WANTED, async (one, two, t) => {
+  const { id } = await make(one);
+  const out = await make(one, { user: 'eve' });
+  const given = await make(one, { user: 'eve', item: 'admin' });
+  await one.ask(requests).approve({ id: given.id, ...by('bob', 'admin') });
+  const left = { user: 'eve', reason: 'she left', by: adminParty('root') };
+  await two.ask(directory).deprovision(left);
+  t.equal(await one.ask(requests).endedOf('eve'), 2);
+  t.equal(await codeOf(make(one, { user: 'eve' })), 'user_inactive');
+  await two.ask(directory).reinstate(left);
+  for (const one of [out, given]) {
+    t.match(await two.ask(requests).get({ id: one.id }), { status: 'ended' });
+  }
+  await one.pass(7 * DAY_MS - MINUTE_MS);
+  t.match(await two.ask(requests).get({ id }), { status: 'pending' });
+  await one.pass(MINUTE_MS);
+  t.match(await two.ask(requests).get({ id }), { status: 'expired' });
+  const late = await two.ask(requests).approve({ id, ...by('bob') });
+  t.match(late, { isDone: false, request: { status: 'expired' } });
+});
+
+onEachBackend(
+  'who has to be in the directory keeps what is theirs',
+  WANTED,
+  async (one, two, t) => {
+    const { id } = await make(one);
+    await one.ask(requests).approve({ id, ...by('bob') });
+    const require = (isRequired: boolean): Promise<unknown> =>
+      two.ask(directory).require({ isRequired, by: adminParty('root') });
+    await require(true);
+    t.match(await one.ask(requests).get({ id }), { status: 'ended' });
+    t.equal(await one.ask(requests).endOver(undefined), 0, 'but not for good');
+    await require(false);
+    t.match(await one.ask(requests).get({ id }), { status: 'approved' });
+  },
+);
+
+onEachBackend('what has been over for long is replayed no more', WANTED, async (one, _two, t) => {
+  const first = await make(one);
+  await one.ask(requests).deny({ id: first.id, ...by('bob') });
+  const kept = await make(one);
+  await one.pass(30 * DAY_MS);
+  const records = async (): Promise<number> => {
+    const keys = new Set<string | null>();
+    await one.store.replay(['requests'], (page) => {
+      for (const { key } of page) keys.add(key);
+    });
+    return keys.size;
+  };
+  await make(one, { item: 'admin' });
+  t.equal(await records(), 2, 'the new one has the place of the first');
+  t.equal(await codeOf(one.ask(requests).get({ id: first.id })), 'request_unknown');
+  t.match(await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
+  const fresh = await one.another();
+  const page = { limit: 9, after: '' };
+  t.same(await fresh.ask(requests).list(page), await one.ask(requests).list(page));
+  const kinds = (await one.recorded()).map(({ kind }) => kind);
+  t.ok(kinds.includes('access-request.denied'), 'the evidence stays');
+});
+
+onEachBackend('what is no request is refused with its field', WANTED, async (one, _two, t) => {
+  const send = await openPage(t, one, ACTORS);
+  const { secret } = await signIn(one, 'ann');
+  const good = { kind: 'role', item: 'admin', reason: 'on call' };
+  const bad: ReadonlyArray<readonly [string, object]> = [
+    ['/reason', { ...good, reason: ' ' }],
+    ['/item', { ...good, item: 7 }],
+    ['/seconds', { ...good, seconds: 0 }],
+    ['/seconds', { ...good, seconds: '2h' }],
+    ['/user', { ...good, user: 'eve' }],
+    ['/until', { ...good, until: 'tomorrow' }],
+  ];
+  for (const [pointer, body] of bad) {
+    const answer = await send(secret, 'POST', '/api/v1/requests', body);
+    const errors = [{ pointer, detail: /^(is missing; )?must be / }];
+    t.match(answer, { status: 422, json: { errors } }, JSON.stringify(body));
+  }
+  t.equal((await send(secret, 'GET', '/api/v1/requests?status=open')).status, 422);
+  t.match(await send(secret, 'GET', '/api/v1/requests/req_1'), { status: 404 });
+  t.same((await send(secret, 'GET', '/api/v1/requests')).json.items, []);
+  t.equal((await send(secret, 'POST', '/api/v1/requests', { ...good, user: 'ANN' })).status, 201);
+});
+
+/** Whose evidence of approvals cannot be made until it is mended. */
+const BROKEN = { isBroken: true };
+function unrecorded(environment: StreamEnvironment): ActorDefinition {
+  const { evidence } = environment;
+  const event: EvidenceRecorder['event'] = (act) => {
+    if (BROKEN.isBroken && act.kind === 'access-request.approved') throw new Error('broken');
+    return evidence.event(act);
+  };
+  const given = environment as RequestsEnvironment;
+  return requestsActor({ ...given, evidence: { ...evidence, event } }, rolesFile);
+}
+
+const UNRECORDED = { ...WANTED, actors: [unrecorded, 'directory'] } as const;
+onEachBackend('without its evidence nothing is approved', UNRECORDED, async (one, two, t) => {
+  BROKEN.isBroken = true;
+  const { id } = await make(one);
+  const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });
+  t.equal(await codeOf(approve()), 'internal_error');
+  for (const { ask } of [one, two]) t.match(await ask(requests).get({ id }), { status: 'pending' });
+  BROKEN.isBroken = false;
+  t.match(await approve(), { isDone: true });
+});

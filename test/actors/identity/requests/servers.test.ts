@@ -1,0 +1,215 @@
+/** Access requests on real replicas: decided once, whoever is asked, and told to one webhook. */
+import { createHmac } from 'node:crypto';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { checkSession, seedSessions } from '../../../../load/data/sessions.js';
+import { showStatus } from '../../../../src/cli/halo/status.js';
+import type { Api } from '../../../../src/command-line/api.js';
+import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import {
+  eventually,
+  type HaloAnswer,
+  type HaloServer,
+  newInstallation,
+  pause,
+} from '../../../fixtures/programs/halo-server.js';
+import { WebhookReceiver } from '../../audit/fixtures/webhook-receiver.js';
+
+const SECRET = 'what-the-webhook-is-signed-with-in-tests';
+const APPROVER_TOKEN = 'another-token-for-tests-of-40-characters';
+const ITEMS = ['payments', 'ledger', 'website'];
+const SOON_MS = 20_000;
+
+let halo: HaloCluster;
+let receiver: WebhookReceiver;
+t.before(async () => {
+  receiver = await WebhookReceiver.start();
+  const { directory } = newInstallation();
+  const policies = join(directory, 'policies');
+  mkdirSync(policies);
+  const secretFile = join(directory, 'secret');
+  writeFileSync(secretFile, SECRET);
+  const listed = ITEMS.map((item) => `  - {kind: repository, item: ${item}, seconds: 600}\n`);
+  const webhook = `{url: "${receiver.url}", secretFile: "${secretFile}", allowPrivate: true}`;
+  const text = `requests:\n  - {kind: role, item: viewer}\n${listed.join('')}webhook: ${webhook}\n`;
+  writeFileSync(join(policies, 'requests.yaml'), text);
+  halo = await startHaloCluster(1, {}, ['--policy-dir', policies, '--lease-ttl', '6s']);
+  // One after another: on a busy machine three that start at once take longer than any waits.
+  await halo.add();
+  await halo.add();
+  appendFileSync(halo.installation.tokenFile, `boss:approver:${APPROVER_TOKEN}\n`);
+  const isKnown = async (server: HaloServer): Promise<boolean> =>
+    (await server.call('GET', '/api/v1/requests', { token: APPROVER_TOKEN })).status === 200;
+  // Not more often: whoever tries a token that is not known ten times a minute is refused for it.
+  for (const server of halo.servers) while (!(await isKnown(server))) await pause(1_000);
+});
+t.teardown(() => Promise.all([halo?.stop(), receiver?.close()]));
+
+function ask(server: HaloServer, item: string, others: object = {}): Promise<HaloAnswer> {
+  const body = { kind: 'repository', item, reason: 'a release', user: 'ann', ...others };
+  return server.admin('POST', '/api/v1/requests', body);
+}
+
+function decide(server: HaloServer, id: string, word: string): Promise<HaloAnswer> {
+  const path = `/api/v1/requests/${id}/${word}`;
+  return server.call('POST', path, { token: APPROVER_TOKEN, body: { reason: 'fine' } });
+}
+
+function eventsOf(calls: WebhookReceiver['calls'], id: string): unknown[] {
+  return calls
+    .map(({ headers }) => headers['x-halo-event-id'])
+    .filter((event) => String(event).startsWith(id));
+}
+
+t.test('one of many decides, and the same is asked once', async (t) => {
+  const [one, two, three] = halo.servers as [HaloServer, HaloServer, HaloServer];
+  for (const item of ITEMS) {
+    const asked = await Promise.all([ask(one, item), ask(two, item)]);
+    const [made, refused] = asked.sort((first, second) => first.status - second.status);
+    t.equal(made?.status, 201);
+    const { id } = made?.json ?? {};
+    t.match(refused, { status: 409, json: { code: 'request_pending', id } });
+    const words = Array.from({ length: 20 }, (_, at) => (at % 2 === 0 ? 'approve' : 'deny'));
+    const replicas = [one, two, three];
+    const answers = await Promise.all(
+      words.map((word, at) => decide(replicas[at % 3] as HaloServer, id, word)),
+    );
+    const done = answers.filter(({ status }) => status === 200);
+    t.equal(done.length, 1);
+    const { status } = done[0]?.json ?? {};
+    for (const { json, status: code } of answers) {
+      if (code !== 200)
+        t.match(json, { code: 'already_decided', decision: { status, by: 'boss' } });
+    }
+    await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS);
+    const { headers, body } = receiver.taken.at(-1) ?? { headers: {}, body: '' };
+    t.equal(headers['x-halo-event-id'], `${id}.${status}`);
+    t.match(JSON.parse(body), { event: `access-request.${status}`, request: { id, item, status } });
+    const signed = `${String(headers['x-halo-timestamp'])}.${body}`;
+    const signature = createHmac('sha256', SECRET).update(signed).digest('hex');
+    t.equal(headers['x-halo-signature'], `v1=${signature}`);
+  }
+});
+
+t.test('a device asks for its user, and sees no others', async (t) => {
+  const [one, two] = halo.servers as [HaloServer, HaloServer];
+  const { id: device, credential: token } = await one.enrol('carl');
+  const body = { kind: 'repository', item: 'payments', reason: 'a nightly build' };
+  const made = await two.call('POST', '/api/v1/requests', { token, body });
+  t.match(made, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
+  const forEve = await two.call('POST', '/api/v1/requests', {
+    token,
+    body: { ...body, user: 'eve' },
+  });
+  t.equal(forEve.status, 422);
+  const { json } = await one.call('GET', '/api/v1/requests', { token });
+  t.same(json.items, [made.json]);
+  const path = `/api/v1/requests/${made.json.id}`;
+  t.equal(
+    (await one.call('POST', `${path}/approve`, { token, body: { reason: 'r' } })).status,
+    401,
+  );
+  const back = await one.call('POST', `${path}/end`, { token, body: { reason: 'not needed' } });
+  t.match(back, { status: 200, json: { status: 'ended', endedBy: device } });
+  t.equal((await one.admin('POST', '/api/v1/requests', body)).status, 422, 'a token says for whom');
+});
+
+t.test('a role holds on every page from its approval to its end', async (t) => {
+  const [, databaseUrlFile = ''] = halo.storage(halo.database.ownerUrl);
+  const [person] = await seedSessions({ backend: 'postgres', databaseUrlFile }, 1);
+  const { user = '', secret = '' } = person ?? {};
+  const rolesAt = async (server: HaloServer): Promise<string | null> =>
+    (await checkSession(server.url, secret)).headers.get('x-halo-roles');
+  /** Often enough for each front thread to remember them. */
+  const isEverywhere = async (expected: string): Promise<void> => {
+    for (const server of halo.servers) {
+      for (let times = 0; times < 5; times += 1) t.equal(await rolesAt(server), expected);
+    }
+  };
+  const [one, two] = halo.servers as [HaloServer, HaloServer];
+  const give = async (seconds: number): Promise<string> => {
+    const what = { kind: 'role', user, seconds };
+    const { id } = (await ask(one, 'viewer', what)).json;
+    t.equal((await decide(two, id, 'approve')).status, 200);
+    return id;
+  };
+  await isEverywhere('');
+  const id = await give(600);
+  await isEverywhere('viewer');
+  t.equal((await decide(one, id, 'end')).status, 200);
+  await isEverywhere('');
+  const approvedMs = Date.now();
+  const short = await give(3);
+  t.equal(await rolesAt(one), 'viewer');
+  await eventually(async () => (await rolesAt(one)) === '', SOON_MS);
+  t.ok(Date.now() - approvedMs >= 3_000);
+  await eventually(() => eventsOf(receiver.taken, short).length === 2, SOON_MS, 'the end is told');
+  await isEverywhere('');
+});
+
+t.test('an end names the grant that continues the access', async (t) => {
+  const [one] = halo.servers as [HaloServer];
+  const ids: string[] = [];
+  for (const item of ['ledger', 'ledger', 'website']) {
+    ids.push((await ask(one, item, { user: 'rita' })).json.id);
+    await decide(one, ids.at(-1) ?? '', 'approve');
+  }
+  const end = async (id = ''): Promise<Record<string, unknown>> => {
+    await decide(one, id, 'end');
+    const find = () =>
+      receiver.taken.find(({ headers }) => headers['x-halo-event-id'] === `${id}.ended`);
+    await eventually(() => find() !== undefined, SOON_MS);
+    return JSON.parse(find()?.body ?? '');
+  };
+  t.match(await end(ids[0]), { accessContinues: true, continuedBy: ids[1] });
+  t.match(await end(ids[1]), { accessContinues: false, continuedBy: undefined });
+});
+
+t.test('every replica reports a failing webhook, and its recovery', async (t) => {
+  const [one] = halo.servers as [HaloServer];
+  const problemAt = async (server: HaloServer): Promise<{ detail: string } | undefined> => {
+    const { json } = await server.admin('GET', '/api/v1/overview');
+    return json.problems.find(({ code }: { code: string }) => code === 'delivery_failing');
+  };
+  receiver.manner = 401;
+  await decide(one, (await ask(one, 'ledger', { user: 'sam' })).json.id, 'deny');
+  for (const server of halo.servers) {
+    await eventually(async () => (await problemAt(server)) !== undefined, SOON_MS);
+    t.match(await problemAt(server), { detail: /^1 waiting.*status 401/ });
+  }
+  const metrics = await (await fetch(`${one.metricsUrl}/metrics`)).text();
+  t.match(metrics, /^halo_delivery_backlog\{destination="access-request-webhook"\} 1$/m);
+  const api = {
+    get: async (path: string) => (await one.admin('GET', path)).json,
+  } as unknown as Api;
+  t.match((await showStatus(api)).text, /access-request-webhook +1 waiting.*failing: .*401/);
+  receiver.manner = 204;
+  await eventually(async () => (await problemAt(one)) === undefined, 3 * SOON_MS);
+});
+
+t.test('a leader that is killed while it tells is followed by one that tells it', async (t) => {
+  const [one] = halo.servers as [HaloServer];
+  const { json } = await one.admin('GET', '/api/v1/leases');
+  const { holder } = json.items.find(({ lease }: { lease: string }) => lease === 'controller');
+  const ids = await Promise.all(
+    halo.servers.map(async (server) => (await server.admin('GET', '/v1/status')).json.replica),
+  );
+  const leader = halo.servers[ids.findIndex((id) => holder.startsWith(`${id}.`))] as HaloServer;
+  const other = halo.servers.find((server) => server !== leader) as HaloServer;
+  receiver.manner = 'swallow';
+  const { id } = (await ask(other, 'payments', { user: 'bob' })).json;
+  t.equal((await decide(other, id, 'approve')).status, 200);
+  await eventually(() => eventsOf(receiver.calls, id).length === 1, SOON_MS, 'the first attempt');
+  await leader.stop('SIGKILL');
+  receiver.manner = 204;
+  await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS, 'the second one');
+  t.same(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
+  t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same words');
+  receiver.manner = 503;
+  t.equal((await decide(other, id, 'end')).status, 200);
+  await eventually(() => eventsOf(receiver.calls, id).length === 3, SOON_MS, 'a refusal');
+  receiver.manner = 204;
+  await eventually(() => eventsOf(receiver.taken, id).length === 2, SOON_MS, 'another attempt');
+  t.equal(eventsOf(receiver.taken, id).at(-1), `${id}.ended`);
+});

@@ -1,0 +1,116 @@
+/** People come and go while replicas are killed: what was answered holds on each of them. */
+import t from 'tap';
+import { seededRandom } from '../../../../src/runtime/random.js';
+import { Browser } from '../../../fixtures/http/browser.js';
+import { IdentityProvider } from '../../../fixtures/http/identity-provider.js';
+import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type HaloAnswer, type HaloServer, pause } from '../../../fixtures/programs/halo-server.js';
+
+const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
+const ROUNDS = Number(process.env['ROUNDS'] ?? 12);
+const PEOPLE = 5;
+/** One round in so many kills a replica; each costs the start of another. */
+const KILL_EVERY = 4;
+const HOME = 'https://halo.example.com';
+const REASON = { reason: 'as a test wants it' };
+
+let halo: HaloCluster;
+let provider: IdentityProvider;
+t.before(async () => {
+  const claims = (account: string) => ({ email: account, email_verified: true, groups: ['ops'] });
+  provider = await IdentityProvider.start({ origin: HOME, claims });
+  halo = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+});
+t.teardown(() => Promise.all([halo.stop(), provider.stop()]));
+
+const random = seededRandom(SEED);
+const anyOf = <T>(all: readonly T[]): T => all[Math.floor(random.fraction() * all.length)] as T;
+
+type Ask = (server: HaloServer) => Promise<HaloAnswer>;
+
+/** The first answer that settles it, from whichever replica lives. */
+async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloAnswer> {
+  for (let attempt = 0; attempt < 200; attempt += 1) {
+    const answer = await ask(anyOf(servers())).catch(() => undefined);
+    if (answer !== undefined && answer.status < 500) return answer;
+    await pause(50);
+  }
+  throw new Error('no replica answers');
+}
+
+const onAny = (ask: Ask): Promise<HaloAnswer> => settled(ask, () => halo.servers);
+const admin = (method: string, path: string, body?: unknown): Promise<HaloAnswer> =>
+  onAny((server) => server.admin(method, path, body));
+
+class Person {
+  private readonly browser = new Browser({ [HOME]: () => anyOf(halo.servers).url });
+
+  constructor(readonly user: string) {}
+
+  get headers(): Record<string, string> {
+    return { cookie: this.browser.cookiesFor(HOME), origin: HOME };
+  }
+
+  /** Each step of it at any replica. */
+  async signIn(): Promise<void> {
+    provider.account = this.user;
+    await this.browser.open(`${HOME}/auth/login`);
+  }
+
+  /** 'in' or the problem's code, at that server. */
+  async at(server: HaloServer): Promise<string> {
+    const ask: Ask = (one) => one.call('GET', '/api/v1/auth/session', { headers: this.headers });
+    const { json } = await settled(ask, () => [server]);
+    return json.session === undefined ? json.code : 'in';
+  }
+}
+
+/** How a session ends, and what is said to its holder from then on. */
+const ENDS: readonly (readonly [code: string, end: (person: Person) => Promise<HaloAnswer>])[] = [
+  [
+    'session_over',
+    ({ headers }) =>
+      onAny(async ({ url }) => {
+        const sent = { method: 'POST', redirect: 'manual', headers } as const;
+        const { status } = await fetch(`${url}/auth/logout`, sent);
+        return { status: status === 303 ? 200 : status } as HaloAnswer;
+      }),
+  ],
+  ['session_over', ({ user }) => admin('POST', '/api/v1/sessions/revoke', { user })],
+  ['session_over', ({ user }) => admin('POST', `/api/v1/users/${user}/deprovision`, REASON)],
+  ['user_killed', ({ user }) => admin('PUT', `/api/v1/kill-list/user/${user}`, REASON)],
+];
+
+async function replaceOne(): Promise<void> {
+  const index = Math.floor(random.fraction() * halo.servers.length);
+  const [killed] = halo.servers.splice(index, 1);
+  await killed?.stop('SIGKILL');
+  await halo.add();
+}
+
+t.test(`whoever was signed out is out, with seed ${SEED}`, async (t) => {
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const people: Person[] = [];
+    for (let index = 0; index < PEOPLE; index += 1) {
+      const person = new Person(`user-${round}-${index}@example.com`);
+      await person.signIn();
+      for (const server of halo.servers) t.equal(await person.at(server), 'in', person.user);
+      people.push(person);
+    }
+    const killing = round % KILL_EVERY === KILL_EVERY - 1 ? replaceOne() : undefined;
+    await Promise.all(
+      people.map(async (person) => {
+        const [code, end] = anyOf(ENDS);
+        const { status } = await end(person);
+        t.ok([200, 201].includes(status), `${person.user}: ${status}`);
+        for (const server of [...halo.servers]) {
+          t.equal(await person.at(server), code, `${person.user} at ${server.url}`);
+        }
+      }),
+    );
+    await killing;
+    for (const person of people) {
+      for (const server of halo.servers) t.not(await person.at(server), 'in', person.user);
+    }
+  }
+});

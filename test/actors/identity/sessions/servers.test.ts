@@ -1,0 +1,83 @@
+/** People at the door of real servers: once it is answered, the end of a session holds on each. */
+import t from 'tap';
+import { checkSession, type LoadUser, seedSessions } from '../../../../load/data/sessions.js';
+import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+
+let halo: HaloCluster;
+let people: LoadUser[];
+t.before(async () => {
+  halo = await startHaloCluster(2);
+  const [, databaseUrlFile = ''] = halo.storage(halo.database.ownerUrl);
+  people = await seedSessions({ backend: 'postgres', databaseUrlFile }, 12);
+});
+t.teardown(() => halo.stop());
+
+/** The user, or the problem's code. Retries a 503, which a busy replica may return. */
+async function whoIs(server: HaloServer, { secret }: LoadUser): Promise<string> {
+  let who = '';
+  const isDecided = async (): Promise<boolean> => {
+    const answer = await checkSession(server.url, secret);
+    const { session, code } = (await answer.json()) as { session?: { user: string }; code: string };
+    who = session?.user ?? code;
+    return answer.status !== 503;
+  };
+  await eventually(isDecided, 30_000, 'a response other than 503');
+  return who;
+}
+
+t.test('nobody gets in anywhere once it is answered that a session is over', async (t) => {
+  const [one, two] = halo.servers as [HaloServer, HaloServer];
+  const ends: [code: string, end: (person: LoadUser) => Promise<{ status: number }>][] = [
+    ['session_over', ({ id }) => one.admin('POST', '/api/v1/sessions/revoke', { sessionId: id })],
+    ['session_over', ({ user }) => one.admin('POST', '/api/v1/sessions/revoke', { user })],
+    [
+      'session_over',
+      ({ user }) => one.admin('POST', `/api/v1/users/${user}/deprovision`, { reason: 'left' }),
+    ],
+    [
+      'user_killed',
+      ({ user }) => one.admin('PUT', `/api/v1/kill-list/user/${user}`, { reason: 'incident' }),
+    ],
+  ];
+  for (const [index, person] of people.entries()) {
+    const [code, end] = ends[index % ends.length]!;
+    let isOver = false;
+    const late: string[] = [];
+    // Often enough for both front threads to remember them.
+    const ask = async (server: HaloServer): Promise<void> => {
+      for (let times = 0; times < 10 || !isOver; times += 1) {
+        const beganAfter = isOver;
+        const who = await whoIs(server, person);
+        if (beganAfter) late.push(who);
+        else if (who !== person.user && who !== code) t.fail(who);
+      }
+      late.push(await whoIs(server, person));
+    };
+    const asking = [ask(one), ask(two), ask(two)];
+    for (let times = 0; times < 5; times += 1) t.equal(await whoIs(two, person), person.user);
+    t.equal((await end(person)).status, 200);
+    isOver = true;
+    await Promise.all(asking);
+    t.same([...new Set(late)], [code], person.user);
+  }
+});
+
+t.test('while the database is away nobody is signed out', async (t) => {
+  const [one] = halo.servers as [HaloServer];
+  const person = people[3]!;
+  await one.admin('DELETE', `/api/v1/kill-list/user/${person.user}`);
+  t.equal(await whoIs(one, person), person.user);
+  halo.cluster.server.pause();
+  const answers = [];
+  for (let times = 0; times < 4; times += 1)
+    answers.push(await checkSession(one.url, person.secret));
+  halo.cluster.server.resume();
+  const last = answers.at(-1);
+  t.equal(last?.status, 503);
+  for (const { status, headers } of answers) {
+    t.not(status, 401);
+    t.equal(headers.get('set-cookie'), null);
+  }
+  t.equal(await whoIs(one, person), person.user, 'they are still signed in');
+});

@@ -1,0 +1,254 @@
+/** Sessions: who gets one, and everything that ends it, on every replica; on both backends. */
+import t from 'tap';
+import { killList } from '../../../../src/actors/control/kill-list/contract.js';
+import { directory } from '../../../../src/actors/identity/directory/contract.js';
+import { sessionsActor } from '../../../../src/actors/identity/sessions/actor.js';
+import {
+  type ProviderSession,
+  personIn,
+  type SignIn,
+  sessions,
+} from '../../../../src/actors/identity/sessions/contract.js';
+import { useKvKey } from '../../../../src/actors/identity/sessions/last-use.js';
+import { rolesFile } from '../../../../src/actors/identity/sessions/settings.js';
+import { digestOf } from '../../../../src/credentials/secrets.js';
+import { ActorHost } from '../../../../src/runtime/actors/actor-host.js';
+import type { Ask } from '../../../../src/runtime/actors/contract.js';
+import { isFailure } from '../../../../src/runtime/failure.js';
+import { silentLog } from '../../../../src/runtime/log/log.js';
+import { seededRandom } from '../../../../src/runtime/random.js';
+import type { Store } from '../../../../src/storage/store.js';
+import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { settingsOf } from '../../../fixtures/policy-settings.js';
+import { until } from '../../../fixtures/postgres/stores.js';
+import { codeOf, manualClock } from '../../../fixtures/replicas/device-replica.js';
+import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+import { ModelDatabase } from '../../../simulation/model/model-database.js';
+import { ModelStore } from '../../../simulation/model/model-store.js';
+
+keepAlive(t);
+
+const HOUR_MS = 3_600_000;
+const ISSUER = 'https://id.example';
+const WANTED = {
+  actors: ['sessions', 'directory', 'kill-list'],
+  policy: { 'roles.yaml': 'admin: {groups: [ops]}\nviewer: {users: [" Ann"], groups: [ops, all]}' },
+} as const;
+
+let attempts = 0;
+
+function attempt(more: Partial<SignIn> = {}): SignIn {
+  attempts += 1;
+  const times = { idleMs: 2 * HOUR_MS, maxMs: 12 * HOUR_MS };
+  const own = { user: 'ann', groups: ['ops'], attempt: `attempt ${attempts}` };
+  return { ...own, ...times, withNeighbors: false, ...more };
+}
+
+function from(more: Partial<ProviderSession> = {}): { provider: ProviderSession } {
+  const own = { issuer: ISSUER, subject: 'sub-ann', session: 'sid-1', issuedAtMs: 1_000 };
+  return { provider: { ...own, sealedIdToken: 'sealed', ...more } };
+}
+
+/** The user's name, or the code of the refusal. */
+async function whoIs(ask: Ask, secret: string): Promise<string> {
+  return new Promise((resolve) => {
+    ask(sessions).authenticate(digestOf(secret), {
+      answered: (answer) =>
+        resolve(isFailure(answer) ? answer.failure : personIn(answer as string).user),
+    });
+  });
+}
+
+onEachBackend('who signs in is known everywhere, with their roles', WANTED, async (one, two, t) => {
+  const {
+    session,
+    secret,
+    neighbourSecret = '',
+  } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
+  const known = await two.ask(sessions).authenticate(digestOf(secret));
+  const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
+  t.same(personIn(known), { ...person, isNeighbor: false });
+  const neighbour = await two.ask(sessions).authenticate(digestOf(neighbourSecret));
+  t.same(personIn(neighbour), { ...person, isNeighbor: true });
+  t.equal(await whoIs(two.ask, 'halo_session_unknown'), 'session_over');
+
+  const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
+  const there = await other.ask(sessions).authenticate(digestOf(secret));
+  t.same(personIn(there).roles, ['auditor'], 'roles are those of the settings in force');
+
+  const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
+  await two.ask(killList).kill(kill);
+  t.equal(await whoIs(one.ask, secret), 'user_killed');
+  await two.ask(killList).lift(kill);
+  t.equal(await whoIs(one.ask, secret), 'ann');
+});
+
+onEachBackend('a deprovisioned user is signed out for good', WANTED, async (one, two, t) => {
+  const reason = { user: 'ann', reason: 'she left', by: adminParty('root') };
+  const before = await one.ask(sessions).signIn(attempt());
+  const bob = await one.ask(sessions).signIn(attempt({ user: 'bob' }));
+  // Whatever races it: refused, or out.
+  const racing = Array.from({ length: 20 }, (_, index) =>
+    (index % 2 === 0 ? one : two)
+      .ask(sessions)
+      .signIn(attempt())
+      .then(({ secret }) => secret)
+      .catch((error: { code: string }) => error.code),
+  );
+  await two.ask(directory).deprovision(reason);
+  const raced = await Promise.all(racing);
+  for (const { ask } of [one, two]) {
+    for (const secret of [before.secret, ...raced])
+      t.equal(await whoIs(ask, secret), 'session_over');
+    t.equal(await whoIs(ask, bob.secret), 'bob');
+    t.equal(await codeOf(ask(sessions).signIn(attempt())), 'user_inactive');
+  }
+  const got = raced.filter((secret) => secret !== 'user_inactive').length;
+  t.equal(await one.ask(sessions).endedOf('ann'), 1 + got);
+  await one.ask(directory).reinstate(reason);
+  t.equal(await whoIs(two.ask, before.secret), 'session_over', 'old ones stay out');
+  const back = await two.ask(sessions).signIn(attempt());
+  t.equal(await whoIs(one.ask, back.secret), 'ann');
+});
+
+onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (one, two, t) => {
+  const [first, second, third] = [
+    await one.ask(sessions).signIn(attempt(from())),
+    await two.ask(sessions).signIn(attempt()),
+    await one.ask(sessions).signIn(attempt()),
+  ];
+  const out = await two.ask(sessions).signOut({ digests: [digestOf(first.secret)] });
+  t.same(out, { sealedIdToken: 'sealed' });
+  t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'once');
+  t.equal(await whoIs(one.ask, first.secret), 'session_over');
+
+  const { id } = second.session;
+  const not = one.ask(sessions).revoke({ id, by: adminParty('root'), ofUser: 'bob' });
+  t.equal(await codeOf(not), 'session_not_found');
+  t.match(await one.ask(sessions).revoke({ id, by: adminParty('root') }), { revoked: 1 });
+  t.equal(
+    await codeOf(two.ask(sessions).revoke({ id, by: adminParty('root') })),
+    'session_not_found',
+  );
+  t.equal(await whoIs(two.ask, second.secret), 'session_over');
+
+  await two.ask(directory).signOut({ user: 'ann', by: adminParty('root') });
+  t.equal(await one.ask(sessions).signedOutOf('ann'), 1);
+  t.equal(await whoIs(one.ask, third.secret), 'session_over');
+  const again = await one.ask(sessions).signIn(attempt());
+  t.equal(await whoIs(two.ask, again.secret), 'ann', 'she may sign in again');
+  const kinds = (await one.recorded()).map(({ kind, data }) => data['how'] ?? kind);
+  const ended = ['signed-out', 'revoked', 'user.signed-out', 'session.started'];
+  t.same(kinds.slice(-4), ended);
+});
+
+onEachBackend(
+  'of very many sessions of one person the oldest ends',
+  WANTED,
+  async (one, two, t) => {
+    const oldest = await one.ask(sessions).signIn(attempt());
+    await one.pass(1_000);
+    const others = Array.from({ length: 99 }, () => one.ask(sessions).signIn(attempt()));
+    const [next] = await Promise.all(others);
+    t.equal(await whoIs(two.ask, oldest.secret), 'ann', 'a hundred are none too many');
+    const newest = await two.ask(sessions).signIn(attempt());
+    t.equal(await whoIs(one.ask, oldest.secret), 'session_over');
+    for (const { secret = '' } of [next ?? {}, newest])
+      t.equal(await whoIs(one.ask, secret), 'ann');
+  },
+);
+
+onEachBackend('one attempt makes one session', WANTED, async (one, two, t) => {
+  const same = attempt();
+  const codes = await Promise.all(
+    [one, two, one, two].map(({ ask }) => codeOf(ask(sessions).signIn(same))),
+  );
+  const used = Array.from({ length: 3 }, () => 'login_state_invalid');
+  t.same(codes.sort(), [...used, 'resolved']);
+  t.equal((await one.ask(sessions).list({ limit: 10, after: 0 })).items.length, 1);
+});
+
+onEachBackend(
+  'a sign-out at the provider ends what it vouched for',
+  WANTED,
+  async (one, two, t) => {
+    const here = await one.ask(sessions).signIn(attempt(from()));
+    const elsewhere = await one.ask(sessions).signIn(attempt(from({ session: 'sid-2' })));
+    const bySession = { issuer: ISSUER, session: 'sid-1', issuedAtMs: 0 };
+    t.match(await two.ask(sessions).signOutByProvider(bySession), { revoked: 1 });
+    t.equal(await whoIs(one.ask, here.secret), 'session_over');
+    t.equal(await whoIs(one.ask, elsewhere.secret), 'ann');
+    const late = one.ask(sessions).signIn(attempt(from({ issuedAtMs: 9_000 })));
+    t.equal(await codeOf(late), 'login_state_invalid', 'also whose sign-in was under way');
+
+    const byPerson = { issuer: ISSUER, subject: 'sub-ann', issuedAtMs: 2_000 };
+    const newer = await two
+      .ask(sessions)
+      .signIn(attempt(from({ session: 's3', issuedAtMs: 2_001 })));
+    t.match(await two.ask(sessions).signOutByProvider(byPerson), { revoked: 1 });
+    t.equal(await whoIs(one.ask, elsewhere.secret), 'session_over');
+    t.equal(await whoIs(one.ask, newer.secret), 'ann', 'who signed in since stays');
+    const older = two.ask(sessions).signIn(attempt(from({ session: 's4', issuedAtMs: 2_000 })));
+    t.equal(await codeOf(older), 'login_state_invalid');
+  },
+);
+
+onEachBackend('what is not used ends, and leaves its place', WANTED, async (one, two, t) => {
+  const { secret, session } = await one.ask(sessions).signIn(attempt());
+  const idle = await one.ask(sessions).signIn(attempt());
+  for (const past of [1.5, 3]) {
+    await one.pass(1.5 * HOUR_MS);
+    t.equal(await whoIs(two.ask, secret), 'ann', `used after ${past} hours`);
+    await written(two.store, session.id, past * HOUR_MS + session.signedInAtMs);
+  }
+  t.equal(await whoIs(one.ask, secret), 'ann', 'a use elsewhere counts here');
+  t.equal(await whoIs(one.ask, idle.secret), 'session_over');
+  const [listed, ...more] = (await one.ask(sessions).list({ limit: 10, after: 0 })).items;
+  t.equal(more.length, 0, 'and is in no list');
+  t.ok((listed?.lastUsedAtMs ?? 0) - session.signedInAtMs > 2.9 * HOUR_MS);
+
+  for (let hours = 3; hours < 12; hours += 1) {
+    await one.pass(HOUR_MS);
+    if (hours < 11) t.equal(await whoIs(two.ask, secret), 'ann');
+  }
+  t.equal(await whoIs(two.ask, secret), 'session_over', 'at its greatest age');
+  await one.pass(25 * HOUR_MS);
+  const next = await two.ask(sessions).signIn(attempt());
+  t.equal(await whoIs(one.ask, next.secret), 'ann');
+  const keys = new Set<string | null>();
+  await one.store.replay(['sessions'], (records) => {
+    for (const { key } of records) keys.add(key);
+  });
+  t.equal(keys.size, 2, 'a new session takes the place of one that was over for a day');
+});
+
+/** Until the last use of a session is stored for the other replicas. */
+async function written(store: Store, id: string, sinceMs: number): Promise<void> {
+  const key = useKvKey(id);
+  await until('the use is written', async () => {
+    return Number((await store.kv.get([key])).get(key)?.value ?? 0) >= sinceMs;
+  });
+}
+
+t.test('front threads hear of it when other roles come into force', async (t) => {
+  const clock = manualClock();
+  const random = seededRandom(1);
+  const store = new ModelStore(new ModelDatabase(clock, random));
+  const settings = settingsOf({});
+  const common = { store, clock, random, log: silentLog };
+  const actor = sessionsActor({ ...common, evidence: testRecorder, settings });
+  const host = new ActorHost([actor], { ...common, onExhausted: () => undefined });
+  t.teardown(() => host.close());
+  const heard: unknown[] = [];
+  host.subscribe({
+    postMessage: (message) => {
+      if (message.type === 'publish') heard.push(message.message);
+    },
+  });
+  await host.open();
+  settings.accept({ digest: 'another', files: { 'roles.yaml': { ...rolesFile.absent } } });
+  await until('the news', () => heard.length > 0);
+  t.same(heard, [{ credentials: 'all' }], 'what they remember has the roles of before');
+});

@@ -1,0 +1,244 @@
+/** The identity provider is away, slow, has new keys, or ends sessions by itself. */
+import { rmSync, writeFileSync } from 'node:fs';
+import t, { type Test } from 'tap';
+import type { SignIn } from '../../../../../src/actors/identity/sessions/contract.js';
+import type { ActorRef } from '../../../../../src/runtime/actors/ask.js';
+import { call, type Received } from '../../../../fixtures/http/http-client.js';
+import {
+  CLIENT_ID,
+  CLIENT_SECRET,
+  IdentityProvider,
+} from '../../../../fixtures/http/identity-provider.js';
+import { HOME, type SignInFronts, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
+import { eventually } from '../../../../fixtures/programs/halo-server.js';
+import { RealActors } from '../../../../fixtures/replicas/real-actors.js';
+
+const LOGIN = `${HOME}/auth/login`;
+const CALLBACK = `${HOME}/auth/callback`;
+const EVENTS = { 'http://schemas.openid.net/event/backchannel-logout': {} };
+
+function tell({ fronts }: SignInFronts, token: string): Promise<Received> {
+  return call(fronts[0]?.url ?? '', 'POST', '/auth/backchannel-logout', {
+    headers: { 'content-type': 'application/x-www-form-urlencoded' },
+    body: `more=1&logout_token=${token}`,
+  });
+}
+
+t.test('a provider that is away ends no session, and is used when it is back', async (t) => {
+  const found = await startSignIn(t);
+  const { browser, provider, userOf } = found;
+  const { port, issuer } = provider;
+  const ann = browser();
+  await ann.open(LOGIN);
+  const { url } = await ann.open(LOGIN, { until: CALLBACK });
+  await provider.stop();
+  const page = await ann.open(url);
+  t.equal(page.status, 502);
+  t.match(page.headers['retry-after'], '5');
+  t.equal(await userOf(ann), 'ann@example.com', 'who is signed in stays so');
+  const out = await ann.open(`${HOME}/auth/logout`, {
+    method: 'POST',
+    headers: { 'sec-fetch-site': 'same-origin' },
+    until: issuer,
+  });
+  t.equal(out.status, 303, 'a sign-out needs no provider');
+  t.equal(await userOf(ann), undefined);
+  const back = await IdentityProvider.start({ origin: HOME }, port);
+  t.teardown(() => back.stop());
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
+});
+
+t.test('a front that starts without its provider finds it later', async (t) => {
+  const { browser, provider } = await startSignIn(t);
+  const { port } = provider;
+  await provider.stop();
+  t.equal((await browser().open(LOGIN)).status, 502);
+  const back = await IdentityProvider.start({ origin: HOME }, port);
+  t.teardown(() => back.stop());
+  await eventually(async () => (await browser().open(LOGIN)).status !== 502, 10_000);
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
+});
+
+t.test('a provider that hangs is asked once, and nobody waits for ten seconds', async (t) => {
+  const { browser, provider } = await startSignIn(t);
+  let letGo = (): void => undefined;
+  const held = new Promise<void>((resolve) => {
+    letGo = resolve;
+  });
+  provider.before = () => held;
+  const beganMs = Date.now();
+  const pages = await Promise.all(Array.from({ length: 100 }, () => browser().open(LOGIN)));
+  t.ok(Date.now() - beganMs < 10_000);
+  t.same([...new Set(pages.map(({ status }) => status))], [502]);
+  t.equal(provider.asked.length, 1);
+  letGo();
+});
+
+t.test('a provider with new keys is believed at once', async (t) => {
+  const found = await startSignIn(t);
+  const { browser, provider, userOf } = found;
+  await browser().open(LOGIN);
+  await provider.rotate();
+  const ann = browser();
+  t.equal((await ann.open(LOGIN)).url, `${HOME}/`);
+  t.equal(await userOf(ann), 'ann@example.com');
+});
+
+t.test('an ID token with the signature of somebody else signs nobody in', async (t) => {
+  const { browser, provider, userOf } = await startSignIn(t);
+  provider.keys = provider.forgedKeys();
+  const ann = browser();
+  t.equal((await ann.open(LOGIN)).status, 502);
+  t.equal(await userOf(ann), undefined);
+});
+
+t.test('the secret goes as the provider takes it, and may be replaced', async (t) => {
+  const authentication = 'client_secret_post' as const;
+  const found = await startSignIn(t, { provider: { authentication } });
+  const { browser, fronts } = found;
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
+  const file = `${t.testdirName}/secret`;
+  writeFileSync(file, 'another-secret\n');
+  t.match(await browser().open(LOGIN), { status: 403, text: /identity_provider_rejected/ });
+  const log = fronts[0]?.log.text() ?? '';
+  t.match(log, 'The identity provider rejected a request.');
+  t.notMatch(log, 'another-secret');
+  writeFileSync(file, CLIENT_SECRET);
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
+  rmSync(file);
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`, 'the last one may still do');
+});
+
+/** Sessions whose sign-ins a test looks at before they are made. */
+function watchedSessions(t: Test): {
+  readonly sessions: ActorRef;
+  signingIn: (asked: SignIn) => Promise<void>;
+} {
+  const shared = new RealActors();
+  t.teardown(() => shared.close());
+  const real = shared.refOf('sessions');
+  const watched = {
+    signingIn: async (_asked: SignIn): Promise<void> => undefined,
+    sessions: {
+      ask: (kind, payload, ...rest) => {
+        const ready = kind === 'signIn' ? watched.signingIn(payload as SignIn) : undefined;
+        if (ready === undefined) real.ask(kind, payload, ...rest);
+        else void ready.then(() => real.ask(kind, payload, ...rest));
+      },
+    } satisfies ActorRef as ActorRef,
+  };
+  return watched;
+}
+
+/** As a provider that knows sessions says that one of them is over. */
+function endOf({ provider }: SignInFronts, { provider: of }: SignIn): Promise<string> {
+  const iat = Math.floor(Date.now() / 1_000);
+  const claims = { iss: of?.issuer, aud: CLIENT_ID, iat, exp: iat + 120, jti: 'a', events: EVENTS };
+  return provider.sign({ ...claims, sub: of?.subject, sid: of?.session });
+}
+
+t.test('who signs out at the provider is signed out here', async (t) => {
+  const watched = watchedSessions(t);
+  const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
+  const { browser, userOf } = found;
+  const asked: SignIn[] = [];
+  watched.signingIn = async (one) => void asked.push(one);
+  const [ann, other] = [browser(), browser()];
+  await ann.open(LOGIN);
+  await other.open(LOGIN);
+  const [first] = asked as [SignIn];
+  t.ok(first.provider?.session, 'the provider names its session');
+  t.equal((await tell(found, await endOf(found, first))).status, 200);
+  t.equal(await userOf(ann), undefined);
+  t.equal(await userOf(other), 'ann@example.com', 'her other browser has another session there');
+});
+
+t.test('a logout token counts as providers of today and of yesterday make it', async (t) => {
+  const watched = watchedSessions(t);
+  const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
+  const { browser, provider, userOf } = found;
+  let session: string | undefined;
+  watched.signingIn = async (asked) => {
+    session = asked.provider?.session;
+  };
+  const iat = Math.floor(Date.now() / 1_000);
+  const said = { iss: provider.issuer, aud: CLIENT_ID, iat, jti: 'a', events: EVENTS };
+  for (const [whose, names] of Object.entries({
+    'Keycloak 23.0.3, without an end': () => ({ sub: 'ann', sid: session }),
+    'Ory Hydra, without a person': () => ({ sid: session, exp: iat + 120 }),
+    'for several clients': () => ({ sid: session, aud: [CLIENT_ID, 'other'] }),
+  })) {
+    const ann = browser();
+    await ann.open(LOGIN);
+    const token = await provider.sign({ ...said, ...names() }, { typ: 'JWT' });
+    t.equal((await tell(found, token)).status, 200, whose);
+    t.equal(await userOf(ann), undefined, whose);
+  }
+});
+
+t.test('a sign-out at the provider beats the sign-in that is under way', async (t) => {
+  const watched = watchedSessions(t);
+  const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
+  watched.signingIn = async (asked) => {
+    t.equal((await tell(found, await endOf(found, asked))).status, 200);
+  };
+  const ann = found.browser();
+  t.equal((await ann.open(LOGIN)).status, 400);
+  t.equal(await found.userOf(ann), undefined);
+});
+
+t.test('only a logout token of the provider ends anything', async (t) => {
+  const found = await startSignIn(t);
+  const { browser, provider, userOf } = found;
+  const ann = browser();
+  await ann.open(LOGIN);
+  const nowSeconds = Math.floor(Date.now() / 1_000);
+  const good = {
+    iss: provider.issuer,
+    aud: CLIENT_ID,
+    iat: nowSeconds,
+    exp: nowSeconds + 120,
+    jti: 'a',
+    events: EVENTS,
+    sub: 'ann',
+  };
+  const { sub: _sub, ...nobody } = good;
+  const { iat: _iat, ...undated } = good;
+  const none = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const bad: Record<string, string> = {
+    'no token': '',
+    'no JWT': 'a.b.c',
+    unsigned: `${none({ alg: 'none' })}.${none(good)}.`,
+    'a changed one': (await provider.sign(good)).replace(/\.[^.]+\./, `.${none(nobody)}.`),
+    'with a nonce': await provider.sign({ ...good, nonce: 'n' }),
+    'without the event': await provider.sign({ ...good, events: {} }),
+    'for nobody': await provider.sign(nobody),
+    'without a time': await provider.sign(undated),
+    'an old one': await provider.sign({ ...good, iat: nowSeconds - 3_600, exp: nowSeconds + 60 }),
+    'an expired one': await provider.sign({ ...good, exp: nowSeconds - 61 }),
+    'for another client': await provider.sign({ ...good, aud: 'other' }),
+    'of another provider': await provider.sign({ ...good, iss: 'https://other.example' }),
+    'of another type': await provider.sign(good, { typ: 'at+jwt' }),
+  };
+  for (const [what, token] of Object.entries(bad)) {
+    const { status, headers } = await tell(found, token);
+    t.equal(status, 400, what);
+    t.equal(headers['cache-control'], 'no-store');
+  }
+  t.equal(await userOf(ann), 'ann@example.com');
+  const { status, headers } = await tell(found, await provider.sign(good));
+  t.equal(status, 200);
+  t.equal(headers['cache-control'], 'no-store');
+  t.equal(await userOf(ann), undefined, 'all sessions of that person have ended');
+});
+
+t.test('nobody is signed in whom the provider does not vouch for', async (t) => {
+  const claims = (): Record<string, unknown> => ({ email: 'ann@example.com' });
+  const { browser } = await startSignIn(t, { provider: { claims } });
+  const page = await browser().open(LOGIN);
+  t.equal(page.status, 403);
+  t.match(page.text, 'identity_incomplete');
+  const options = { trustsEmail: true };
+  const trusting = await startSignIn(t, { provider: { claims }, options });
+  t.equal((await trusting.browser().open(LOGIN)).url, `${HOME}/`);
+});

@@ -1,0 +1,162 @@
+/** Real servers: two replicas before one identity provider, and one in dev mode without any. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import t from 'tap';
+import { Browser } from '../../../../fixtures/http/browser.js';
+import { CLIENT_SECRET, IdentityProvider } from '../../../../fixtures/http/identity-provider.js';
+import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
+import { runCommand } from '../../../../fixtures/programs/halo-program.js';
+import {
+  eventually,
+  HaloServer,
+  newInstallation,
+  pause,
+} from '../../../../fixtures/programs/halo-server.js';
+
+const HOME = 'https://halo.example.com';
+/** Far above what a server needs to notice that its database went or came. */
+const SOON_MS = 30_000;
+
+/** Who is signed in there, as an administrator sees it. */
+async function signedIn(server: HaloServer | undefined): Promise<string[]> {
+  const answer = await server?.admin('GET', '/api/v1/sessions');
+  return (answer?.json.items ?? []).map(({ user }: { user: string }) => user);
+}
+
+/** What a server says to 15 KB of headers whose halves it reads apart. */
+async function answerToHalves(port: number): Promise<string> {
+  const socket = connect(port, '127.0.0.1').setNoDelay(true);
+  const head = `GET /healthz HTTP/1.1\r\nHost: a\r\nCookie: ${'x'.repeat(15_000)}\r\n\r\n`;
+  socket.write(head.slice(0, 7_500));
+  await pause(100);
+  socket.write(head.slice(7_500));
+  const [answer] = (await once(socket, 'data')) as [Buffer];
+  socket.destroy();
+  return answer.toString('latin1');
+}
+
+t.test('any replica finishes what another began, and hears of its end', async (t) => {
+  const provider = await IdentityProvider.start({ origin: HOME });
+  t.teardown(() => provider.stop());
+  const cluster = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+  t.teardown(() => cluster.stop());
+  const [one, two] = cluster.servers;
+  let at = one;
+  const ann = new Browser({ [HOME]: () => at?.url ?? '' });
+  const { url } = await ann.open(`${HOME}/auth/login?return=/healthz`, {
+    until: `${HOME}/auth/callback`,
+  });
+  at = two;
+  const page = await ann.open(url);
+  t.equal(page.url, `${HOME}/healthz`);
+  t.same(await signedIn(one), ['ann@example.com']);
+  at = one;
+  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica knows that it was used');
+  const asked = await ann.open(`${HOME}/api/v1/auth/session`);
+  t.match(asked.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
+  t.match(await answerToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
+  const out = { method: 'POST', headers: { origin: HOME }, until: provider.issuer };
+  t.match(new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
+  t.same(await signedIn(two), []);
+  const proxied = { 'x-forwarded-uri': '/healthz?a=b&c' };
+  const question = `${HOME}/api/v1/auth/session?login=redirect`;
+  const sent = await ann.open(question, { headers: proxied, until: provider.issuer });
+  t.equal(sent.trail[1], `${HOME}/auth/login?return=%2Fhealthz%3Fa%3Db%26c`);
+  t.equal((await ann.open(sent.trail[1] ?? '')).url, `${HOME}/healthz?a=b&c`);
+  t.notMatch(one?.output, CLIENT_SECRET);
+});
+
+t.test('a database that is stopped signs nobody out', async (t) => {
+  const provider = await IdentityProvider.start({ origin: HOME });
+  t.teardown(() => provider.stop());
+  const halo = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+  t.teardown(() => halo.stop());
+  let at = 0;
+  const here = (): string => halo.servers[at % 2]?.url ?? '';
+  const everybody = ['ann', 'bob', 'carl', 'dora'].map((name) => ({
+    name,
+    browser: new Browser({ [HOME]: here }),
+  }));
+  for (const { name, browser } of everybody) {
+    at += 1;
+    provider.account = name;
+    t.equal((await browser.open(`${HOME}/auth/login`)).status, 200);
+  }
+  const late = new Browser({ [HOME]: here });
+  const callback = `${HOME}/auth/callback`;
+  const { url: unfinished } = await late.open(`${HOME}/auth/login`, { until: callback });
+
+  await halo.cluster.server.halt();
+  const post = { method: 'POST', headers: { origin: HOME } };
+  for (const { browser } of everybody) {
+    at += 1;
+    const before = browser.cookiesFor(HOME);
+    for (const [path, visit] of [
+      ['/api/v1/auth/session', {}],
+      ['/', {}],
+      ['/api/v1/sessions', {}],
+      ['/auth/logout', post],
+    ] as const) {
+      // What was known a moment ago holds for as long as a lease of it.
+      await eventually(async () => {
+        const { status, headers } = await browser.open(`${HOME}${path}`, visit);
+        t.ok([200, 503].includes(status), `${path}: ${status}`);
+        t.equal(headers['set-cookie'], undefined);
+        return status === 503;
+      }, SOON_MS);
+    }
+    t.equal(browser.cookiesFor(HOME), before);
+  }
+  t.equal((await late.open(unfinished)).status, 503);
+
+  await halo.cluster.server.start();
+  for (const { name, browser } of everybody) {
+    at += 1;
+    const forwardAuth = `${HOME}/api/v1/auth/session`;
+    let headers: object = {};
+    await eventually(async () => {
+      const page = await browser.open(forwardAuth);
+      ({ headers } = page);
+      return page.status !== 503;
+    }, SOON_MS);
+    t.match(headers, { 'x-halo-user': `${name}@example.com` });
+  }
+  const again = await late.open(unfinished);
+  t.comment(`the sign-in that the outage met: ${again.status}`);
+  // Only reads have been retried so far: the connections for writes may still be recovering.
+  let status = 0;
+  await eventually(async () => {
+    ({ status } = await late.open(`${HOME}/auth/login`));
+    return status !== 503;
+  }, SOON_MS);
+  t.equal(status, 200);
+});
+
+t.test('in dev mode a printed address signs a person in, once', async (t) => {
+  const installation = newInstallation();
+  const data = ['--data-dir', join(installation.directory, 'data')];
+  const server = await HaloServer.start(installation, data, ['--dev']);
+  t.teardown(() => server.stop());
+  const browser = new Browser({});
+  const login = await browser.open(`${server.url}/auth/login`);
+  t.equal(login.status, 404);
+  t.match(login.text, 'halo login-link');
+  const asked = ['login-link', 'Ann', '--group', 'ops', '--group', 'dev <team>'];
+  const to = ['--url', server.url, '--token-file', installation.tokenFile];
+  const { code, out } = await runCommand('halo', ...asked, ...to);
+  t.equal(code, 0);
+  const address = out.trim();
+  t.ok(address.startsWith(`${server.url}/auth/link?secret=halo_login_`));
+  t.equal((await new Browser({}).open(`${address.slice(0, -1)}`)).status, 400, 'cut');
+  const home = await browser.open(address);
+  t.equal(home.url, `${server.url}/`);
+  t.match(home.text, /Signed in as <b>ann<\/b>[\s\S]*Groups: ops, dev &lt;team&gt;/);
+  t.match(browser.cookie('halo_session'), /^halo_session_/);
+  const forwardAuth = await browser.open(`${server.url}/api/v1/auth/session`);
+  t.match(forwardAuth.headers, { 'x-halo-user': 'ann', 'x-halo-groups': 'ops,dev%20<team>' });
+  const { json } = await server.admin('GET', '/api/v1/sessions');
+  t.match(json.items, [{ user: 'ann', groups: ['ops', 'dev <team>'] }]);
+  t.equal((await new Browser({}).open(address)).status, 400, 'it is good once');
+  t.notMatch(server.output, 'halo_login_');
+});

@@ -1,0 +1,185 @@
+/** Budgets of three server processes on one PostgreSQL. Each test has subjects of its own. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import t from 'tap';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { holdLocks } from '../../../fixtures/postgres/held-locks.js';
+import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import {
+  eventually,
+  type HaloAnswer,
+  pause,
+  retried,
+} from '../../../fixtures/programs/halo-server.js';
+
+keepAlive(t);
+
+const GATEWAY = fileURLToPath(new URL('../fixtures/holding-gateway.js', import.meta.url));
+/** Enough for a database to recover on a busy machine. */
+const WITHIN_MS = 60_000;
+const BUDGETS = `budgets:
+  - {name: spend, unit: microusd, period: 1h, limit: 1000000}
+  - {name: ten, unit: requests, period: 1d, limit: 10}
+`;
+
+const policy = ['--policy-dir', t.testdir({ 'budgets.yaml': BUDGETS })];
+const { servers, cluster, database, stop } = await startHaloCluster(3, {}, policy);
+t.teardown(stop);
+const first = servers[0]!;
+const { token } = (await first.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
+
+function post(replica: number, path: string, body: unknown): Promise<HaloAnswer> {
+  return servers[replica % 3]!.call('POST', `/api/v1/${path}`, { token, body });
+}
+
+/** As a gateway does: after a 503 the same again, at the next replica. */
+async function answered(replica: number, path: string, body: unknown) {
+  const endMs = Date.now() + WITHIN_MS;
+  for (let at = replica; ; at += 1) {
+    const { status, json, text } = await post(at, path, body);
+    if (status === 200) return json;
+    if (status !== 503 || Date.now() > endMs) throw new Error(text);
+    await pause(250);
+  }
+}
+
+function hold(number: number, subject: string, ...budgets: string[]) {
+  const items = budgets.map((budget) => ({ budget, subject, amount: 1 }));
+  return answered(number, 'holds', { id: `${subject}-${number}`, items });
+}
+
+async function usedOf(budget: string, subject: string): Promise<number> {
+  return (await answered(1, `budgets/${budget}/check`, { subject })).used;
+}
+
+/** Until so many transactions that write documents wait for that. */
+function waiting(count: number, what: 'Lock' | 'SyncRep'): Promise<number> {
+  const query = `SELECT pid FROM pg_stat_activity JOIN pg_locks USING (pid)
+    WHERE '${what}' IN (wait_event_type, wait_event)
+    AND relation = 'halo_documents'::regclass AND mode = 'RowExclusiveLock'`;
+  return eventually(async () => (await database.sql(query)).length >= count, WITHIN_MS, what);
+}
+
+/** The replicas begin at the same moment, however the machine shares out its cores. */
+async function atOnce<Answer>(count: number, ask: (number: number) => Promise<Answer>) {
+  const letGo = await holdLocks(t, database.ownerUrl, 'LOCK halo_documents IN SHARE MODE');
+  const [answers] = await Promise.all([
+    Promise.all(Array.from({ length: count }, (_, number) => ask(number))),
+    waiting(Math.min(count, servers.length), 'Lock').finally(letGo),
+  ]);
+  return answers;
+}
+
+t.test('of 200 holds at once on three replicas a limit of 10 allows 10', async (t) => {
+  const beforeMs = Date.now();
+  const answers = await atOnce(200, (number) => hold(number, 'many', 'spend', 'ten'));
+  const made = answers.filter(({ allowed }) => allowed);
+  t.equal(made.length, 10);
+  t.equal(await usedOf('ten', 'many'), 10);
+  t.equal(await usedOf('spend', 'many'), 10, 'who is refused leaves the other budget untouched');
+  const { refusedBy } = answers.find(({ allowed }) => !allowed);
+  t.match(refusedBy, [{ budget: 'ten', subject: 'many', limit: 10, used: 10, resetAt: /Z$/ }]);
+  const madeMs = Date.parse(made[0].expiresAt) - 900_000;
+  t.ok(beforeMs <= madeMs && madeMs <= Date.now(), 'a hold lasts 900 s unless it is said');
+});
+
+t.test('a batch that is sent to two replicas at once counts once', async (t) => {
+  const records = [{ budget: 'spend', subject: 'twice', amount: 7, at: new Date().toISOString() }];
+  const answers = await atOnce(2, (at) => answered(at, 'usage', { batchId: 'twice', records }));
+  t.strictSame(answers.map(({ applied }) => applied).sort(), [false, true]);
+  t.equal(await usedOf('spend', 'twice'), 7);
+});
+
+t.test('rows are locked in one order, whatever that of the items', async (t) => {
+  await hold(0, 'order', 'spend', 'ten');
+  const lock = (budget: string): string => `SELECT id FROM halo_documents
+    WHERE kind = 'budget-use/${budget}' AND id = 'order' FOR UPDATE SKIP LOCKED`;
+  const letGo = await holdLocks(t, database.url, lock('spend'));
+  const made = hold(1, 'order', 'ten', 'spend');
+  await waiting(1, 'Lock');
+  t.equal((await database.sql(lock('ten'))).length, 1, 'who waits for a row has no later one');
+  await letGo();
+  t.match(await made, { allowed: true });
+});
+
+t.test('a limit that is lowered under load holds on every replica at once', async (t) => {
+  let [asked, allowed, askedSince] = [0, 0, 0];
+  let isLowered = false;
+  const load = Array.from({ length: 12 }, async () => {
+    while (askedSince < 30) {
+      asked += 1;
+      if (isLowered) askedSince += 1;
+      if ((await hold(asked, 'busy', 'spend')).allowed) allowed += 1;
+    }
+  });
+  await eventually(() => allowed >= 30, WITHIN_MS, 'load');
+  const lower = { limit: 20, reason: 'too much' };
+  const { json } = await first.admin('PUT', '/api/v1/budgets/spend/limits/busy', lower);
+  isLowered = true;
+  await Promise.all(load);
+  t.match(json, { limit: 20, used: allowed }, 'nothing is allowed after its commit');
+  const checked = await answered(2, 'budgets/spend/check', { subject: 'busy' });
+  t.match(checked, { allowed: false, limit: 20, used: allowed, remaining: 0, resetAt: /Z$/ });
+});
+
+t.test('a gateway that is killed while it holds stays charged', async (t) => {
+  const subject = 'killed';
+  const gateway = spawn(process.execPath, [GATEWAY, first.url, token, subject]);
+  t.teardown(() => gateway.kill('SIGKILL'));
+  const { id, allowed, expiresAt } = JSON.parse(String(await once(gateway.stdout, 'data')));
+  t.ok(allowed);
+  gateway.kill('SIGKILL');
+  t.same(await once(gateway, 'exit'), [null, 'SIGKILL']);
+  await eventually(() => Date.now() > Date.parse(expiresAt) + 1, 5_000, 'the expiry');
+  t.match(await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
+  const other = (await first.admin('POST', '/api/v1/gateways', { name: 'other' })).json;
+  const released = await first.call('DELETE', `/api/v1/holds/${id}`, { token: other.token });
+  t.strictSame(released.json, { released: false }, 'no other gateway gives it back');
+  const records = [{ budget: 'ten', subject, amount: 4, at: expiresAt, hold: id }];
+  t.strictSame(await answered(2, 'usage', { batchId: id, records }), { applied: true, late: [id] });
+  t.equal(await usedOf('ten', subject), 4);
+});
+
+t.test('usage is exact though the database dies, and nothing is granted without it', async (t) => {
+  const subject = 'ann';
+  const at = new Date().toISOString();
+  const batch = (number: number) => {
+    const record = { budget: 'spend', subject, amount: number, at };
+    const other = { ...record, subject: `other-${number % 7}` };
+    return { batchId: `b${number}`, records: [record, other] };
+  };
+  const report = (from: number, length: number) =>
+    Promise.all(Array.from({ length }, (_, i) => answered(i, 'usage', batch(from + i))));
+  await report(0, 100);
+  // A commit that waits for a standby is on the disk, and nobody has been told: the worst moment.
+  await database.sql("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
+  await database.sql('SELECT pg_reload_conf()');
+  // The checkpointer tells the others of that setting, before it does this.
+  await database.sql('CHECKPOINT');
+  const rest = report(100, 100);
+  await waiting(1, 'SyncRep');
+  await database.sql('ALTER SYSTEM RESET synchronous_standby_names');
+  await cluster.server.kill();
+  const away = [
+    post(0, 'holds', { id: 'h', items: [{ budget: 'spend', subject, amount: 1 }] }),
+    post(1, 'budgets/spend/check', { subject }),
+    post(2, 'usage', batch(199)),
+    first.call('DELETE', '/api/v1/holds/h', { token }),
+  ];
+  for (const { status } of await Promise.all(away)) t.equal(status, 503);
+  await cluster.server.restart();
+  const unanswered = (await rest).filter(({ applied }) => !applied).length;
+  t.ok(unanswered > 0, `${unanswered} batches were committed without an answer`);
+  t.equal(await usedOf('spend', subject), (199 * 200) / 2);
+  const list = (query: string) => first.admin('GET', `/api/v1/budgets/spend?limit=7${query}`);
+  const page = (await retried(() => list(''))).json;
+  const last = (await retried(() => list(`&cursor=${page.next}`))).json;
+  t.equal(last.next, undefined);
+  const others = [...page.items, ...last.items].filter((one) => one.subject.startsWith('other-'));
+  t.equal(others.length, 7);
+  t.equal(
+    others.reduce((sum, { used }) => sum + used, 0),
+    (199 * 200) / 2,
+  );
+});

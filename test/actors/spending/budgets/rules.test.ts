@@ -1,0 +1,246 @@
+/**
+ * The numbers and rules of docs/guides/budgets.md, each from both of its sides, on both backends.
+ */
+import root from 'tap';
+import { budgetCleanupRoutes } from '../../../../src/actors/spending/budgets/admin/cleanup-routes.js';
+import { budgetLimitRoutes } from '../../../../src/actors/spending/budgets/admin/limit-routes.js';
+import { budgets, type UsageRecord } from '../../../../src/actors/spending/budgets/contract.js';
+import { holdKey } from '../../../../src/actors/spending/budgets/hold-rows.js';
+import { budgetRoutes } from '../../../../src/actors/spending/budgets/routes.js';
+import { budgetsFile } from '../../../../src/actors/spending/budgets/settings.js';
+import { useKey } from '../../../../src/actors/spending/budgets/state.js';
+import { BY_KEY } from '../../../../src/http/routes/paging.js';
+import { readSettings } from '../../../../src/policy/files/settings-file.js';
+import { canonicalUser } from '../../../../src/policy/request/user-name.js';
+import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
+import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { codeOf } from '../../../fixtures/postgres/stores.js';
+import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+import { giveBack, holdOf, item, useOf } from '../fixtures/budget-calls.js';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+const BUDGETS = `budgets:
+  - {name: daily, unit: requests, period: day, zone: UTC, limit: 10}
+  - {name: hourly, unit: tokens, period: 1h, limit: 100}
+  - {name: all, unit: tokens, period: total, limit: 100, alertAt: 0.5}
+`;
+const WANTED = { actors: ['budgets'], policy: { 'budgets.yaml': BUDGETS } } as const;
+
+/** Moves the store's clock to that time of the next day, and says what it is then. */
+async function passTo({ ask, pass }: BackendReplica, ofDayMs: number): Promise<number> {
+  const { atMs } = await ask(budgets).check(item('all', 0));
+  const thenMs = Math.ceil(atMs / DAY_MS) * DAY_MS + ofDayMs;
+  await pass(thenMs - atMs);
+  return thenMs;
+}
+
+function report({ ask }: BackendReplica, batchId: string, ...records: UsageRecord[]) {
+  return ask(budgets).addUsage({ gateway: 'gw_1', batchId, records });
+}
+
+async function rowOf({ store }: BackendReplica, budget: string) {
+  return (await store.documents([useKey(budget, 'ann')]))[0];
+}
+
+root.test('gateways spend, viewers look, and administrators alone change limits', async (t) => {
+  const routes = [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes];
+  t.strictSame(Object.fromEntries(routes.map((one) => [one.operationId, one.callers.join()])), {
+    checkBudget: 'gateway,admin',
+    makeHold: 'gateway,admin',
+    makeHolds: 'gateway,admin',
+    releaseHold: 'gateway,admin',
+    reportUsage: 'gateway,admin',
+    acknowledgeUsage: 'gateway,admin',
+    listHolds: 'viewer',
+    releaseAnyHold: 'admin',
+    purgeBudget: 'admin',
+    listBudgets: 'viewer',
+    getBudget: 'viewer',
+    getBudgetHistory: 'viewer',
+    setBudgetLimit: 'admin',
+    removeBudgetLimit: 'admin',
+    adjustBudget: 'admin',
+  });
+});
+
+onEachBackend('three holds of 1 with 2 left are two, in one write', WANTED, async (one, _, t) => {
+  await one.ask(budgets).hold(holdOf('most', item('all', 98)));
+  const { version } = (await rowOf(one, 'all'))!;
+  const three = ['c', 'b', 'a'].map((id) => one.ask(budgets).hold(holdOf(id, item('all', 1))));
+  t.match(await Promise.all(three), [{ allowed: true }, { allowed: true }, { allowed: false }]);
+  t.equal((await rowOf(one, 'all'))?.version, version + 1);
+});
+
+onEachBackend('what is given back after midnight frees nothing', WANTED, async (one, two, t) => {
+  const atMs = (await passTo(one, DAY_MS - MINUTE_MS)) + 2 * MINUTE_MS;
+  await one.ask(budgets).hold(holdOf('settled', item('daily', 6)));
+  await one.ask(budgets).hold(holdOf('released', item('daily', 4)));
+  await one.pass(2 * MINUTE_MS);
+  t.match(await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
+  await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
+  t.ok(await giveBack(two, 'released'));
+  t.same(await useOf(one, 'daily'), [10, 10]);
+  const { slots } = JSON.parse((await rowOf(one, 'daily'))!.body).counts[0];
+  const yesterday = new Date(atMs - DAY_MS).toISOString().slice(0, 10);
+  t.same(slots[yesterday], [1, 0], 'the day before is corrected');
+});
+
+onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one, _, t) => {
+  const nowMs = await passTo(one, 0);
+  const { refused } = await report(
+    one,
+    'b',
+    { ...item('all', 1), atMs: nowMs - 7 * DAY_MS + MINUTE_MS },
+    { ...item('all', 2), atMs: nowMs - 7 * DAY_MS - MINUTE_MS },
+    { ...item('hourly', 4), atMs: nowMs + 5 * MINUTE_MS - 1_000 },
+  );
+  t.same(refused, [{ index: 1, code: 'time_out_of_range' }]);
+  t.same(await useOf(one, 'all'), [1, 0]);
+  const resetAtMs = nowMs + 62 * MINUTE_MS;
+  const standing = () => one.ask(budgets).check(item('hourly', 1));
+  t.match(await standing(), { used: 4, resetAtMs }, 'what is ahead counts as now');
+  await one.pass(61 * MINUTE_MS);
+  await one.ask(budgets).hold(holdOf('h', item('hourly', 1)));
+  t.match(await standing(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
+  await one.pass(2 * MINUTE_MS);
+  t.match(await standing(), { used: 1 });
+});
+
+onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async (one, two, t) => {
+  const atMs = await passTo(one, 12 * HOUR_MS);
+  const ids = ['settled', 'released', 'open'];
+  for (const id of ids) await one.ask(budgets).hold(holdOf(id, item('hourly', 1)));
+  const record = { ...item('hourly', 1), atMs, hold: 'settled' };
+  await report(one, 'b', record);
+  await giveBack(one, 'released');
+  let passedMs = 0;
+  /** The ids that are still taken at that age. What asks for too much is not stored. */
+  const keptAt = async (ageMs: number): Promise<string[]> => {
+    await one.pass(ageMs - passedMs);
+    passedMs = ageMs;
+    await one.store.sweep(1_000);
+    const codes = await Promise.all(
+      ids.map((id) => codeOf(() => two.ask(budgets).hold(holdOf(id, item('all', 101))))),
+    );
+    return ids.filter((_, i) => codes[i] === 'hold_mismatch');
+  };
+  t.same(await keptAt(DAY_MS - HOUR_MS), ids);
+  t.same(await keptAt(DAY_MS + HOUR_MS), ['open']);
+  t.same(await keptAt(8 * DAY_MS - HOUR_MS), ['open']);
+  t.match(await report(two, 'b', record), { applied: false });
+  t.same(await keptAt(8 * DAY_MS + HOUR_MS), []);
+  const tooOld = { applied: true, refused: [{ code: 'time_out_of_range' }] };
+  t.match(await report(two, 'b', record), tooOld, 'a batch that is forgotten cannot count again');
+  const ann = { budget: 'daily', subject: 'ann', by: adminParty('root'), reason: 'r' };
+  await one.ask(budgets).setLimit({ ...ann, limit: 7, untilMs: atMs + 200 * DAY_MS });
+  await keptAt(95 * DAY_MS);
+  t.ok(await rowOf(one, 'hourly'));
+  await keptAt(96 * DAY_MS);
+  t.notOk(await rowOf(one, 'hourly'));
+  await keptAt(199 * DAY_MS);
+  t.match(await two.ask(budgets).explain(ann), { limit: 7 }, 'a limit in force keeps its row');
+});
+
+onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (one, _, t) => {
+  await passTo(one, 12 * HOUR_MS);
+  await one.ask(budgets).hold(holdOf('h', item('daily', 3)));
+  const changed = async (from: string, to: string) =>
+    useOf(await one.another({ 'budgets.yaml': BUDGETS.replace(from, to) }), 'daily');
+  t.same(await changed('requests', 'tokens'), [0, 0]);
+  t.same(await changed('UTC', 'Europe/Berlin'), [0, 0], 'though the date is the same there');
+  t.same(await changed('limit: 10}', 'limit: 2}'), [3, 3], 'another limit does not');
+  t.same(await useOf(one, 'daily', 'Ann'), [0, 0]);
+});
+
+onEachBackend('alertAt is told once in a rolling period’s length', WANTED, async (one, two, t) => {
+  let holds = 0;
+  let seen = 0;
+  /** The kinds of evidence that have come since the hold before. */
+  const toldBy = async (budget: string, amount: number): Promise<string[]> => {
+    holds += 1;
+    await [one, two][holds % 2]!.ask(budgets).hold(holdOf(`h${holds}`, item(budget, amount)));
+    const events = (await one.recorded()).slice(seen);
+    seen += events.length;
+    return events.map(({ kind }) => kind);
+  };
+  t.same(await toldBy('all', 49), []);
+  t.same(await toldBy('all', 1), ['budget.nearly-used']);
+  t.same(await toldBy('hourly', 79), []);
+  t.same(await toldBy('hourly', 1), ['budget.nearly-used'], 'at 0.8 unless it is said');
+  t.same(await toldBy('hourly', 21), ['budget.refused']);
+  await one.pass(58 * MINUTE_MS);
+  t.same(await toldBy('hourly', 21), []);
+  await one.pass(5 * MINUTE_MS);
+  t.same(await toldBy('hourly', 80), ['budget.nearly-used']);
+  t.same(await toldBy('hourly', 21), ['budget.refused']);
+  await report(one, 'b', { ...item('all', 1), atMs: await passTo(one, 0) });
+  await one.ask(budgets).adjust({ ...item('all', -60), by: adminParty('root'), reason: 'r' });
+  const adjusted = { kind: 'budget.adjusted', data: { amount: -60, applied: -51, used: 0 } };
+  t.match((await one.recorded())[seen], adjusted, 'a correction is evidence, and usage is not');
+});
+
+onEachBackend('a hold is known again where its budget is not', WANTED, async (one, _, t) => {
+  const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
+  const asked = holdOf('h', item('all', 20, ' Ann'), item('all', 30, 'Ann'));
+  const made = await one.ask(budgets).hold(asked);
+  t.same(await without.ask(budgets).hold(asked), made);
+  for (const items of [asked.items.slice(1), [...asked.items, item('daily', 0)]]) {
+    t.equal(await codeOf(() => without.ask(budgets).hold({ ...asked, items })), 'hold_mismatch');
+  }
+  await report(without, 'b', { ...item('all', 5, ' Ann'), hold: 'h', atMs: 0 });
+  t.same(await useOf(one, 'all', 'Ann'), [5, 0]);
+});
+
+onEachBackend('a batch is the same in any order of its fields', WANTED, async (one, two, t) => {
+  const use = item('all', 1);
+  const { atMs } = await one.ask(budgets).check(use);
+  const orders = [
+    { ...use, atMs },
+    { atMs, ...use },
+    { amount: 1, atMs, subject: 'ann', budget: 'all' },
+  ];
+  for (const [at, first] of orders.entries()) {
+    await report(one, `b${at}`, first);
+    for (const again of orders) t.match(await report(two, `b${at}`, again), { applied: false });
+    t.equal(await codeOf(() => report(two, `b${at}`, { ...first, amount: 2 })), 'usage_mismatch');
+  }
+  t.same(await useOf(one, 'all'), [3, 0]);
+});
+
+onEachBackend(
+  'a batch writes a hold once, however many items it settles',
+  WANTED,
+  async (one, _, t) => {
+    const asked = holdOf('h', ...Array.from({ length: 32 }, (_, at) => item('all', 2, `s${at}`)));
+    await one.ask(budgets).hold(asked);
+    await report(
+      one,
+      'b',
+      ...asked.items.map((use) => ({ ...use, amount: 1, hold: 'h', atMs: 0 })),
+    );
+    t.match(await one.store.documents([holdKey(asked)]), [{ version: 2 }]);
+    t.same(await useOf(one, 'all', 's31'), [1, 0]);
+  },
+);
+
+root.test('a page may end at a name that its one spelling makes longer', async (t) => {
+  t.ok(BY_KEY.write(canonicalUser('\u{1d160}'.repeat(256))).length <= BY_KEY.lengthMax);
+});
+
+root.test('budgets.yaml tells of what it reads otherwise than people mean it', async (t) => {
+  const said = (fields: string): string => {
+    const issues: PolicyIssue[] = [];
+    const text = `budgets: [{name: b, unit: tokens, ${fields}}]`;
+    readSettings([{ name: budgetsFile.name, text }], [budgetsFile], issues);
+    return issues.map(({ severity, message }) => `${severity} ${message}`).join('; ');
+  };
+  t.equal(said('period: week, zone: UTC, weekStart: sunday, limit: 5e7'), '');
+  t.match(said('period: 1m, zone: UTC, limit: 1'), /^warning .*1m is a minute/);
+  t.match(said('period: 7d, weekStart: sunday, limit: 1'), /^warning .*weekStart/);
+  t.match(said('period: day, limit: 50.000'), /^warning 50.000 is parsed as 50:/);
+  for (const limit of ['50,000', '50,000,000', '1,500']) {
+    t.match(said(`period: day, limit: ${limit}`), /^error .*remove the thousands separator/);
+  }
+});

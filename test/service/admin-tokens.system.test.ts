@@ -1,0 +1,74 @@
+/** Admin tokens that are replaced while a server runs: in force at once, and in the chain. */
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import type { TokensChange } from '../../src/actors/audit/chain/contract.js';
+import { digestOf } from '../../src/credentials/secrets.js';
+import { AdminTokenEvidence } from '../../src/server/audit/admin-token-events.js';
+import { parseAdminTokens } from '../../src/service/admin-tokens.js';
+import {
+  ADMIN_TOKEN,
+  eventually,
+  HaloServer,
+  newInstallation,
+} from '../fixtures/programs/halo-server.js';
+
+const tokenOf = (digit: number): string => `another-token-of-a-test-${digit}`.padEnd(40, '0');
+
+t.test('a replica says whose tokens are others now, and nothing of the tokens', async (t) => {
+  const installation = newInstallation();
+  const place = ['--data-dir', join(installation.directory, 'data')];
+  appendFileSync(installation.tokenFile, `bea:${tokenOf(1)}\nold:${tokenOf(2)}\n`);
+  const server = await HaloServer.start(installation, place);
+  t.teardown(() => server.stop('SIGKILL'));
+  const tokens = `root:${ADMIN_TOKEN}\nbea:${tokenOf(3)}\neve:${tokenOf(4)}\n`;
+  writeFileSync(installation.tokenFile, tokens);
+  let items: any[] = [];
+  await eventually(
+    async () => {
+      const path = '/api/v1/audit?kind=admin-tokens.changed';
+      items = (await server.call('GET', path, { token: tokenOf(4) })).json.items ?? [];
+      return items.length > 0;
+    },
+    10_000,
+    'it is in the chain',
+  );
+  t.equal(items.length, 1);
+  const [{ by, data }] = items;
+  const { replica, ...names } = data;
+  t.strictSame(by, { type: 'replica', id: replica });
+  t.strictSame(names, { added: ['eve'], replaced: ['bea'], removed: ['old'] });
+  const chain = (await server.admin('GET', '/api/v1/audit/export')).text;
+  for (const digit of [1, 2, 3, 4]) {
+    t.notOk(chain.includes(tokenOf(digit)) || chain.includes(digestOf(tokenOf(digit))));
+  }
+  const decided = await server.admin('POST', '/api/v1/decisions', {
+    principal: { type: 'Agent', id: 'a' },
+    action: 'tool:call',
+    resource: { type: 'Tool', id: 't' },
+  });
+  await server.stop();
+  const lines = server.output.split('\n').filter((line) => line.includes(decided.json.ref));
+  t.match(lines[0], /"requestId":".+"ref":"ev_/, 'the line of a request leads to its evidence');
+});
+
+t.test('what cannot be recorded is recorded later, all of it', async (t) => {
+  const at = (text: string) => parseAdminTokens(text);
+  const first = at(`a:${tokenOf(1)}`);
+  const recorded: TokensChange[] = [];
+  let isAway = true;
+  const evidence = new AdminTokenEvidence(first, (change) => {
+    if (isAway) return Promise.reject(new Error('the store is away'));
+    recorded.push(change);
+    return Promise.resolve();
+  });
+  await evidence.look(first);
+  await evidence.look(at(`a:${tokenOf(1)}\nb:${tokenOf(2)}`));
+  isAway = false;
+  const last = at(`a:${tokenOf(3)}\nb:${tokenOf(2)}`);
+  await evidence.look(last);
+  await evidence.look(last);
+  t.strictSame(recorded, [{ added: ['b'], replaced: ['a'], removed: [] }]);
+  await evidence.look(at(`a:${tokenOf(3)}\nb:viewer:${tokenOf(2)}`));
+  t.strictSame(recorded.at(-1), { added: [], replaced: ['b'], removed: [] }, 'another role');
+});

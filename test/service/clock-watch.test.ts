@@ -1,0 +1,26 @@
+/** A machine's clock that is wrong is told of once, and when it is right again. */
+import t from 'tap';
+import { systemClock } from '../../src/runtime/time/clock.js';
+import { ClockWatch } from '../../src/service/clock-watch.js';
+import { CapturedLog } from '../fixtures/http/http-front.js';
+
+t.test('a clock that differs from the database’s is in the log and in the metrics', async (t) => {
+  const log = new CapturedLog();
+  let nowMs = 1_000_000;
+  const watch = new ClockWatch({ ...systemClock, wallMs: () => nowMs }, log);
+  const compare = (storeMs: number): number => {
+    watch.compare(nowMs - 300, storeMs);
+    return watch.aheadMs;
+  };
+  t.equal(compare(nowMs - 100), 0, 'it was asked and answered meanwhile');
+  t.equal(compare(nowMs - 1_300), 1_000);
+  t.equal(compare(nowMs + 1_000), -1_000);
+  t.strictSame(log.lines, []);
+  nowMs += 3_600_000;
+  for (let looks = 0; looks < 3; looks += 1) t.equal(compare(nowMs - 3_600_300), 3_600_000);
+  const told = () => log.lines.filter(({ level }) => level !== 'debug');
+  t.match(told(), [{ level: 'warn', aheadSeconds: 3_600 }]);
+  nowMs -= 3_600_000;
+  t.equal(compare(nowMs), 0);
+  t.match(told(), [{}, { level: 'info', failures: 3 }]);
+});
