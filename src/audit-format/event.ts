@@ -2,8 +2,10 @@
  * Audit events before they are appended to the log. An event is masked and size-limited once, on
  * entry; the resulting text is what is stored, compared, authenticated and appended.
  */
+
 import { timingSafeEqual } from 'node:crypto';
 import { CodedError } from '../runtime/failure.js';
+import { isRecord } from '../runtime/is-record.js';
 import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
 import {
   CHAIN_KIND_PREFIX,
@@ -89,7 +91,7 @@ function encode(
   if (!TIME_PATTERN.test(at)) throw invalid('its time is not RFC 3339 in UTC with milliseconds');
   const by = masking.mask({ type: draft.by.type, id: draft.by.id }, 'by');
   if (!isParty(by.value)) throw invalid('it does not identify who performed the action');
-  if (!isObject(data)) throw invalid('its data is not an object');
+  if (!isRecord(data)) throw invalid('its data is not an object');
   const masked = [...by.pointers, ...pointers];
   const text = piecesOf({ at, by: by.value, data, kind, masked, ref }).join('');
   if (Buffer.byteLength(text) > EVENT_BYTES_MAX) {
@@ -113,7 +115,7 @@ export function decodeEvent(text: string): EventParts {
   if (typeof ref !== 'string' || !REF_PATTERN.test(ref)) throw unreadable('its ref is invalid');
   if (typeof kind !== 'string' || !isKind(kind)) throw unreadable('its kind is invalid');
   if (typeof at !== 'string' || !TIME_PATTERN.test(at)) throw unreadable('its time is invalid');
-  if (!isParty(by) || !isObject(data) || !isTexts(masked)) throw unreadable('a field is missing');
+  if (!isParty(by) || !isRecord(data) || !isTexts(masked)) throw unreadable('a field is missing');
   let pieces: EventParts['pieces'];
   try {
     pieces = piecesOf({ at, by, data, kind, masked, ref });
@@ -144,7 +146,7 @@ function parse(text: string): Readonly<Record<string, Json | undefined>> {
   if (Buffer.byteLength(text) > EVENT_BYTES_MAX) throw unreadable('it is too long');
   try {
     const value = JSON.parse(text) as Json;
-    if (isObject(value)) return value;
+    if (isRecord(value)) return value;
   } catch {
     // The library's message quotes the text: it is dropped with the cause.
   }
@@ -178,16 +180,12 @@ function isKind(kind: string): boolean {
   return kind.length <= KIND_CHARACTERS_MAX && KIND_PATTERN.test(kind);
 }
 
-function isObject(value: Json | undefined): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isTexts(value: Json | undefined): value is readonly string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 function isParty(value: Json | undefined): value is JsonObject {
-  if (!isObject(value) || Object.keys(value).length !== 2) return false;
+  if (!isRecord(value) || Object.keys(value).length !== 2) return false;
   const { type, id } = value;
   return typeof type === 'string' && type !== '' && typeof id === 'string' && id !== '';
 }

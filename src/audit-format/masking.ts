@@ -4,7 +4,9 @@
  * Only location and format determine what is masked, never a caller-chosen value: otherwise a
  * request could hide its own action by repeating it as a “password”.
  */
+
 import { createHmac } from 'node:crypto';
+import { BoundedCache } from '../runtime/collections/bounded-cache.js';
 import { CodedError } from '../runtime/failure.js';
 import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
 import { DEPTH_MAX, MASK_PREFIX } from './format.js';
@@ -105,13 +107,12 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
   const stand = (treatment: MaskingMode, text: string): string =>
     treatment === 'remove' ? REMOVED : `[hmac-sha256:${key.keyId}:${macOf(key.secret, text)}]`;
   const signs = signsOf(profile.patterns);
-  const clean = new Set<string>();
+  const clean = new BoundedCache<string, true>(KNOWN_TEXTS_MAX);
   const maskText = (text: string): string => {
     if (clean.has(text)) return text;
     let masked = text.toWellFormed();
     if (!signs.some((sign) => sign.test(masked))) {
-      if (clean.size >= KNOWN_TEXTS_MAX) clean.clear();
-      if (masked.length <= KNOWN_CHARACTERS_MAX) clean.add(masked);
+      if (masked.length <= KNOWN_CHARACTERS_MAX) clean.set(masked, true);
       return masked;
     }
     for (const { expression, treatment } of patterns) {
@@ -206,7 +207,7 @@ function prepareFields(rules: readonly FieldRule[]): Fields {
     if (field.startsWith('*')) endings.push([name, rule]);
     else names.set(name, rule);
   }
-  return { names, endings, paths, known: new Map() };
+  return { names, endings, paths, known: new BoundedCache(KNOWN_TEXTS_MAX) };
 }
 
 function readPathName(name: string): string {
@@ -346,7 +347,6 @@ class Walk {
     const name = unnumbered(given);
     const rule = names.get(name) ?? endings.find(([text]) => name.endsWith(text))?.[1];
     if (given.length > KNOWN_CHARACTERS_MAX) return rule;
-    if (known.size >= KNOWN_TEXTS_MAX) known.clear();
     known.set(given, rule);
     return rule;
   }

@@ -1,4 +1,5 @@
 /** Retries a hold request with the same ID until it gets a response or times out. */
+import { backoffMs } from '../runtime/time/backoff.js';
 import { type Clock, delay } from '../runtime/time/clock.js';
 import { keepProcessAlive } from '../runtime/time/keep-alive.js';
 import type { HoldRequests } from './hold-requests.js';
@@ -37,7 +38,8 @@ export async function requestHold(
     }
     isInDoubt ||= outcome.isInDoubt;
     const askedMs = others > 0 ? 0 : (outcome.retryAfterMs ?? 0);
-    const pauseMs = Math.max(PAUSE_MIN_MS * 2 ** attempt, askedMs);
+    const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: Number.POSITIVE_INFINITY };
+    const pauseMs = Math.max(backoffMs(attempt + 1, bounds), askedMs);
     if (clock.monotonicMs() + pauseMs >= endMs) return { outcome, isInDoubt };
     const letGo = keepProcessAlive();
     await delay(clock, pauseMs);

@@ -1,4 +1,5 @@
 /** Client-side parsing of `halo.kill-list.v1` frames. Pure; an invalid frame yields undefined. */
+import { isRecord } from '../runtime/is-record.js';
 
 /** The target of a kill: its kind (`device`, `user`, `agent`, `model`, …) and its ID. */
 export interface KillTarget {
@@ -67,10 +68,6 @@ export function parseFrame(text: string): Frame | undefined {
 }
 
 type Fields = Readonly<Record<string, unknown>>;
-
-function isRecord(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 function isVersion(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;

@@ -1,5 +1,7 @@
 /** Reconnect delay: capped exponential backoff with jitter. */
+
 import type { Random } from '../runtime/random.js';
+import { backoffMs } from '../runtime/time/backoff.js';
 
 /** The first pause: far below what an operator notices, far above what hurts a server. */
 export const PAUSE_MIN_MS = 250;
@@ -27,8 +29,8 @@ export class ReconnectPause {
   nextMs(ask: { readonly refused?: boolean; readonly serverAskedMs?: number } = {}): number {
     const spread = 0.5 + this.random.fraction() / 2;
     if (ask.refused === true) return REFUSED_PAUSE_MS * (0.5 + spread);
-    const grown = PAUSE_MIN_MS * 2 ** Math.min(16, Math.max(0, this.failures - 1));
-    const ownMs = Math.min(PAUSE_MAX_MS, grown) * spread;
+    const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: PAUSE_MAX_MS };
+    const ownMs = backoffMs(this.failures, bounds) * spread;
     if (ask.serverAskedMs === undefined) return ownMs;
     return Math.max(0, Math.min(ASKED_MAX_MS, ask.serverAskedMs)) + PAUSE_MIN_MS * spread;
   }

@@ -18,20 +18,20 @@ function hasObject(record: object): boolean {
   return Object.values(record).some((value) => typeof value === 'object' && value !== null);
 }
 
-interface Refusal {
+interface RecordError {
   readonly index: number;
   readonly code: string;
 }
 
 /** Whether a 200 response is the result of a usage request. */
 export function isReceipt(body: Answered['body']): boolean {
-  const isRefusal = (one: Refusal | null): boolean => Number.isInteger(one?.index);
-  return typeof body['applied'] === 'boolean' && refusalsIn(body).every(isRefusal);
+  const isRecordError = (one: RecordError | null): boolean => Number.isInteger(one?.index);
+  return typeof body['applied'] === 'boolean' && recordErrorsIn(body).every(isRecordError);
 }
 
 /** The records that the server did not count. */
-export function refusalsIn({ refused }: Answered['body']): readonly Refusal[] {
-  return Array.isArray(refused) ? (refused as Refusal[]) : [];
+export function recordErrorsIn({ refused }: Answered['body']): readonly RecordError[] {
+  return Array.isArray(refused) ? (refused as RecordError[]) : [];
 }
 
 /**
@@ -41,7 +41,7 @@ export function refusalsIn({ refused }: Answered['body']): readonly Refusal[] {
 export function refusalOfAll(
   { records }: UsageBatch,
   { code }: Answered['body'],
-): readonly Refusal[] {
+): readonly RecordError[] {
   if (code === 'usage_mismatch') return [];
   return records.map((_, index) => ({ index, code: String(code) }));
 }

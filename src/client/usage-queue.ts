@@ -8,6 +8,7 @@
 
 import { NumberedIds } from '../runtime/numbered-id.js';
 import type { Random } from '../runtime/random.js';
+import { backoffMs } from '../runtime/time/backoff.js';
 import type { Clock, Timer } from '../runtime/time/clock.js';
 import { keepProcessAlive } from '../runtime/time/keep-alive.js';
 import { ReconnectPause } from './reconnect-pause.js';
@@ -29,7 +30,7 @@ import {
   type UsageRecord,
 } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
-import { isReceipt, jsonOf, refusalOfAll, refusalsIn } from './usage-messages.js';
+import { isReceipt, jsonOf, recordErrorsIn, refusalOfAll } from './usage-messages.js';
 
 /** How long records wait for others to go with. */
 const BATCH_AGE_MS = 1_000;
@@ -314,7 +315,7 @@ export class UsageQueue {
 
   private answered(batch: UsageBatch, { status, body }: Answered): void {
     const { clock, spool } = this.options;
-    const refused = status === 200 ? refusalsIn(body) : refusalOfAll(batch, body);
+    const refused = status === 200 ? recordErrorsIn(body) : refusalOfAll(batch, body);
     const sinceMs = batch.refusedSinceMs ?? clock.wallMs();
     const isAwaited = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, refused);
     const again: string[] = [];
@@ -332,8 +333,8 @@ export class UsageQueue {
     }
     this.count.counted += counted;
     if (again.length > 0) {
-      const grown = UNKNOWN_PAUSE_MIN_MS * 2 ** Math.min(16, timesRefused(batch));
-      const dueAtMs = clock.monotonicMs() + Math.min(UNKNOWN_PAUSE_MAX_MS, grown);
+      const bounds = { backoffMinMs: UNKNOWN_PAUSE_MIN_MS, backoffMaxMs: UNKNOWN_PAUSE_MAX_MS };
+      const dueAtMs = clock.monotonicMs() + backoffMs(timesRefused(batch) + 1, bounds);
       const part = refusedPartOf(batch, again, { refusedAtMs: sinceMs, dueAtMs });
       // Before the other one goes: a process that dies in between sends both, and each counts once.
       if (![...this.batches].some(({ id }) => id === part.id)) {

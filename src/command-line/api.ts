@@ -1,5 +1,6 @@
 /** The CLI's HTTP client and its errors. */
 
+import { isRecord } from '../runtime/is-record.js';
 import { systemRandom, uuidV7 } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
 import { systemClock } from '../runtime/time/clock.js';
@@ -209,11 +210,6 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-/** Whether a value of unknown origin is an object with fields. */
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** A field that should be text, or undefined. */

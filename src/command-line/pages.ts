@@ -1,6 +1,7 @@
 /** Reads the API's paginated lists. */
 
-import { type Api, isRecord, textOf } from './api.js';
+import { isRecord } from '../runtime/is-record.js';
+import { type Api, textOf } from './api.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parseWholeNumber } from './option-values.js';
 import { type Received, type ResponseSchema, readAs, unexpectedResponse } from './read-response.js';

@@ -3,7 +3,8 @@
  * structure is checked: required fields are present, and values have the right JSON type. Unknown
  * fields, unknown enum values and values beyond this version's bounds are accepted.
  */
-import { ApiError, isRecord } from './api.js';
+import { isRecord } from '../runtime/is-record.js';
+import { ApiError } from './api.js';
 
 /** The part of a superstruct struct that is needed here. */
 export interface ResponseSchema {

@@ -2,7 +2,8 @@
  * Warns about unknown users, so that a command with a mistyped name does not look like a success.
  */
 
-import { type Api, ApiError, isRecord } from './api.js';
+import { isRecord } from '../runtime/is-record.js';
+import { type Api, ApiError } from './api.js';
 import type { Output, ServerCommand } from './command.js';
 import { printable } from './console.js';
 

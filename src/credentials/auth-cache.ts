@@ -26,7 +26,7 @@ const LASTING = '+';
 const ONCE = '-';
 
 /** An answer as one string, since one string is the cheapest thing to send. */
-export function packAdmission(answer: string, holds: 'once' | 'lasting'): string {
+export function packAuthentication(answer: string, holds: 'once' | 'lasting'): string {
   return (holds === 'lasting' ? LASTING : ONCE) + answer;
 }
 
@@ -36,7 +36,7 @@ export function isCacheable(text: string): boolean {
 }
 
 /** What was packed. */
-export function unpackAdmission(text: string): string {
+export function unpackAuthentication(text: string): string {
   return text.slice(1);
 }
 

@@ -2,8 +2,10 @@
  * YAML reads a key with nothing under it as null. That is what remains when the last entry of a
  * list is deleted, often to remove access, so it must not invalidate the file.
  */
+
 import type { Struct } from 'superstruct';
 import { isMap, isScalar, isSeq, YAMLSeq } from 'yaml';
+import { isRecord } from '../runtime/is-record.js';
 
 /** Whether a parsed node stands for no value. */
 export function isEmptyNode(node: unknown): boolean {
@@ -19,7 +21,7 @@ export function withEmptyKeys(value: unknown, struct: object): unknown {
   if (type === 'array' && Array.isArray(value)) {
     return value.map((item) => withEmptyKeys(item, schema as object));
   }
-  if (type !== 'object' || typeof value !== 'object' || value === null || Array.isArray(value)) {
+  if (type !== 'object' || !isRecord(value)) {
     return value;
   }
   const fields = new Map(Object.entries(schema as Record<string, Struct<unknown, unknown>>));

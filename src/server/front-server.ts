@@ -7,7 +7,10 @@ import { gateways } from '../actors/control/gateways/contract.js';
 import type { PushSnapshot } from '../actors/control/gateways/push/counts.js';
 import { PushServer } from '../actors/control/gateways/push/push-server.js';
 import { agents } from '../actors/identity/agents/contract.js';
-import { AgentCredentials, agentAdmitting } from '../actors/identity/agents/http/authentication.js';
+import {
+  AgentCredentials,
+  agentAuthenticatingActor,
+} from '../actors/identity/agents/http/authentication.js';
 import { agentAuthenticator } from '../actors/identity/agents/http/bearer.js';
 import { AgentTokens } from '../actors/identity/agents/tokens/agent-tokens.js';
 import { DeviceCredentials } from '../actors/identity/devices/authentication.js';
@@ -147,7 +150,7 @@ export class FrontServer {
     const { ask, clock } = this.services;
     const shared = { exchanges: this.host, failures: ask(limiter), clock: new CachedClock(clock) };
     const cookies = new SessionCredentials(this.options.signIn.publicUrl ?? undefined);
-    const agentActor = agentAdmitting(this.agentTokens.keys, ask(agents));
+    const agentActor = agentAuthenticatingActor(this.agentTokens.keys, ask(agents));
     return new Map<string, AnyForwardAuth>([
       [devices.name, new ForwardAuth(ask(devices), new DeviceCredentials(), shared)],
       [sessions.name, new ForwardAuth(ask(sessions), cookies, shared)],

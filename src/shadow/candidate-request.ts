@@ -2,7 +2,9 @@
  * Builds a candidate's request: the production request with another model and an output cap,
  * without the fields that identify the user.
  */
+
 import type { CallBounds } from '../pricing/price.js';
+import { isRecord } from '../runtime/is-record.js';
 import type { Candidate } from './config.js';
 
 /** Any JSON object. */
@@ -79,7 +81,7 @@ function withoutAbsent(object: Json, isRemoved: (name: string) => boolean): Json
 
 /** An assistant's tool call has `content: null`, which some providers require. */
 function cleanMessage(message: unknown): unknown {
-  if (!isObject(message)) return message;
+  if (!isRecord(message)) return message;
   const { content } = message;
   return { ...withoutAbsent(message, () => false), ...(content === undefined ? {} : { content }) };
 }
@@ -87,13 +89,13 @@ function cleanMessage(message: unknown): unknown {
 function isShadowable(request: Json): boolean {
   const { modalities, tools, logit_bias: bias } = request;
   const isNeutral = (name: string): boolean =>
-    (name === 'logit_bias' && isObject(bias) && Object.keys(bias).length === 0) ||
+    (name === 'logit_bias' && isRecord(bias) && Object.keys(bias).length === 0) ||
     (name === 'best_of' && request[name] === 1);
   if (NOT_SHADOWABLE.some((name) => name in request && !isNeutral(name))) return false;
   if (Array.isArray(modalities) && modalities.some((one) => one !== 'text')) return false;
   // Other types are run and billed by the provider.
   const isRunByCaller = (tool: unknown): boolean =>
-    isObject(tool) && (tool['type'] === 'function' || tool['type'] === 'custom');
+    isRecord(tool) && (tool['type'] === 'function' || tool['type'] === 'custom');
   return !Array.isArray(tools) || tools.every(isRunByCaller);
 }
 
@@ -104,7 +106,7 @@ function wantedOutput(request: Json): number | undefined {
 
 function usesTools(request: Json, messages: readonly unknown[]): boolean {
   const isOfTool = (message: unknown): boolean =>
-    isObject(message) &&
+    isRecord(message) &&
     (['tool', 'function'].includes(String(message['role'])) ||
       'tool_calls' in message ||
       'function_call' in message);
@@ -115,19 +117,14 @@ function usesTools(request: Json, messages: readonly unknown[]): boolean {
 function imagesIn(messages: readonly unknown[]): number | undefined {
   let images = 0;
   for (const message of messages) {
-    if (!isObject(message)) continue;
+    if (!isRecord(message)) continue;
     if ('audio' in message) return undefined;
     const { content } = message;
     for (const part of Array.isArray(content) ? (content as readonly unknown[]) : []) {
-      const type = isObject(part) ? part['type'] : undefined;
+      const type = isRecord(part) ? part['type'] : undefined;
       if (type === 'image_url') images += 1;
       else if (type !== 'text' && type !== 'refusal') return undefined;
     }
   }
   return images;
-}
-
-/** Whether it is a JSON object. */
-export function isObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,5 +1,5 @@
 /** What a provider says when it rejects a call: why, and when to try again. */
-import { isObject } from './candidate-request.js';
+import { isRecord } from '../runtime/is-record.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;
 /** A longer pause is more likely a mistake than a rate limit. */
@@ -18,7 +18,7 @@ export interface ProviderError {
 export function errorInBody(body: string, key: string | null): ProviderError {
   try {
     const [value] = [JSON.parse(body) as unknown].flat();
-    return providerError(isObject(value) ? (value['error'] ?? value) : value, key);
+    return providerError(isRecord(value) ? (value['error'] ?? value) : value, key);
   } catch {
     return providerError(body, key);
   }
@@ -27,7 +27,7 @@ export function errorInBody(body: string, key: string | null): ProviderError {
 /** Reads an error object, or a plain message. */
 export function providerError(error: unknown, key: string | null): ProviderError {
   const masked = (text: string): string => (key === null ? text : text.replaceAll(key, '[key]'));
-  const fields = isObject(error) ? error : { message: error };
+  const fields = isRecord(error) ? error : { message: error };
   const identifiers = (...names: string[]): string[] =>
     names.flatMap((name) => {
       const value = fields[name];

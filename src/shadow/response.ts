@@ -1,7 +1,9 @@
 /** Parses a candidate's response, plain or streamed, into its text, tool calls and usage. */
+
 import { createParser } from 'eventsource-parser';
 import { readUsage, type Usage, UsageReader } from '../pricing/usage.js';
-import { isAbsent, isObject, type Json } from './candidate-request.js';
+import { isRecord } from '../runtime/is-record.js';
+import { isAbsent, type Json } from './candidate-request.js';
 import { StreamedToolCalls } from './streamed-tool-calls.js';
 
 /** More than the longest response of any model. A stream's framing does not count. */
@@ -62,14 +64,14 @@ export function failureOf({
 /** The text of a whole chat completion; undefined if it has no message. */
 export function messageText(value: unknown): string | undefined {
   const message = firstChoice(value)?.['message'];
-  return isObject(message) ? textOf(message['content']) : undefined;
+  return isRecord(message) ? textOf(message['content']) : undefined;
 }
 
 /** Content is a string or a list of parts, of which thinking is not part of the response. */
 function textOf(content: unknown): string {
   if (!Array.isArray(content)) return typeof content === 'string' ? content : '';
   const texts = (content as readonly unknown[]).map((part) =>
-    isObject(part) && (part['type'] ?? 'text') === 'text' ? part['text'] : part,
+    isRecord(part) && (part['type'] ?? 'text') === 'text' ? part['text'] : part,
   );
   return texts.filter((text) => typeof text === 'string').join('');
 }
@@ -79,7 +81,7 @@ export function readPlain(body: string): Completion {
   const value = parsed(body);
   const choice = firstChoice(value);
   const message = choice?.['message'];
-  if (!isObject(message)) throw new CallFailure('not_an_answer');
+  if (!isRecord(message)) throw new CallFailure('not_an_answer');
   return completionOf({
     text: textOf(message['content']),
     toolCalls: toolCallsOf(message),
@@ -131,7 +133,7 @@ export class StreamedResponse {
     this.usage.take(value);
     const { delta, finish_reason: finishReason } = firstChoice(value) ?? {};
     if (typeof finishReason === 'string' && finishReason !== '') this.finishReason = finishReason;
-    if (!isObject(delta)) return;
+    if (!isRecord(delta)) return;
     this.text += textOf(delta['content']);
     this.refusal += textOf(delta['refusal']);
     for (const piece of toolCallsOf(delta)) this.toolCalls.add(piece);
@@ -164,13 +166,13 @@ function completionOf({ text, toolCalls, finishReason, refusal, usage }: Parts):
 
 function toolCallsOf({ tool_calls: calls, function_call: legacy }: Json): readonly unknown[] {
   if (Array.isArray(calls) && calls.length > 0) return calls;
-  return isObject(legacy) ? [{ type: 'function', function: legacy }] : [];
+  return isRecord(legacy) ? [{ type: 'function', function: legacy }] : [];
 }
 
 function firstChoice(value: unknown): Json | undefined {
-  const choices = isObject(value) ? value['choices'] : undefined;
+  const choices = isRecord(value) ? value['choices'] : undefined;
   const [first] = Array.isArray(choices) ? (choices as unknown[]) : [];
-  return isObject(first) ? first : undefined;
+  return isRecord(first) ? first : undefined;
 }
 
 /** Some providers report an error with status 200, in the body or in its choice. */
@@ -181,7 +183,7 @@ function parsed(text: string): Json {
   } catch {
     throw new CallFailure('not_json');
   }
-  if (!isObject(value)) throw new CallFailure('not_an_answer');
+  if (!isRecord(value)) throw new CallFailure('not_an_answer');
   const error = [value['error'], firstChoice(value)?.['error']].find(
     (one) => one && !isAbsent(one),
   );

@@ -1,9 +1,10 @@
 /** Stored pairs: reading in chronological order, export and decryption. */
+
 import type { ListedPair } from '../actors/spending/shadow-budget/contract.js';
 import { listPairs, pairsOf } from '../actors/spending/shadow-budget/state.js';
 import { CodedError } from '../runtime/failure.js';
+import { isRecord } from '../runtime/is-record.js';
 import type { Store } from '../storage/store.js';
-import { isObject } from './candidate-request.js';
 import type { PairSummary } from './pair.js';
 import { type PairKey, type Sealed, unseal } from './pair-keys.js';
 
@@ -98,7 +99,7 @@ function parsedLine(line: string, number: number): Sealed & { readonly id: strin
   } catch {
     value = undefined;
   }
-  const isText = (name: string): boolean => isObject(value) && typeof value[name] === 'string';
+  const isText = (name: string): boolean => isRecord(value) && typeof value[name] === 'string';
   const isSealed = isText('plain') || (isText('keyId') && isText('sealed'));
   if (isText('id') && isSealed && (value as { v?: unknown }).v === 1) {
     return value as Sealed & { readonly id: string };

@@ -1,5 +1,6 @@
 /** Reassembles tool calls from the pieces in a chat stream. */
-import { isAbsent, isObject, type Json } from './candidate-request.js';
+import { isRecord } from '../runtime/is-record.js';
+import { isAbsent, type Json } from './candidate-request.js';
 
 type Call = Record<string, unknown>;
 
@@ -14,12 +15,12 @@ export class StreamedToolCalls {
   private readonly byIndex = new Map<unknown, Call>();
 
   add(piece: unknown): void {
-    if (!isObject(piece)) return;
+    if (!isRecord(piece)) return;
     const { index, ...fields } = piece;
     const call = this.callFor(index, fields['id']);
     for (const [name, value] of Object.entries(fields)) {
       if (isAbsent(value) || value === '') continue;
-      if ((name === 'function' || name === 'custom') && isObject(value)) {
+      if ((name === 'function' || name === 'custom') && isRecord(value)) {
         call[name] = this.merged(call[name], value, STREAMED[name]);
       } else if (!(name in call)) {
         call[name] = value;
@@ -45,7 +46,7 @@ export class StreamedToolCalls {
   }
 
   private merged(before: unknown, piece: Json, streamed: string): Json {
-    const earlier = isObject(before) ? before : {};
+    const earlier = isRecord(before) ? before : {};
     const more = piece[streamed] ?? '';
     const text = typeof more === 'string' ? more : JSON.stringify(more);
     const name = earlier['name'] || piece['name'];

@@ -2,6 +2,7 @@
  * Job processing: selects the candidates, reserves their maximum cost, responds, and then calls
  * them. Its only state is the calls in flight.
  */
+
 import { hash } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import type {
@@ -20,6 +21,7 @@ import { describe, toFailure } from '../runtime/failure.js';
 import type { Log } from '../runtime/log/log.js';
 import { type Random, uuidV7 } from '../runtime/random.js';
 import { WRITE_REFUSED } from '../runtime/streams/stream-store.js';
+import { backoffMs } from '../runtime/time/backoff.js';
 import { type Clock, delay } from '../runtime/time/clock.js';
 import { type CallResult, callCandidate } from './call-candidate.js';
 import { type CandidateRequest, candidateRequest } from './candidate-request.js';
@@ -36,7 +38,7 @@ const CALLS_MAX = 256;
 /** A finished call briefly needs several times its job's size on the heap, to encrypt its pair. */
 const QUEUED_BYTES_MAX = Math.min(getHeapStatistics().heap_size_limit / 12, 256 * 1024 * 1024);
 /** A store that is away is tried again less and less often, until nobody expects the call. */
-const SETTLE_PAUSE_MS = { least: 200, most: 15_000 };
+const SETTLE_BACKOFF = { backoffMinMs: 200, backoffMaxMs: 15_000 };
 const SETTLE_WITHIN_MS = 600_000;
 /** What is ended is settled at once, unless the store is away. */
 const ENDED_WITHIN_MS = 500;
@@ -245,7 +247,7 @@ export class Worker {
     const { budget, clock } = this.options;
     let kept = made;
     const endMs = clock.monotonicMs() + SETTLE_WITHIN_MS;
-    for (let pauseMs = SETTLE_PAUSE_MS.least; ; pauseMs *= 2) {
+    for (let attempt = 1; ; attempt++) {
       try {
         await budget.settle({ pair, charged, ...(kept === undefined ? {} : { kept }) });
         return;
@@ -253,7 +255,7 @@ export class Worker {
         if (this.isStopping || clock.monotonicMs() > endMs) throw error;
         // The store cannot hold the pair; what it has cost counts all the same.
         if (kept !== undefined && toFailure(error).failure === WRITE_REFUSED) kept = undefined;
-        else await delay(clock, Math.min(pauseMs, SETTLE_PAUSE_MS.most));
+        else await delay(clock, backoffMs(attempt, SETTLE_BACKOFF));
       }
     }
   }

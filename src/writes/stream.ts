@@ -29,7 +29,7 @@ import type { EvidenceRecorder } from './audit-recorder.js';
 import { withAuditRef } from './audited-response.js';
 import { type Idempotency, idempotencyKvKeys, stillInProgress } from './idempotency.js';
 import type { StorageTypes } from './storage-types.js';
-import { Unit } from './unit-of-work.js';
+import { OpenUnitOfWork } from './unit-of-work.js';
 
 /** What every such actor is given; what else it needs, it asks for itself. */
 export interface StreamEnvironment {
@@ -96,7 +96,7 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
   /** Read once for each batch, so that its rows and its decisions go by the same ones. */
   readonly settings?: () => Settings;
   /** What a batch is decided on: the state, seen through the unit. */
-  readonly draft: (state: State, unit: Unit, settings: Settings) => Draft;
+  readonly draft: (state: State, unit: OpenUnitOfWork, settings: Settings) => Draft;
   readonly writes: Writes<C, Draft, Settings>;
   /** What deciding reads under the lock beside `rows` of writes and those of idempotent calls. */
   readonly needs?: (batch: readonly WriteAsk[], state: State) => StorageTypes['needs'];
@@ -175,7 +175,7 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
       return { rows: all, kv: keys, ...others, ...(fence && { fence }) };
     },
     overlay: (state, locked): Overlay<StorageTypes> => {
-      const unit = new Unit(locked, evidence, hinted);
+      const unit = new OpenUnitOfWork(locked, evidence, hinted);
       const draft = parts.draft(state, unit, settings);
       return {
         decide: (kind, payload) => {

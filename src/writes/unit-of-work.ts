@@ -20,7 +20,7 @@ import { BatchValues } from './batch-values.js';
 import type { Idempotency } from './idempotency.js';
 
 /** One batch's unit of work, as the decisions see it. */
-export class Unit {
+export class OpenUnitOfWork {
   readonly evidence: BatchEvidence;
   /** The KV rows that were asked for, with what the batch made of them. */
   readonly values: BatchValues;

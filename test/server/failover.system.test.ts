@@ -76,23 +76,23 @@ t.test(
     const first = serverRun(7n, 1, 1_000);
     const promoted = serverRun(7n, 2, 900);
     const another = new CurrentServer(current.memory);
-    another.admit(first);
+    another.accept(first);
     t.ok(current.is(first), 'threads share it');
-    current.admit(promoted);
+    current.accept(promoted);
     t.notOk(another.is(first));
     const obsolete = { code: 'store_unavailable', message: /old primary/ };
-    t.throws(() => another.admit(first), obsolete);
+    t.throws(() => another.accept(first), obsolete);
     t.throws(() => another.follow(first), obsolete, 'wherever the name leads');
     const restarted = serverRun(7n, 2, 1_100);
     const clockSetBack = serverRun(7n, 2, 500);
-    current.admit(restarted);
-    t.throws(() => current.admit(clockSetBack), { message: /a different server/ });
+    current.accept(restarted);
+    t.throws(() => current.accept(clockSetBack), { message: /a different server/ });
     const stranger = serverRun(8n, 1, 2_000);
-    t.throws(() => current.admit(stranger), { message: /a different server/ });
+    t.throws(() => current.accept(stranger), { message: /a different server/ });
     for (const run of [clockSetBack, stranger]) {
       current.follow(run);
       t.ok(another.is(run));
-      another.admit(run);
+      another.accept(run);
     }
   },
 );

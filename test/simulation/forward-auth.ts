@@ -7,7 +7,7 @@ import type { KillEntry, KillListClient } from '../../src/actors/control/kill-li
 import { killList } from '../../src/actors/control/kill-list/contract.js';
 import type { Claims } from '../../src/actors/identity/agents/claims.js';
 import { agents, type Exchange } from '../../src/actors/identity/agents/contract.js';
-import { agentAdmitting } from '../../src/actors/identity/agents/http/authentication.js';
+import { agentAuthenticatingActor } from '../../src/actors/identity/agents/http/authentication.js';
 import {
   allowedId,
   allowedUser,
@@ -19,9 +19,9 @@ import { type LimiterClient, limiter } from '../../src/actors/replicas/limiter/c
 import type { ForgetCredentials } from '../../src/credentials/auth-cache.js';
 import { digestOf } from '../../src/credentials/secrets.js';
 import {
-  type Admission,
   CACHED_MAX_MS,
   CredentialCache,
+  type PendingAuthentication,
 } from '../../src/http/forward-auth/credential-cache.js';
 import type { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
 import { type Client, clientOf } from '../../src/runtime/actors/contract.js';
@@ -127,7 +127,7 @@ export class ForwardAuth {
     // Signatures need real threads, so a token is its claims here.
     const unsigned = { verify: async (token: string) => JSON.parse(token) as Claims };
     this.agentTokens = new CredentialCache(
-      agentAdmitting(unsigned, this.agents),
+      agentAuthenticatingActor(unsigned, this.agents),
       () => ({}),
       clock,
     );
@@ -171,7 +171,7 @@ export class ForwardAuth {
       settle({ value: known });
       return;
     }
-    const admission: Admission = {
+    const admission: PendingAuthentication = {
       digest,
       startedMs: this.clock.monotonicMs(),
       isCached: cache.has(digest),

@@ -4,7 +4,7 @@ import t from 'tap';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { FileStore } from '../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
-import type { Answer, GrantedUnit } from '../../src/storage/file/protocol.js';
+import type { Answer, GrantedUnitOfWork } from '../../src/storage/file/protocol.js';
 import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/writer/units.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { codeOf, unkeyed, View } from './contract/view.js';
@@ -51,7 +51,7 @@ class RawClient {
     return answer;
   }
 
-  async hold(view: View, names: { kv?: string[] } = {}): Promise<GrantedUnit> {
+  async hold(view: View, names: { kv?: string[] } = {}): Promise<GrantedUnitOfWork> {
     const { position } = view;
     const answer = await this.call({
       type: 'lock',
@@ -62,7 +62,7 @@ class RawClient {
       ...names,
     });
     if (!answer.ok) throw new Error(answer.code);
-    return answer.value as GrantedUnit;
+    return answer.value as GrantedUnitOfWork;
   }
 }
 

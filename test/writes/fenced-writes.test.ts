@@ -2,7 +2,7 @@
 import { actor, write } from '../../src/runtime/actors/contract.js';
 import type { UnderTerm } from '../../src/runtime/leases/lease.js';
 import { type StreamEnvironment, streamActor } from '../../src/writes/stream.js';
-import type { Unit } from '../../src/writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../src/writes/unit-of-work.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
@@ -15,7 +15,7 @@ const notes = actor(
   },
 );
 
-function note(unit: Unit, { id }: { id: string }): boolean {
+function note(unit: OpenUnitOfWork, { id }: { id: string }): boolean {
   unit.putDocument({ kind: 'term', id }, '{}', null);
   return true;
 }
@@ -26,7 +26,7 @@ const notesActor = (environment: StreamEnvironment) =>
     emptyState: () => undefined,
     apply: () => undefined,
     reads: {},
-    draft: (_state: undefined, unit: Unit) => unit,
+    draft: (_state: undefined, unit: OpenUnitOfWork) => unit,
     writes: { plain: note, led: note },
     inspect: () => ({}),
   }));

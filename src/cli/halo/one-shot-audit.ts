@@ -13,10 +13,11 @@ import {
   PAGE_LIMIT,
   type PageQuery,
 } from '../../actors/audit/chain/source.js';
-import { ApiError, isRecord } from '../../command-line/api.js';
+import { ApiError } from '../../command-line/api.js';
 import type { Output } from '../../command-line/command.js';
 import { printable } from '../../command-line/console.js';
 import { systemUser } from '../../command-line/system-user.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { openData } from '../../service/open-data.js';
 import type { ChainedRecord, EvidenceStore } from '../../storage/evidence-store.js';
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';

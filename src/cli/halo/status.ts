@@ -1,10 +1,11 @@
 /** `halo status`. */
 
 import { type DeliveryStatus, deliveriesOf } from '../../actors/delivery/outbox/status.js';
-import { type Api, isRecord } from '../../command-line/api.js';
+import type { Api } from '../../command-line/api.js';
 import type { CommandOutput } from '../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../command-line/console.js';
 import { formatDuration } from '../../command-line/option-values.js';
+import { isRecord } from '../../runtime/is-record.js';
 
 /** What the server says of itself, whatever fields it has: a newer one may say more. */
 export async function showStatus(api: Api): Promise<CommandOutput> {

@@ -1,8 +1,10 @@
 /** Collects the built-in facts and those that other tools put into `facts.d`. */
+
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
 
 /** The data of a report. */
@@ -106,7 +108,7 @@ function parseObject(text: string): object {
     const line = text.slice(0, Number(position)).split('\n').length;
     throw new Error(`it is not valid JSON${position === undefined ? '' : ` (line ${line})`}`);
   }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
+  if (isRecord(value)) return value;
   throw new Error('it must contain one JSON object');
 }
 

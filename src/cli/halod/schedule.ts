@@ -1,4 +1,5 @@
 /** Decides when the daemon reports next. */
+import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Host } from './host.js';
 
 /** Timers stand still during sleep, so the daemon waits in steps and compares the clocks. */
@@ -56,10 +57,10 @@ export class Schedule {
   }
 
   private delayMs(): number {
-    const fraction = this.host.random.fraction();
-    if (this.failures === 0) return this.intervalMs * (1 + JITTER * (2 * fraction - 1));
-    const backoffMs = Math.min(this.intervalMs, BACKOFF_MS_MIN * 2 ** (this.failures - 1));
-    return backoffMs * (0.5 + fraction / 2);
+    const { random } = this.host;
+    if (this.failures === 0) return this.intervalMs * (1 + JITTER * (2 * random.fraction() - 1));
+    const bounds = { backoffMinMs: BACKOFF_MS_MIN, backoffMaxMs: this.intervalMs };
+    return backoffMs(this.failures, bounds, random);
   }
 
   /** Returns the elapsed time, including sleep. A clock that was set back does not shorten it. */

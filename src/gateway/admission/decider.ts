@@ -2,6 +2,7 @@
  * Authorization decisions. An allow is never cached. An unmodified agent cannot present an
  * approval, so the decider remembers the pending one and presents it with the agent's next attempt.
  */
+import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { type Random, uuidV7 } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { type ErrorCode, Rejection, unavailable } from '../errors.js';
@@ -49,7 +50,7 @@ export interface DeciderOptions {
 
 /** One per gateway. */
 export class Decider {
-  private readonly pending = new Map<string, string>();
+  private readonly pending = new BoundedCache<string, string>(PENDING_MAX);
 
   constructor(private readonly options: DeciderOptions) {}
 
@@ -74,7 +75,6 @@ export class Decider {
     }
     if (made.decision === 'allow') return;
     if (made.decision === 'needs_approval') {
-      if (this.pending.size >= PENDING_MAX) this.pending.clear();
       this.pending.set(key, made.ref);
       throw pendingApproval(made.ref);
     }

@@ -152,8 +152,3 @@ export function closingQuote(text: string, from: number): number {
 export function invalid(message: string): Rejection {
   return new Rejection('request_invalid', message);
 }
-
-/** Whether a parsed value is a JSON object. */
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}

@@ -1,8 +1,10 @@
 /** Reads one JSON-RPC message from a client, and builds the gateway's own. Pure. */
+
 import type { IncomingHttpHeaders } from 'node:http';
 import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { type ErrorCode, quoted, Rejection } from '../errors.js';
-import { invalid, isRecord, JsonObject } from '../http/json-object.js';
+import { invalid, JsonObject } from '../http/json-object.js';
 
 const TOOL_CALL = 'tools/call';
 const METHOD = /^[!-~]{1,128}$/;

@@ -1,8 +1,10 @@
 /** Validates a model request, makes the gateway's few edits, and bounds what it can cost. Pure. */
+
 import type { CallBounds, Price } from '../../pricing/price.js';
+import { isRecord } from '../../runtime/is-record.js';
 import type { Model } from '../config/config.js';
 import { quoted, Rejection } from '../errors.js';
-import { invalid, isRecord, type JsonObject } from '../http/json-object.js';
+import { invalid, type JsonObject } from '../http/json-object.js';
 import type { Endpoint } from './endpoints.js';
 import { inspectContent, toolName } from './request-content.js';
 

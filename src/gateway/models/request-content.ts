@@ -2,7 +2,8 @@
  * Finds what a request contains besides text: media, stored context and provider-run tools. Both
  * lists name what is known to be harmless, so that a provider's new feature fails closed.
  */
-import { isRecord, type JsonObject } from '../http/json-object.js';
+import { isRecord } from '../../runtime/is-record.js';
+import type { JsonObject } from '../http/json-object.js';
 
 /** Content whose tokens are all in the request's bytes. */
 const INLINE = new Set([

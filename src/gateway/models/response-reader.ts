@@ -3,11 +3,13 @@
  * complete. Parsing every event would cost more than forwarding it, so one regular expression finds
  * the few that matter. A quote inside a JSON string is escaped, so content cannot imitate a key.
  */
+
 import { createParser } from 'eventsource-parser';
 import { UsageReader } from '../../pricing/usage.js';
+import { isRecord } from '../../runtime/is-record.js';
 import type { Rejection } from '../errors.js';
 import { eventAround } from '../http/event-splitter.js';
-import { closingQuote, isRecord } from '../http/json-object.js';
+import { closingQuote } from '../http/json-object.js';
 import { errorBody } from '../http/respond.js';
 import type { Endpoint } from './endpoints.js';
 

@@ -1,9 +1,10 @@
 /** Sends sampled chat completions to `halo-shadow` after they end. It never delays a call. */
+
 import { Pool } from 'undici';
+import { isRecord } from '../../runtime/is-record.js';
 import { type Random, uuidV7 } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
-import { isRecord } from '../http/json-object.js';
 import type { ModelRequest } from './model-request.js';
 import { eventData } from './response-reader.js';
 

@@ -17,7 +17,7 @@ export interface FailureCounter {
 }
 
 /** A problem that is about to be answered. */
-export interface Refusal {
+export interface ProblemResponse {
   readonly problem: Problem;
   readonly extras: ProblemExtras;
   /** See `Failure.about`. */
@@ -53,8 +53,8 @@ export function countFailure(
   counter: FailureCounter,
   failureClass: FailureClass,
   client: string,
-  refusal: Refusal,
-  answer: (refusal: Refusal) => void,
+  refusal: ProblemResponse,
+  answer: (refusal: ProblemResponse) => void,
 ): void {
   const attempt = { class: failureClass, address: addressCounted(client) };
   counter.failed(attempt, {

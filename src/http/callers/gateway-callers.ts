@@ -2,6 +2,7 @@
 
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
 import type { AnswerSink } from '../../runtime/actors/ask.js';
+import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { CodedError, isFailure, toError } from '../../runtime/failure.js';
 import { httpProblems } from '../problems/problems.js';
 import type { Route, RouteCaller } from '../routes/route.js';
@@ -18,7 +19,7 @@ const TOKEN_UNKNOWN = httpProblems.token_unknown.code;
 /** One per HTTP thread. */
 export class GatewayCallers implements BearerAuthenticator {
   /** By token digest. A token's owner never changes; only its validity does. */
-  private readonly cache = new Map<string, RouteCaller>();
+  private readonly cache = new BoundedCache<string, RouteCaller>(CACHED_MAX);
 
   constructor(private readonly query: AuthenticateGateway) {}
 
@@ -48,7 +49,6 @@ export class GatewayCallers implements BearerAuthenticator {
             return reject(isUnknown ? new TokenUnknown('gateway') : toError(answer));
           }
           const id = answer as string;
-          if (this.cache.size >= CACHED_MAX) this.cache.clear();
           const caller = { kind: 'gateway', id, tokenDigest } as const;
           this.cache.set(tokenDigest, caller);
           // A handler that verifies the token itself may take longer than this lookup stays fresh.

@@ -34,15 +34,15 @@ const GENERATION_MAX = 32_768;
 const GENERATION_LENGTH_MAX = 8_000_000;
 
 /** An actor that lets somebody in. */
-export interface Admitting {
-  /** Answers what `packAdmission` makes, or a failure. */
+export interface AuthenticatingActor {
+  /** Answers what `packAuthentication` makes, or a failure. */
   authenticate(digest: string, sink: AnswerSink): void;
   /** Answers `StillAllowed`. */
   stillAllowed(nothing: undefined, sink: AnswerSink): void;
 }
 
 /** One request to be let in, while the actor is asked. */
-export interface Admission extends AnswerSink {
+export interface PendingAuthentication extends AnswerSink {
   /** Of its credential. */
   readonly digest: string;
   /** On the monotonic clock. */
@@ -65,7 +65,7 @@ export class CredentialCache<Answer> {
 
   /** `make` makes an answer of what the actor packed. */
   constructor(
-    private readonly actor: Admitting,
+    private readonly actor: AuthenticatingActor,
     private readonly make: (packed: string) => Answer,
     private readonly clock: Clock,
   ) {}
@@ -103,9 +103,9 @@ export class CredentialCache<Answer> {
   }
 
   /** Asks the actor, which answers the sink; what it answers is for `allowedBy`. */
-  ask(admission: Admission): void {
-    if (admission.isCached) this.actor.stillAllowed(undefined, admission);
-    else this.actor.authenticate(admission.digest, admission);
+  ask(pending: PendingAuthentication): void {
+    if (pending.isCached) this.actor.stillAllowed(undefined, pending);
+    else this.actor.authenticate(pending.digest, pending);
   }
 
   /**
@@ -114,20 +114,20 @@ export class CredentialCache<Answer> {
    * unless so much time has passed that a second deadline would be too late.
    */
   allowedBy(
-    admission: Admission,
+    pending: PendingAuthentication,
     answer: unknown,
     freshSinceMs: number,
     nowMs: number,
   ): Answer | 'stale' | undefined {
-    const { digest } = admission;
-    const allowed = admission.isCached
+    const { digest } = pending;
+    const allowed = pending.isCached
       ? this.still(digest, answer as StillAllowed, freshSinceMs)
       : this.made(digest, answer as string);
     if (isStale(freshSinceMs, nowMs)) return 'stale';
     if (allowed !== undefined) return allowed;
-    if (isStale(admission.startedMs, nowMs)) return 'stale';
-    admission.isCached = false;
-    this.actor.authenticate(digest, admission);
+    if (isStale(pending.startedMs, nowMs)) return 'stale';
+    pending.isCached = false;
+    this.actor.authenticate(digest, pending);
     return undefined;
   }
 

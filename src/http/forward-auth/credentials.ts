@@ -1,6 +1,6 @@
 /** What a stream supplies to forward authentication: how to read and answer its credentials. */
 import type { Problem } from '../../runtime/problem.js';
-import type { Refusal } from '../callers/failed-attempts.js';
+import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest } from '../front/front-library.js';
 import type { Allowed } from './response.js';
 
@@ -24,16 +24,16 @@ export interface Credentials<Answer extends Allowed, Asked> {
   asked(method: string, req: HttpRequest): Asked;
 
   /** Why a request is refused without asking anybody: `digest` was ''. */
-  refusal(): Refusal;
+  refusal(): ProblemResponse;
 
   /** Makes the answer of what the actor packed. */
   allowed(packed: string): Answer;
 
   /** What is answered when the actor refuses, or the digest that is to be asked about next. */
-  afterRefusal(asked: Asked, refusal: Refusal): Refusal | string;
+  afterDenial(asked: Asked, refusal: ProblemResponse): ProblemResponse | string;
 
   /** Why somebody who was let in may not go on; without `asked`: in this handler's request. */
-  objection?(allowed: Answer, asked?: Asked): Refusal | undefined;
+  objection?(allowed: Answer, asked?: Asked): ProblemResponse | undefined;
 
   /** Where a refused client is sent instead. */
   elsewhere?(asked: Asked, problem: Problem): string | undefined;

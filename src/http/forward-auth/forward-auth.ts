@@ -15,7 +15,7 @@ import {
   countFailure,
   type FailureCounter,
   failureClassOf,
-  type Refusal,
+  type ProblemResponse,
 } from '../callers/failed-attempts.js';
 import type { CachedClock } from '../front/cached-clock.js';
 import type { HttpRequest, HttpResponse, TemplatedApp } from '../front/front-library.js';
@@ -27,10 +27,10 @@ import { isValidRequestId } from '../request/request-id.js';
 import { traceIdOf } from '../request/trace-context.js';
 import type { ExchangeHost } from '../routes/exchange.js';
 import {
-  type Admission,
-  type Admitting,
+  type AuthenticatingActor,
   CACHED_MAX_MS,
   CredentialCache,
+  type PendingAuthentication,
 } from './credential-cache.js';
 import type { Credentials } from './credentials.js';
 import { redirection, rejection } from './rejection.js';
@@ -48,7 +48,7 @@ interface Endpoint {
 }
 
 /** One request between its arrival and its answer. */
-class Pending<Answer extends Allowed, Asked> implements Admission {
+class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
   /** Answered, or the client went away: nothing may be written any more. */
   over = false;
   isCached = false;
@@ -90,7 +90,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   private agingTimer: Timer | undefined;
 
   constructor(
-    actor: Admitting,
+    actor: AuthenticatingActor,
     private readonly credentials: Credentials<Answer, Asked>,
     { exchanges, failures, clock }: ForwardAuthHost,
   ) {
@@ -211,7 +211,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
   private refusedByActor(pending: Pending<Answer, Asked>, failure: Failure): void {
     const { retryAfterSeconds, about } = failure;
-    const next = this.credentials.afterRefusal(pending.asked, {
+    const next = this.credentials.afterDenial(pending.asked, {
       problem: problemFor(failure.failure, this.host.catalog),
       ...(about === undefined ? {} : { about }),
       extras: retryAfterSeconds === undefined ? {} : { retryAfterSeconds },
@@ -266,23 +266,23 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     if (fields !== undefined) this.host.log.debug(fields, 'Request authenticated.');
   }
 
-  private refuse(pending: Pending<Answer, Asked>, refusal: Refusal): void {
+  private refuse(pending: Pending<Answer, Asked>, refusal: ProblemResponse): void {
     const failureClass = failureClassOf(refusal.problem);
     if (failureClass === undefined) {
-      this.writeRefusal(pending, refusal);
+      this.writeDenial(pending, refusal);
       return;
     }
     countFailure(this.failures, failureClass, this.clientOf(pending), refusal, (counted) => {
       if (pending.over) return;
       try {
-        this.writeRefusal(pending, counted);
+        this.writeDenial(pending, counted);
       } catch (error) {
         this.fault(pending.res, error);
       }
     });
   }
 
-  private writeRefusal(pending: Pending<Answer, Asked>, refusal: Refusal): void {
+  private writeDenial(pending: Pending<Answer, Asked>, refusal: ProblemResponse): void {
     const { code } = refusal.problem;
     const { endpoint, res, incoming, asked } = pending;
     const requestId = this.requestIdOf(pending);
@@ -359,9 +359,9 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   }
 }
 
-const STALE: Refusal = { problem: httpProblems.stale, extras: {} };
+const STALE: ProblemResponse = { problem: httpProblems.stale, extras: {} };
 
 /** For the log: whom it concerns, where that is known. */
-function aboutOf({ about }: Refusal): { readonly about?: string } {
+function aboutOf({ about }: ProblemResponse): { readonly about?: string } {
   return about === undefined ? {} : { about };
 }

@@ -1,5 +1,5 @@
 /** The responses of forward authentication that proxies pass on to the client. */
-import type { Refusal } from '../callers/failed-attempts.js';
+import type { ProblemResponse } from '../callers/failed-attempts.js';
 import { PROBLEM_MEDIA_TYPE, problemDetails, problemHeaders } from '../problems/problem-details.js';
 import { isNavigation, problemPage } from '../problems/problem-page.js';
 import { headerText, type Response } from '../response/response.js';
@@ -8,7 +8,7 @@ type Written = Pick<Response, 'status' | 'headers' | 'body'>;
 
 /** Problem details, or an error page if `accept` comes from a browser navigation. */
 export function rejection(
-  { problem, extras }: Refusal,
+  { problem, extras }: ProblemResponse,
   requestId: string,
   accept: string,
 ): Written {

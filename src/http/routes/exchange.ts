@@ -6,7 +6,7 @@
 import { CodedError, describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import type { Refusal } from '../callers/failed-attempts.js';
+import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest, HttpResponse } from '../front/front-library.js';
 import type { LoadShedding } from '../front/load-shedding.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
@@ -250,7 +250,7 @@ export class Exchange {
   }
 
   /** Answers with a problem; `error` is what it was made of, for the log. */
-  refuse({ problem, extras, about }: Refusal, error?: unknown): void {
+  refuse({ problem, extras, about }: ProblemResponse, error?: unknown): void {
     this.about = about;
     const { code } = problem;
     if (problem === httpProblems.internal_error) {
@@ -334,7 +334,7 @@ function isRedirection(status: number): boolean {
  * The problem that an error stands for. Only what a stream refuses is passed on in words: the text
  * of a store's error may name hosts and files.
  */
-export function problemOf(error: unknown, catalog: Catalog): Refusal {
+export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (error instanceof HttpProblem) return { problem: error.problem, extras: error.extras };
   if (!(error instanceof CodedError)) return { problem: httpProblems.internal_error, extras: {} };
   const problem = problemFor(error.code, catalog);

@@ -15,7 +15,7 @@ import {
   countFailure,
   type FailureCounter,
   failureClassOf,
-  type Refusal,
+  type ProblemResponse,
 } from '../callers/failed-attempts.js';
 import type { UserCallers } from '../callers/user-callers.js';
 import type { HttpRequest, HttpResponse } from '../front/front-library.js';
@@ -48,7 +48,7 @@ const SHED = '(refused unread)';
 const NO_BODY = Buffer.alloc(0);
 
 /** A request whose head has passed every check. */
-interface Admitted {
+interface AcceptedCall {
   readonly call: RouteCall;
   /** Undefined for a public route or a session. */
   readonly bearer: Authentication | undefined;
@@ -104,22 +104,22 @@ export class RouteServer {
       res.close();
       return;
     }
-    let admitted: Admitted | undefined;
+    let accepted: AcceptedCall | undefined;
     try {
-      admitted = this.admit(exchange);
+      accepted = this.accept(exchange);
       const hasCapacity =
-        isBoundedByMailbox(admitted) || (isTaken ?? host.shedding.take(ROUTE_WEIGHT));
-      if (hasCapacity || mayEndOverload(admitted)) this.receive(admitted);
+        isBoundedByMailbox(accepted) || (isTaken ?? host.shedding.take(ROUTE_WEIGHT));
+      if (hasCapacity || mayEndOverload(accepted)) this.receive(accepted);
       else exchange.refuseShed();
     } catch (error) {
       // An invalid request uses up the iteration's capacity like any other.
-      if (admitted === undefined && isTaken === undefined) host.shedding.take(ROUTE_WEIGHT);
+      if (accepted === undefined && isTaken === undefined) host.shedding.take(ROUTE_WEIGHT);
       if (exchange.hasTwoLengths) host.clock.afterTurn(() => this.reject(exchange, error));
       else this.reject(exchange, error);
     }
   }
 
-  private admit(exchange: Exchange): Admitted {
+  private accept(exchange: Exchange): AcceptedCall {
     const { bearers, sessions, hmacKey } = this.options;
     const dialect = this.prefixed.find(({ pathPrefix = '' }) =>
       exchange.path.startsWith(pathPrefix),
@@ -147,22 +147,22 @@ export class RouteServer {
     return { call: new RouteCall(exchange, route, matched, hmacKey), bearer, session };
   }
 
-  private receive(admitted: Admitted): void {
-    const { exchange, route } = admitted.call;
+  private receive(accepted: AcceptedCall): void {
+    const { exchange, route } = accepted.call;
     if (route.body === undefined || exchange.incoming === undefined) {
-      void this.handle(admitted, NO_BODY);
+      void this.handle(accepted, NO_BODY);
       return;
     }
     const { bytesMax = BODY_BYTES_MAX } = route.body;
     if (exchange.contentLength > bytesMax) throw bodyTooLarge(bytesMax);
     exchange.incoming.read(bytesMax, (bytes) => {
       if (bytes instanceof Error) this.reject(exchange, bytes);
-      else void this.handle(admitted, bytes);
+      else void this.handle(accepted, bytes);
     });
   }
 
   /** `bytes` are valid only until the first `await`. Never rejects. */
-  private async handle({ call, bearer, session }: Admitted, bytes: Buffer): Promise<void> {
+  private async handle({ call, bearer, session }: AcceptedCall, bytes: Buffer): Promise<void> {
     const { exchange, route } = call;
     const { host, bearers, sessions } = this.options;
     try {
@@ -201,7 +201,7 @@ export class RouteServer {
   /** Responds with the error; an invalid credential is first counted as a failed attempt. */
   private reject(exchange: Exchange, error: unknown): void {
     const { host, failures } = this.options;
-    const send = (refusal: Refusal): void => {
+    const send = (refusal: ProblemResponse): void => {
       try {
         exchange.refuse(refusal, error);
       } catch (fault) {
@@ -216,14 +216,14 @@ export class RouteServer {
 }
 
 /** A small, frequent call of a known gateway costs about as much to reject as to serve. */
-function isBoundedByMailbox({ call: { route, exchange }, bearer }: Admitted): boolean {
+function isBoundedByMailbox({ call: { route, exchange }, bearer }: AcceptedCall): boolean {
   const isKnownGateway = typeof bearer === 'object' && bearer.kind === 'gateway';
   const isSmall = exchange.contentLength <= NEVER_SHED_BYTES_MAX && !exchange.isChunked;
   return isKnownGateway && route.isFrequent === true && isSmall;
 }
 
 /** A kill or a revocation may end the overload, and health checks must get through. */
-function mayEndOverload({ call: { route }, bearer, session }: Admitted): boolean {
+function mayEndOverload({ call: { route }, bearer, session }: AcceptedCall): boolean {
   const kind = typeof bearer === 'object' ? bearer.kind : undefined;
   // An invalid session costs as much as an invalid token: one actor call.
   const mayAdminister = kind === 'admin' || kind === 'scim' || session !== undefined;

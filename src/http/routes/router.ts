@@ -1,4 +1,5 @@
 /** Matches a method and a path against the route table. */
+import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import type { Dialect } from './dialect.js';
 import type { Route } from './route.js';
 
@@ -38,7 +39,7 @@ export class Router {
   /** By the text before the wildcard. */
   private readonly wildcards = new Map<string, Template>();
   /** Matches of frequent POST routes, by path. */
-  private readonly cache = new Map<string, Matched>();
+  private readonly cache = new BoundedCache<string, Matched>(CACHED_MAX);
 
   constructor(routes: readonly Route[]) {
     const templates = new Map<string, Template>();
@@ -87,7 +88,6 @@ export class Router {
     if (template === undefined) return this.matchWildcard(method, path);
     const matched = { route: template.methods.get(method), parameters, template };
     if (method === 'POST' && matched.route?.isFrequent) {
-      if (this.cache.size >= CACHED_MAX) this.cache.clear();
       this.cache.set(path, matched);
     }
     return matched;

@@ -2,7 +2,9 @@
  * A fast check for values that are already valid and canonical. Superstruct explains errors and
  * normalizes values, but takes ten times as long for a value that needs neither.
  */
+
 import { is, type Struct } from 'superstruct';
+import { isRecord } from '../../runtime/is-record.js';
 
 /** False: superstruct has to look. */
 export type QuickCheck = (value: unknown) => boolean;
@@ -48,7 +50,7 @@ function checkOf(schema: unknown): QuickCheck {
   );
   const needed = [...fields].filter(([, check]) => !check(undefined)).map(([name]) => name);
   return (value) => {
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+    if (!isRecord(value)) return false;
     const members = value as Readonly<Record<string, unknown>>;
     for (const name of Object.keys(members)) if (!fields.get(name)?.(members[name])) return false;
     return needed.every((name) => Object.hasOwn(members, name));

@@ -4,8 +4,10 @@
  * validation, error messages and OpenAPI share one source. Superstruct's own messages are not used:
  * they quote the received value, and throw if it cannot be printed.
  */
+
 import { type object, Struct } from 'superstruct';
 import { canonicalUser } from '../../policy/request/user-name.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { instantMs, isInstant, isUtcTime, timeText } from '../../runtime/time/instant.js';
 import { quickCheck, quickLeaf, quickShape, quickStruct } from './quick-check.js';
 
@@ -55,10 +57,10 @@ function strictObject(shape: Shape): Struct<unknown, unknown> {
   return new Struct<unknown, unknown>({
     type: 'object',
     schema: shape,
-    validator: (value) => isPlainObject(value) || { message: 'an object' },
-    coercer: (value) => (isPlainObject(value) ? { ...value } : value),
+    validator: (value) => isRecord(value) || { message: 'an object' },
+    coercer: (value) => (isRecord(value) ? { ...value } : value),
     *entries(value) {
-      if (!isPlainObject(value)) return;
+      if (!isRecord(value)) return;
       for (const [key, struct] of Object.entries(shape)) {
         const held = Object.hasOwn(value, key) ? value[key] : undefined;
         yield [key, held, struct as unknown as Struct<never>];
@@ -68,10 +70,6 @@ function strictObject(shape: Shape): Struct<unknown, unknown> {
       }
     },
   });
-}
-
-function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** A list of `least` to `most` members; superstruct's `array`, but with failures of ours. */
@@ -174,7 +172,7 @@ export function yesOrNo(description: string): Struct<boolean, Leaf> {
 
 /** Any JSON object: its members are the caller’s own. */
 export function jsonObject(description: string): Struct<Record<string, unknown>, Leaf> {
-  return leaf('JSON object', { type: 'object', description }, 'an object', isPlainObject);
+  return leaf('JSON object', { type: 'object', description }, 'an object', isRecord);
 }
 
 /** An integer within bounds. In a query it is written in decimal digits. */

@@ -2,7 +2,9 @@
  * Statically evaluates a policy's conditions where possible, so that `principal == principal` is
  * treated as `true`.
  */
+
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
+import { isRecord } from '../../runtime/is-record.js';
 
 /** They hold always, never, depending on principal or resource, or on other things alone. */
 export type Conditions = 'always' | 'never' | 'parties' | 'others';
@@ -99,8 +101,7 @@ class Folding {
 
   /** An expression, or a name or a pattern that belongs to the operator. */
   private operand(operand: unknown): number {
-    const isExpression = typeof operand === 'object' && operand !== null && !Array.isArray(operand);
-    return isExpression ? this.number(operand) : this.named(JSON.stringify(operand), []);
+    return isRecord(operand) ? this.number(operand) : this.named(JSON.stringify(operand), []);
   }
 
   private literal(value: unknown): number {

@@ -4,7 +4,9 @@
  * evaluates the left operand of `is … in` twice, and that of `has a.b` once per name, so nesting
  * these doubles its work.
  */
+
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
+import { isRecord } from '../../runtime/is-record.js';
 
 /**
  * Expressions within each other, a chain `a || b || c` being three deep. Evaluation on a worker
@@ -49,7 +51,7 @@ function repeatedIn(expression: object, times: number): number {
   const { attr, in: within } = operands as { readonly attr?: unknown; readonly in?: unknown };
   const ofLeft = Array.isArray(attr) ? attr.length : operator === 'is' && within ? 2 : 1;
   return Object.entries(operands).reduce((sum, [name, operand]) => {
-    if (typeof operand !== 'object' || operand === null || Array.isArray(operand)) return sum;
+    if (!isRecord(operand)) return sum;
     return sum + repeatedIn(operand, name === 'left' ? times * ofLeft : times);
   }, times - 1);
 }

@@ -5,8 +5,10 @@
  *
  * Only `.`, `has`, `in` and tags dereference an entity. No operator extracts a member from a set.
  */
+
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
 
 /** Plain data. */
@@ -97,7 +99,7 @@ export function reachedFrom(
       }
     };
     for (const value of next) {
-      if (typeof value !== 'object' || value === null || Array.isArray(value)) continue;
+      if (!isRecord(value)) continue;
       const record = value as JsonObject;
       // A record of two texts looks the same: then it is followed as both.
       if (left > 0) follow(record);

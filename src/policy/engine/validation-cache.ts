@@ -6,22 +6,23 @@
  * This is equivalent only where the schema does not affect how a value is parsed, as it does for
  * entities and for strings that represent addresses or times: see `ActionFacts.plainContexts`.
  */
+
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 
 /** Whoever asks chooses the names in the context; beyond this all begin anew. */
 const SHAPES_MAX = 1_000;
 
 /** The shapes that fit one schema. */
 export class ValidationCache {
-  private readonly fitting = new Set<string>();
+  private readonly fitting = new BoundedCache<string, true>(SHAPES_MAX);
 
   has(shape: string): boolean {
     return this.fitting.has(shape);
   }
 
   add(shape: string): void {
-    if (this.fitting.size >= SHAPES_MAX) this.fitting.clear();
-    this.fitting.add(shape);
+    this.fitting.set(shape, true);
   }
 }
 

@@ -3,8 +3,10 @@
  * override what callers send. Unknown keys are rejected, so that a typo cannot open a security
  * hole.
  */
+
 import { isMap, isScalar } from 'yaml';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 import { fillEmptyKeys, isEmptyNode } from '../yaml-empty-keys.js';
@@ -130,8 +132,7 @@ class Reader {
         if (isEmptyNode(value)) return;
         fillEmptyKeys(value);
         const json = isMap(value) ? (value.toJSON() as Json) : undefined;
-        if (typeof json === 'object' && json !== null && !Array.isArray(json))
-          attrs = json as JsonObject;
+        if (isRecord(json)) attrs = json as JsonObject;
         else this.yaml.at(value, 'attrs must be a map');
       },
       parents: (value) => {

@@ -2,8 +2,10 @@
  * Explains, in the caller's terms, why the engine rejected a request's attributes. The engine's own
  * errors either name no attribute or repeat its value, which a reason must never do.
  */
+
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import { isRecord } from '../../runtime/is-record.js';
 import { ACTION_TYPE, NO_ATTRIBUTES } from '../analysis/action-facts.js';
 import { BUILT_IN, inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../files/halos-file.js';
@@ -125,10 +127,6 @@ function isDatetime(text: string): boolean {
   const day = DATETIME.exec(text)?.[1];
   const at = new Date(day ?? '');
   return !Number.isNaN(at.getTime()) && at.toISOString().startsWith(day ?? '');
-}
-
-function isRecord(value: Json): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Callers may write an entity with `__entity` around it, as the engine does. */

@@ -10,7 +10,8 @@
 
 import { CodedError, describe, type Failure, failure, isFailure, toFailure } from '../failure.js';
 import { FaultSeries } from '../log/fault-series.js';
-import { backoffMs, RESTART_BOUNDS, RestartIntensity } from '../threads/restart-policy.js';
+import { RESTART_BOUNDS, RestartIntensity } from '../threads/restart-policy.js';
+import { backoffMs } from '../time/backoff.js';
 import { delay, repeat, type Timer } from '../time/clock.js';
 import { Waiters } from '../waiters.js';
 import {
@@ -124,7 +125,6 @@ export class ActorCell {
     this.run();
   }
 
-  /** Starts whatever can start. Cheap when nothing can. */
   run(): void {
     this.runReads();
     this.runWrites();

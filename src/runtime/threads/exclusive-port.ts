@@ -43,7 +43,7 @@ async function bind(host: string, port: number): Promise<number> {
 }
 
 /** What no other port and no end of another server would help against. */
-const REFUSALS: Readonly<Record<string, string>> = {
+const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied for this port',
   EADDRNOTAVAIL: 'the address is not available on this machine',
   ENOTFOUND: 'host not found',
@@ -58,5 +58,5 @@ export function listenFailure(
   const where = `Cannot ${what} on ${host}:${port}`;
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unknown';
   if (code === 'EADDRINUSE') return new CodedError('port_taken', `${where}.`, { cause });
-  return new CodedError('port_refused', `${where}: ${REFUSALS[code] ?? code}.`, { cause });
+  return new CodedError('port_refused', `${where}: ${LISTEN_ERRORS[code] ?? code}.`, { cause });
 }

@@ -1,5 +1,4 @@
 /** Restart backoff, and the limit after which repeated crashes are fatal to the process. */
-import type { Random } from '../random.js';
 
 /** How fast and how often something that died is started again. */
 export interface RestartBounds {
@@ -19,15 +18,6 @@ export const RESTART_BOUNDS: RestartBounds = {
   restartsMax: 5,
   windowMs: 60_000,
 };
-
-/** How long the pauses between attempts are. */
-export type BackoffBounds = Pick<RestartBounds, 'backoffMinMs' | 'backoffMaxMs'>;
-
-/** The pause before the attempt after `failures` failures, with full jitter in its upper half. */
-export function backoffMs(failures: number, bounds: BackoffBounds, random: Random): number {
-  const whole = Math.min(bounds.backoffMaxMs, bounds.backoffMinMs * 2 ** Math.max(0, failures - 1));
-  return whole / 2 + random.fraction() * (whole / 2);
-}
 
 /** Counts crashes in a sliding window. Pure but for what it remembers. */
 export class RestartIntensity {

@@ -3,6 +3,7 @@
  *
  * States: starting → running → (death) restarting → starting …; stopping → stopped is final.
  */
+
 import { once } from 'node:events';
 import { MessageChannel, type TransferListItem, Worker } from 'node:worker_threads';
 import { type Remote, releaseProxy, transfer, wrap } from 'comlink';
@@ -12,8 +13,9 @@ import type { Fence } from '../leases/lease.js';
 import { Lifetime } from '../lifetime.js';
 import type { Log } from '../log/log.js';
 import type { Random } from '../random.js';
+import { backoffMs } from '../time/backoff.js';
 import { type Clock, delay, repeat } from '../time/clock.js';
-import { backoffMs, RESTART_BOUNDS, RestartIntensity } from './restart-policy.js';
+import { RESTART_BOUNDS, RestartIntensity } from './restart-policy.js';
 import type { PingedControl, ThreadControl, ThreadEvent, ThreadStart } from './thread-control.js';
 
 /** How one thread is started, at first and after each death. */

@@ -59,7 +59,7 @@ export interface CaughtUp {
 }
 
 /** The locks are held, and this is all that the decision may know. */
-export interface GrantedUnit extends CaughtUp {
+export interface GrantedUnitOfWork extends CaughtUp {
   readonly unit: number;
   readonly kv: readonly (readonly [key: string, entry: KvEntry])[];
   readonly documents: readonly StoredDocument[];
@@ -102,7 +102,7 @@ export interface WriteBody {
 export interface Calls {
   readJournal: { request: { readonly streams: readonly string[] }; answer: JournalFiles };
   catchUp: { request: { readonly position: Position }; answer: CaughtUp | Behind };
-  lock: { request: LockRequestBody; answer: GrantedUnit | Behind };
+  lock: { request: LockRequestBody; answer: GrantedUnitOfWork | Behind };
   write: { request: WriteBody; answer: Written | Restart };
   keyValue: { request: { readonly statement: KvStatement }; answer: KvAnswer };
   values: { request: { readonly keys: readonly string[] }; answer: Map<string, KvEntry> };

@@ -41,7 +41,7 @@ import { listGatewayAcks, recordGatewayAcks } from './tables/gateway-acks.js';
 import { keyValue } from './tables/key-value.js';
 import { listLeases } from './tables/leases.js';
 import { Epochs, sweep } from './tables/store-row.js';
-import { UnitRunner } from './unit-of-work.js';
+import { UnitOfWorkRunner } from './unit-of-work.js';
 
 /** What one thread needs for a store: its access, its share of connections, time and chance. */
 export interface PostgresStoreOptions extends DatabaseAccess {
@@ -81,7 +81,7 @@ export class PostgresStore implements Store {
   private readonly watch: QueryTimeout;
   private readonly reader: CatchUpReader;
   private readonly connections: Connections;
-  private readonly units: UnitRunner;
+  private readonly units: UnitOfWorkRunner;
   private readonly optimistic: OptimisticCommitter;
   private closing: Promise<void> | undefined;
 
@@ -108,7 +108,7 @@ export class PostgresStore implements Store {
     });
     this.epochs = new Epochs(this.connections, random);
     const outbox = new OutboxWriters(random, evidence?.seal, evidence?.onEnqueued);
-    this.units = new UnitRunner(this.connections, random, outbox, this.epochs);
+    this.units = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
     this.optimistic = new OptimisticCommitter(this.connections, outbox, clock);
     this.kv = keyValue(this.connections);
     this.evidence = evidenceStore(this.connections, evidence?.linker);

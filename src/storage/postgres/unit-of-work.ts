@@ -84,7 +84,7 @@ interface Rows {
 }
 
 /** Runs units of work, each on a connection of the pool from begin to end. */
-export class UnitRunner {
+export class UnitOfWorkRunner {
   constructor(
     private readonly connections: Connections,
     private readonly random: Random,

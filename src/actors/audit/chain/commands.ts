@@ -1,7 +1,7 @@
 /** `halo audit tail | export | sinks | checkpoint | rotate-key | accept-restore | rotate`. */
 
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
-import { type Api, ApiError, isRecord, textOf } from '../../../command-line/api.js';
+import { type Api, ApiError, textOf } from '../../../command-line/api.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -29,6 +29,7 @@ import {
 import { readAs } from '../../../command-line/read-response.js';
 import { entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { SINKS_COMMAND } from '../export/commands.js';
 import { exportAudit, fileSink } from './export-command.js';

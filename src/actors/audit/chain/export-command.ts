@@ -1,10 +1,12 @@
 /** `halo audit export`: writes the whole audit log to a file, or no file at all. */
+
 import { StringDecoder } from 'node:string_decoder';
 import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '../../../audit-format/format.js';
-import { ApiError, isRecord } from '../../../command-line/api.js';
+import { ApiError } from '../../../command-line/api.js';
 import type { CommandOutput, Output } from '../../../command-line/command.js';
 import { factsText } from '../../../command-line/console.js';
 import { numberText, ProgressLine } from '../../../command-line/progress-line.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { type AtomicFile, replaceFile } from '../../../storage/file/directory/atomic-file.js';
 import type { AuditSource } from './source.js';
 

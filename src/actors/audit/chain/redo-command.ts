@@ -1,10 +1,11 @@
 /** `halo audit redo`: reapplies changes lost in a restore, from an export taken before it. */
 
-import { type Api, ApiError, isRecord, textOf } from '../../../command-line/api.js';
+import { type Api, ApiError, textOf } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec, Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
 import { parsePath } from '../../../command-line/option-values.js';
 import { textLines } from '../../../command-line/text-lines.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { isRedoable, type Redo, type RedoCall, redosOf } from './redo.js';
 import type { Fields } from './source.js';

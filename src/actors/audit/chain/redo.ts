@@ -2,7 +2,9 @@
  * Derives the changes lost in a restore from earlier audit records. Pure. For several events on one
  * target, the last one wins.
  */
-import { isRecord, textOf } from '../../../command-line/api.js';
+
+import { textOf } from '../../../command-line/api.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Fields } from './source.js';
 

@@ -1,9 +1,11 @@
 /** `halo audit tail`: prints the newest records and optionally follows new ones. */
+
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
-import { ApiError, isRecord, textOf } from '../../../command-line/api.js';
+import { ApiError, textOf } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
 import { CodedError } from '../../../runtime/failure.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';

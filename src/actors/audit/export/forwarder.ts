@@ -13,7 +13,7 @@ import { untilAborted, withTermTimeout } from '../../../runtime/leases/term-wait
 import { type ActiveTerm, FENCED } from '../../../runtime/leases/thread-terms.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
-import { type BackoffBounds, backoffMs } from '../../../runtime/threads/restart-policy.js';
+import { type BackoffBounds, backoffMs } from '../../../runtime/time/backoff.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import { documentName, type Position, type Store } from '../../../storage/store.js';

@@ -26,7 +26,7 @@ import {
   type StreamParts,
   streamActor,
 } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { linksView } from '../../identity/bindings/shared-views.js';
 import { groupsView } from '../../identity/directory/scim/user-groups.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
@@ -156,7 +156,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     return { documents: batch.flatMap(documentsOf), rows: batch.flatMap(rowsOf), isOptimistic };
   }
 
-  draft(state: DecisionsState, unit: Unit): DecisionsDraft {
+  draft(state: DecisionsState, unit: OpenUnitOfWork): DecisionsDraft {
     return new DecisionsDraft(state, unit, this.process);
   }
 

@@ -8,7 +8,7 @@ import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { backingGrants, cappedBy } from '../../identity/requests/grants.js';
 import type { AccessRequest } from '../../identity/requests/record.js';
 import type { AnswerApproval, Decide, Settle, Settled } from './contract.js';
@@ -46,7 +46,7 @@ export interface FoundApproval {
 export class ApprovalsDraft {
   constructor(
     private readonly state: DecisionsState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
     private readonly recorder: EvidenceRecorder,
   ) {}
 

@@ -4,7 +4,6 @@
  */
 
 import { REF_PATTERN } from '../../../audit-format/format.js';
-import { isRecord } from '../../../command-line/api.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -27,6 +26,7 @@ import { checkedArguments } from '../../../policy/request/arguments.js';
 import { entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalRequest, type PolicyRequest } from '../../../policy/request/request.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { adminParty } from '../../../writes/audit-event-kinds.js';
 import { settle } from './approval-flow.js';
 import { listApprovals } from './approvals-command.js';

@@ -8,7 +8,7 @@ import { refused } from '../../../runtime/problem.js';
 import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { Writes } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { ApprovalsDraft, type Asked, type FoundApproval, uidOf } from './approvals.js';
 import type { Decide, Decided, decisions } from './contract.js';
@@ -61,7 +61,7 @@ export class DecisionsDraft {
 
   constructor(
     private readonly state: DecisionsState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
     private readonly process: DecidingProcess,
   ) {
     const policy = process.holder.inForce;

@@ -6,7 +6,7 @@
 import { unpackPolicy } from '../../../policy/files/policy-archive.js';
 import type { PolicyFile } from '../../../policy/validation/issue.js';
 import type { DocumentKey, Store } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 const POLICY_KIND = 'policy';
 /** One document says which there are: it is locked by whoever adds one. */
@@ -39,7 +39,7 @@ export function keptWith(
 }
 
 /** Keeps an accepted policy: nothing but its time if it is kept already. */
-export function archivePolicy(unit: Unit, digest: string, packed: string): void {
+export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
   const body = unit.document(POLICY_INDEX);
   const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
   const newest = { digest, characters: packed.length, atMs: unit.nowMs };

@@ -25,7 +25,7 @@ import {
   type StreamParts,
   streamActor,
 } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
 import { KILL_LIST_STREAM } from '../kill-list/state.js';
 import {
@@ -88,7 +88,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     return new GatewaysWithCreators(views);
   }
 
-  draft(state: GatewaysWithCreators, unit: Unit): GatewaysDraft {
+  draft(state: GatewaysWithCreators, unit: OpenUnitOfWork): GatewaysDraft {
     return new GatewaysDraft(state, unit, this.environment.random);
   }
 

@@ -8,7 +8,7 @@ import { type Random, uuidV7 } from '../../../runtime/random.js';
 import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import { superseded } from '../../../writes/idempotency.js';
 import type { Writes } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type {
   CreatedGateway,
   CreateGateway,
@@ -41,7 +41,7 @@ export class GatewaysDraft {
 
   constructor(
     readonly state: GatewaysWithCreators,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     readonly random: Random,
   ) {
     this.gateways = unit.over(state.byId);

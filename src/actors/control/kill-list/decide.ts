@@ -6,7 +6,7 @@ import { refused } from '../../../runtime/problem.js';
 import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import { Slots } from '../../../writes/slots.js';
 import type { Writes } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { Kill, KillEntry, Killed, KillTarget, killList, Lift, Lifted } from './contract.js';
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';
@@ -36,7 +36,7 @@ export class KillListDraft {
 
   constructor(
     readonly state: LinkedKillList,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
   ) {
     this.entries = unit.over(state.entries);
     this.version = state.version;

@@ -6,7 +6,7 @@ import { type Random, uuidV7 } from '../../../runtime/random.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Writes } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type {
   Command,
   Conclude,
@@ -36,7 +36,7 @@ export class ReleasesDraft {
 
   constructor(
     readonly state: ReleasesState,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     private readonly receivers: Receivers,
     readonly random: Random,
   ) {

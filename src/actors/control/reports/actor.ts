@@ -9,7 +9,7 @@
  */
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
 import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { GATEWAYS_STREAM } from '../gateways/state.js';
 import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/state.js';
 import { type Report, reports } from './contract.js';
@@ -29,7 +29,7 @@ export function reportsActor(environment: StreamEnvironment): ActorDefinition {
       emptyState: () => new ReleasesState(),
       apply: applyRecord,
       reads: {},
-      draft: (state: ReleasesState, unit: Unit) => new ReportsDraft(state, unit),
+      draft: (state: ReleasesState, unit: OpenUnitOfWork) => new ReportsDraft(state, unit),
       writes: {
         put: { rows: rowsOf, decide: (draft: ReportsDraft, report: Report) => draft.put(report) },
       },

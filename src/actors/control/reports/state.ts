@@ -4,7 +4,7 @@
  */
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from '../../spending/budgets/problems.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { rowCountKey, rowKey, totalsKey } from '../releases/report-rows.js';
@@ -33,7 +33,7 @@ export class ReportsDraft {
 
   constructor(
     private readonly state: ReleasesState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
   ) {}
 
   /** See `reports.put`. */

@@ -14,7 +14,7 @@ import { untilAborted } from '../../../runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '../../../runtime/leases/thread-terms.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
-import { type BackoffBounds, backoffMs } from '../../../runtime/threads/restart-policy.js';
+import { type BackoffBounds, backoffMs } from '../../../runtime/time/backoff.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { DocumentChange, Store, StoredDocument } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';

@@ -6,7 +6,7 @@
  * After a crash the state is replayed; nothing is stored per issued token.
  */
 
-import { packAdmission, stillAllowed } from '../../../credentials/auth-cache.js';
+import { packAuthentication, stillAllowed } from '../../../credentials/auth-cache.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
@@ -16,7 +16,7 @@ import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { Slots } from '../../../writes/slots.js';
 import type { StorageTypes } from '../../../writes/storage-types.js';
 import { type Reads, type SettledEnvironment, streamActor } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { exchange, type Issuing, issuePersonal, isWorkload } from './issue.js';
@@ -54,7 +54,7 @@ export function agentsActor(environment: AgentsEnvironment): ActorDefinition {
     emptyState: (views) => new AgentsState(views),
     apply: applyAgentsRecord,
     reads: readsOf(environment),
-    draft: (state: AgentsState, unit: Unit) => draftOf(state, unit, environment),
+    draft: (state: AgentsState, unit: OpenUnitOfWork) => draftOf(state, unit, environment),
     writes: {
       exchange: {
         rows: ({ subject, actor }) => [subject, actor].filter(isWorkload).flatMap(replayRows),
@@ -76,7 +76,7 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
       const isLasting = token.exp * 1000 - view.storeTimeMs > NEAR_END_MS;
       return (
         rejectionOf(snapshotOf(state, view), token) ??
-        packAdmission('', isLasting ? 'lasting' : 'once')
+        packAuthentication('', isLasting ? 'lasting' : 'once')
       );
     },
     stillAllowed: (_state, _none, { position }) => stillAllowed(store, incarnation, position),
@@ -115,7 +115,11 @@ function summaries(at: Snapshot, settings: AcceptedSettings): readonly AgentSumm
   });
 }
 
-function draftOf(state: AgentsState, unit: Unit, environment: AgentsEnvironment): AgentsDraft {
+function draftOf(
+  state: AgentsState,
+  unit: OpenUnitOfWork,
+  environment: AgentsEnvironment,
+): AgentsDraft {
   const { random, settings } = environment;
   const { nowMs } = unit;
   const isFree = (slot: number): boolean => nowMs >= (state.bySlot.get(slot)?.expiresAtMs ?? 0);

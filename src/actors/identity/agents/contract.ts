@@ -70,7 +70,7 @@ export const agents = actor(
   'agents',
   { place: 0, broadcast: broadcast<ForgetCredentials>() },
   {
-    /** Returns an empty `packAdmission`, or fails with why the token is rejected. */
+    /** Returns an empty `packAuthentication`, or fails with why the token is rejected. */
     check: read<Standing, string>(),
     /** Whether cached results are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),

@@ -5,7 +5,7 @@ import { toError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
 import { actTime, deviceParty, userParty } from '../../../writes/audit-event-kinds.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { decisionProblems } from '../../control/decisions/problems.js';
 import { userIn } from '../directory/state.js';
 import {
@@ -22,13 +22,13 @@ import {
 } from './claims.js';
 import type { Exchange, IssuePersonal, TokenRequest, WorkloadToken } from './contract.js';
 import { agentProblems } from './problems.js';
-import { type Admitted, admit, rejected } from './replay.js';
+import { checkReplay, type ReplayChecked, rejected } from './replay.js';
 import type { Workloads } from './settings.js';
 import { rejectionOf, type Snapshot } from './standing.js';
 
 /** What a batch issues tokens with. */
 export interface Issuing extends Snapshot {
-  readonly unit: Unit;
+  readonly unit: OpenUnitOfWork;
   readonly random: Random;
   readonly workloads: Workloads;
   readonly owners: AgentOwners;
@@ -37,7 +37,7 @@ export interface Issuing extends Snapshot {
 /** A token before it is checked and audited. */
 interface Planned extends Pick<Claims, 'sub' | 'aud' | 'scope' | 'exp' | 'halo'> {
   readonly by: Party;
-  readonly admitted?: Admitted | undefined;
+  readonly checked?: ReplayChecked | undefined;
 }
 
 /** The header, the signature and the dots, in base64url. */
@@ -60,16 +60,16 @@ export function exchange(draft: Issuing, input: Exchange): Claims {
 }
 
 function forWorkload(draft: Issuing, token: WorkloadToken, request: TokenRequest): Planned {
-  const admitted = admit(draft.unit, token, newId(draft));
+  const checked = checkReplay(draft.unit, token, newId(draft));
   const { agent, workload } = token;
   return {
     sub: `agent:${agent}`,
     aud: audiencesWithin(request, token.audiences, token.audiences.length === 1),
     scope: scopeWithin(request, token.scope),
     exp: seconds(draft.nowMs + token.ttlMs),
-    halo: { root: workloadRoot(token), chain: [{ agent, jti: admitted.jti }] },
+    halo: { root: workloadRoot(token), chain: [{ agent, jti: checked.jti }] },
     by: { type: 'workload', id: workload },
-    admitted,
+    checked,
   };
 }
 
@@ -83,10 +83,10 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
     throw rejected(`A chain can have at most ${CHAIN_LINKS_MAX} links.`);
   }
   let link: Link = { agent: parent.client_id, jti: newId(draft) };
-  let admitted: Admitted | undefined;
+  let checked: ReplayChecked | undefined;
   if (isWorkload(actor)) {
-    admitted = admit(draft.unit, actor, link.jti);
-    const { jti } = admitted;
+    checked = checkReplay(draft.unit, actor, link.jti);
+    const { jti } = checked;
     link = { agent: actor.agent, jti, actor: { jti, root: workloadRoot(actor) } };
   } else if (actor !== undefined) link = delegatedLink(draft, actor, link.jti);
   return {
@@ -96,7 +96,7 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
     exp: parent.exp,
     halo: { root, chain: [...chain, link] },
     by: { type: 'agent', id: parent.client_id },
-    admitted,
+    checked,
   };
 }
 
@@ -144,7 +144,7 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
 }
 
 function issued({ unit, nowMs }: Issuing, iss: string, planned: Planned): Claims {
-  const { by, admitted, ...claimed } = planned;
+  const { by, checked, ...claimed } = planned;
   const { root, chain } = claimed.halo;
   const { agent, jti } = chain.at(-1) as Link;
   const claims = { iss, ...claimed, client_id: agent, iat: seconds(nowMs), jti, act: actOf(chain) };
@@ -163,10 +163,10 @@ function issued({ unit, nowMs }: Issuing, iss: string, planned: Planned): Claims
       audiences: [...claims.aud],
       scope: [...words(claims.scope)],
       expiresAt: actTime(claims.exp * 1000),
-      renewal: admitted?.isRenewal ?? false,
+      renewal: checked?.isRenewal ?? false,
     },
   });
-  admitted?.consume();
+  checked?.consume();
   return claims;
 }
 

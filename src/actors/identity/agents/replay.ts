@@ -2,7 +2,7 @@
 import type { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { newRow, type RowKey } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { Holder, WorkloadToken } from './contract.js';
 import { agentProblems } from './problems.js';
 
@@ -20,7 +20,7 @@ interface Used {
 }
 
 /** A workload token that may be used. */
-export interface Admitted {
+export interface ReplayChecked {
   readonly jti: string;
   readonly isRenewal: boolean;
   /** Marks it as used. Call it once the exchange can no longer fail. */
@@ -32,7 +32,7 @@ export function rejected(detail: string): CodedError {
   return refused(agentProblems.exchange_rejected, detail);
 }
 
-/** The rows that `admit` reads. */
+/** The rows that `checkReplay` reads. */
 export function replayRows({ replayId, holder }: WorkloadToken): readonly RowKey[] {
   const row = { kind: REPLAY_KIND, id: replayId };
   if (holder === undefined) return [newRow(row)];
@@ -40,7 +40,11 @@ export function replayRows({ replayId, holder }: WorkloadToken): readonly RowKey
 }
 
 /** Throws `exchange_rejected`. `freshId` is the token ID for a first use. */
-export function admit(unit: Unit, token: WorkloadToken, freshId: string): Admitted {
+export function checkReplay(
+  unit: OpenUnitOfWork,
+  token: WorkloadToken,
+  freshId: string,
+): ReplayChecked {
   const { holder, expiresAtMs } = token;
   const { nowMs } = unit;
   if (nowMs >= expiresAtMs + LEEWAY_MS) throw rejected('The workload token has expired.');
@@ -65,7 +69,7 @@ export function admit(unit: Unit, token: WorkloadToken, freshId: string): Admitt
   return { jti: used?.jti ?? freshId, isRenewal: used !== undefined, consume };
 }
 
-function requireFreshProof(unit: Unit, { proofId, issuedAtMs }: Holder): void {
+function requireFreshProof(unit: OpenUnitOfWork, { proofId, issuedAtMs }: Holder): void {
   const ageMs = unit.nowMs - issuedAtMs;
   if (ageMs >= PROOF_AGE_MAX_MS || ageMs < -LEEWAY_MS) {
     throw rejected('The iat of holder_proof must be within 60 seconds of the current time.');

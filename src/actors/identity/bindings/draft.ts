@@ -1,6 +1,6 @@
 /** The bindings as one batch of writes has them so far. */
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { type Binding, bindingRecord, isClosed } from './record.js';
 import { BindingIndex, type Bindings, tablesOf } from './state.js';
 
@@ -23,7 +23,7 @@ export class BindingsDraft extends BindingIndex<
 > {
   constructor(
     state: Bindings,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
   ) {
     super(
       unit.over(state.byOrdinal),

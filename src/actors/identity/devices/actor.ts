@@ -28,10 +28,9 @@ import {
   type StreamParts,
   streamActor,
 } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { directoryView } from '../directory/shared-view.js';
-import { mayRotate, TokenRows } from './admission.js';
 import {
   type ConfirmFirstUse,
   type DevicePage,
@@ -64,6 +63,7 @@ import {
   isKilled,
   type KnownDevice,
 } from './state.js';
+import { mayRotate, TokenRows } from './token-rows.js';
 
 /** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface DevicesEnvironment extends StreamEnvironment {
@@ -138,7 +138,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     return { kv: [...new Set(tokens)] };
   }
 
-  draft(state: DevicesState, unit: Unit): DevicesDraft {
+  draft(state: DevicesState, unit: OpenUnitOfWork): DevicesDraft {
     return new DevicesDraft(state, unit, this.environment.random);
   }
 

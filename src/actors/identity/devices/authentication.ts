@@ -2,7 +2,7 @@
 
 import { digestOf, isWellFormedSecret } from '../../../credentials/secrets.js';
 import { bearerCredential } from '../../../http/callers/authorization.js';
-import type { Refusal } from '../../../http/callers/failed-attempts.js';
+import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials } from '../../../http/forward-auth/credentials.js';
 import { noted } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
@@ -41,7 +41,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
     return this.credential ?? '';
   }
 
-  refusal(): Refusal {
+  refusal(): ProblemResponse {
     if (noted.authorizations > 1) {
       // No 400, which nginx's `auth_request` takes for a fault of this server.
       const extras = { detail: 'The Authorization header must appear exactly once.' };
@@ -69,7 +69,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
   }
 
   /** A typing error is told apart from a guess only here, where it costs nothing to the allowed. */
-  afterRefusal(credential: string, refusal: Refusal): Refusal {
+  afterDenial(credential: string, refusal: ProblemResponse): ProblemResponse {
     const { problem, extras } = refusal;
     if (problem !== deviceProblems.device_unknown || isWellFormedSecret(credential, 'device')) {
       return refusal;

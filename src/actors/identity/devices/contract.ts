@@ -3,7 +3,7 @@
 import type { Party } from '../../../audit-format/event.js';
 import {
   type ForgetCredentials,
-  packAdmission,
+  packAuthentication,
   type StillAllowed,
 } from '../../../credentials/auth-cache.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
@@ -159,7 +159,7 @@ const DEVICE_ID_LENGTH = 40;
 
 /** The answer to `authenticate`. */
 export function packAllowed(id: string, user: string, holds: 'once' | 'lasting' = 'once'): string {
-  return packAdmission(id + user, holds);
+  return packAuthentication(id + user, holds);
 }
 
 /** The device's id in a packed answer. */

@@ -2,7 +2,7 @@
 import type { Random } from '../../../runtime/random.js';
 import type { BatchEvidence } from '../../../writes/batch-audit.js';
 import type { BatchValues } from '../../../writes/batch-values.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { userIn } from '../directory/state.js';
 import {
   endingOf,
@@ -37,7 +37,7 @@ export class DevicesDraft {
 
   constructor(
     private readonly state: DevicesState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
     readonly random: Random,
   ) {
     this.devices = unit.over<string, Device>(state.byId);

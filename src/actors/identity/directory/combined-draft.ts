@@ -2,7 +2,7 @@
 
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
 import type { Views } from '../../../writes/storage-types.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KillListState } from '../../control/kill-list/state.js';
 import { BindingsDraft } from '../bindings/draft.js';
 import { bindingsView } from '../bindings/shared-views.js';
@@ -34,7 +34,7 @@ export class CombinedDraft {
 
   constructor(
     readonly view: DirectoryView,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
   ) {
     const { users, scim, bindings } = view;
     this.bindings = new BindingsDraft(bindings, unit);

@@ -2,7 +2,7 @@
 import type { Party } from '../../../audit-format/event.js';
 import { refused } from '../../../runtime/problem.js';
 import { isAdministrator } from '../../../writes/audit-event-kinds.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract.js';
 import { directoryProblems } from './problems.js';
 import { type DirectoryState, requiredRecord, userIn, userRecord } from './state.js';
@@ -14,7 +14,7 @@ export class DirectoryDraft {
 
   constructor(
     state: DirectoryState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
   ) {
     this.users = unit.over(state.named);
     this.isRequired = state.isRequired;

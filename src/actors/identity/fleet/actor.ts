@@ -27,7 +27,7 @@ import {
   streamActor,
   type Writes,
 } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { devices, packAllowed } from '../devices/contract.js';
 import { checkCredential } from '../devices/credential-check.js';
@@ -134,7 +134,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     return new FleetState(views);
   }
 
-  draft(state: FleetState, unit: Unit): FleetDraft {
+  draft(state: FleetState, unit: OpenUnitOfWork): FleetDraft {
     const { settings, evidence } = this.environment;
     return new FleetDraft(state, unit, settings.of(postureFile), { rate: this.rate, evidence });
   }

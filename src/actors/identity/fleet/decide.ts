@@ -4,7 +4,7 @@ import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { failure, toError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import {
   DEVICE_KIND,
   type PutReport,
@@ -32,7 +32,7 @@ export class FleetDraft implements Snapshot {
 
   constructor(
     readonly state: FleetState,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     readonly settings: PostureSettings | null,
     private readonly services: { readonly rate: ReportRate; readonly evidence: EvidenceRecorder },
   ) {

@@ -1,7 +1,7 @@
 /** A write batch's pending changes to access requests, layered over the view. */
 import type { Random } from '../../../runtime/random.js';
 import { Slots } from '../../../writes/slots.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
@@ -22,7 +22,7 @@ export class RequestsDraft {
 
   constructor(
     private readonly state: RequestsState,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     /** Undefined: nobody knows yet what can be asked for. */
     readonly settings: RequestSettings | undefined,
     readonly random: Random,

@@ -5,7 +5,7 @@
 import { timeText } from '../../../http/schema/schema.js';
 import { bodyOf } from '../../../http/schema/view.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { RequestView } from './contract.js';
 import { accessRequest } from './schemas.js';
 
@@ -23,7 +23,7 @@ const bodyOfRequest = bodyOf(accessRequest);
  * the same access.
  */
 export function notify(
-  unit: Unit,
+  unit: OpenUnitOfWork,
   request: RequestView,
   event: NotificationEvent,
   continuedBy?: string,

@@ -26,7 +26,7 @@ import {
   type StreamParts,
   streamActor,
 } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { BINDINGS_STREAM } from '../bindings/record.js';
 import { bindingsView } from '../bindings/shared-views.js';
@@ -147,7 +147,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return { kv: [...new Set(signIns.flatMap(({ payload }) => signInKvKeys(payload as SignIn)))] };
   }
 
-  draft(state: SessionsState, unit: Unit): SessionsDraft {
+  draft(state: SessionsState, unit: OpenUnitOfWork): SessionsDraft {
     return new SessionsDraft(state, unit, this.environment.random);
   }
 

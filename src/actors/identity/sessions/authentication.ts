@@ -3,7 +3,7 @@
  */
 
 import { digestOf } from '../../../credentials/secrets.js';
-import type { Refusal } from '../../../http/callers/failed-attempts.js';
+import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials, KnownCredentials } from '../../../http/forward-auth/credentials.js';
 import { noted } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
@@ -82,7 +82,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return { cookie: noted.cookie, wanted, signIn, tried: [this.first], isKilled: false };
   }
 
-  refusal(): Refusal {
+  refusal(): ProblemResponse {
     if (this.isQueryInvalid) return QUERY_INVALID;
     const isThere = this.cookies.some((cookie) => cookieValues(noted.cookie, cookie).length > 0);
     return isThere ? OVER : MISSING;
@@ -100,7 +100,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 
   /** Any good cookie counts, so that the next one is asked about; not while the store is away. */
-  afterRefusal(asked: SessionCheck, refusal: Refusal): Refusal | string {
+  afterDenial(asked: SessionCheck, refusal: ProblemResponse): ProblemResponse | string {
     const { problem } = refusal;
     if (problem === sessionProblems.user_killed) asked.isKilled = true;
     else if (problem !== sessionProblems.session_over) return refusal;
@@ -114,7 +114,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return asked.isKilled ? KILLED : OVER;
   }
 
-  objection({ groups }: AllowedPerson, asked?: SessionCheck): Refusal | undefined {
+  objection({ groups }: AllowedPerson, asked?: SessionCheck): ProblemResponse | undefined {
     const wanted = asked?.wanted ?? this.wanted;
     if (wanted.groups.length === 0) return undefined;
     const isIn = wanted.groups.every((list) => list.some((group) => groups.includes(group)));
@@ -150,7 +150,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 }
 
-function refusalOf(problem: Problem): Refusal {
+function refusalOf(problem: Problem): ProblemResponse {
   return { problem, extras: problem.detail === undefined ? {} : { detail: problem.detail } };
 }
 

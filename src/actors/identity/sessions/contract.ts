@@ -2,9 +2,9 @@
 
 import {
   type ForgetCredentials,
-  packAdmission,
+  packAuthentication,
   type StillAllowed,
-  unpackAdmission,
+  unpackAuthentication,
 } from '../../../credentials/auth-cache.js';
 import type { Role, TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
@@ -120,12 +120,12 @@ export interface SignedInPerson {
 
 /** The answer to `authenticate`, as one string. */
 export function packPerson(person: SignedInPerson, holds: 'once' | 'lasting' = 'once'): string {
-  return packAdmission(JSON.stringify(person), holds);
+  return packAuthentication(JSON.stringify(person), holds);
 }
 
 /** Who is in a packed answer. */
 export function personIn(text: string): SignedInPerson {
-  return JSON.parse(unpackAdmission(text)) as SignedInPerson;
+  return JSON.parse(unpackAuthentication(text)) as SignedInPerson;
 }
 
 /** When sessions were last used, as front threads asked for them: by id, on the store's clock. */

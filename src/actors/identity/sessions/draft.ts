@@ -2,7 +2,7 @@
 
 import type { Random } from '../../../runtime/random.js';
 import { Slots } from '../../../writes/slots.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { BindingsDraft } from '../bindings/draft.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
@@ -24,7 +24,7 @@ export class SessionsDraft {
 
   constructor(
     readonly state: SessionsState,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     readonly random: Random,
   ) {
     this.bindings = new BindingsDraft(state.bindings, unit);

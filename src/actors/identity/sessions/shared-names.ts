@@ -2,20 +2,20 @@
  * Interns names that many records share. Without it, 10,000 users in 200 groups each would take an
  * extra 200 MB of memory.
  */
+import { BoundedCache } from '../../../runtime/collections/bounded-cache.js';
 
 /** Far above the groups of a company. Beyond it names are collected anew, and nothing is lost. */
 const NAMES_MAX = 100_000;
 
 /** Of one view. */
 export class SharedNames {
-  private readonly names = new Map<string, string>();
+  private readonly names = new BoundedCache<string, string>(NAMES_MAX);
 
   /** The same texts, each as it was first seen. */
   of(names: readonly string[]): readonly string[] {
     return names.map((name) => {
       const known = this.names.get(name);
       if (known !== undefined) return known;
-      if (this.names.size >= NAMES_MAX) this.names.clear();
       this.names.set(name, name);
       return name;
     });

@@ -17,7 +17,7 @@ import {
 import { refused } from '../../../runtime/problem.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '../../../storage/store.js';
 import { type SettledEnvironment, streamActor } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../control/gateways/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
@@ -91,7 +91,7 @@ export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
           },
         },
         settings: known,
-        draft: (state: GatewaysState, unit: Unit, budgets: KnownBudgets) =>
+        draft: (state: GatewaysState, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
           new BudgetsDraft(unit, budgets, state),
         writes: {
           hold: { rows: holdRows, decide: makeHold },

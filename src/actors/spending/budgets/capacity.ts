@@ -3,7 +3,7 @@
  * memory. They are rejected before memory runs out, so that kills and revocations keep working.
  */
 import { refused } from '../../../runtime/problem.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from './problems.js';
 
 /**
@@ -13,11 +13,11 @@ import { budgetProblems } from './problems.js';
 const FILL_MAX = { hold: 0.9, tombstone: 0.91, usage: 1 } as const;
 
 /** Whether the store takes one more. */
-export function hasRoom({ fill }: Unit, what: keyof typeof FILL_MAX): boolean {
+export function hasRoom({ fill }: OpenUnitOfWork, what: keyof typeof FILL_MAX): boolean {
   return fill < FILL_MAX[what];
 }
 
 /** Throws `store_full`. */
-export function requireRoom(unit: Unit, what: keyof typeof FILL_MAX): void {
+export function requireRoom(unit: OpenUnitOfWork, what: keyof typeof FILL_MAX): void {
   if (!hasRoom(unit, what)) throw refused(budgetProblems.store_full);
 }

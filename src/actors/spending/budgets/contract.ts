@@ -145,8 +145,8 @@ export interface AddUsage extends BudgetCaller {
 }
 
 /** Why a record did not count; the others of its batch do. */
-export const USAGE_REFUSALS = ['record_invalid', 'budget_unknown', 'time_out_of_range'] as const;
-export type UsageRefusal = (typeof USAGE_REFUSALS)[number];
+export const USAGE_ERROR_CODES = ['record_invalid', 'budget_unknown', 'time_out_of_range'] as const;
+export type UsageErrorCode = (typeof USAGE_ERROR_CODES)[number];
 
 /** What became of a batch; what is not refused is counted. */
 export interface AddedUsage {
@@ -154,7 +154,7 @@ export interface AddedUsage {
   readonly applied: boolean;
   /** Ids of holds that were settled after their expiry. */
   readonly late: readonly string[];
-  readonly refused: readonly { readonly index: number; readonly code: UsageRefusal }[];
+  readonly refused: readonly { readonly index: number; readonly code: UsageErrorCode }[];
 }
 
 /** What an administrator does to one subject. */

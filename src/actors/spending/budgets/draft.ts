@@ -3,7 +3,7 @@
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import { documentName } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { type GatewaysState, requireLiveGateway } from '../../control/gateways/state.js';
 import { alertOnce } from './alerts.js';
 import type { BudgetCaller, BudgetSubject } from './contract.js';
@@ -67,7 +67,7 @@ export class BudgetsDraft {
 
   /** `known` as when the batch said which rows it needs: others are not locked. */
   constructor(
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
     readonly known: KnownBudgets,
     private readonly gateways: GatewaysState,
   ) {

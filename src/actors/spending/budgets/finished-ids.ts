@@ -4,7 +4,7 @@
  */
 import { parseNumberedId } from '../../../runtime/numbered-id.js';
 import { type DocumentKey, documentName } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 /** Replicas of the previous release know only the row. It outlives any request in flight. */
 export const FINISHED_ROW_KEPT_MS = 3_600_000;
@@ -33,7 +33,7 @@ interface Bitmap {
 export class FinishedIds {
   private readonly bitmaps = new Map<string, Bitmap>();
 
-  constructor(private readonly unit: Unit) {}
+  constructor(private readonly unit: OpenUnitOfWork) {}
 
   has(row: DocumentKey): boolean {
     const place = placeOf(row);

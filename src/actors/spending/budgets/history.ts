@@ -5,7 +5,7 @@
 
 import { Temporal } from 'temporal-polyfill';
 import type { Store } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { BudgetDay, ReadHistory } from './contract.js';
 import { HISTORY_DAYS } from './contract.js';
 import { localDate, rollingMs } from './periods.js';
@@ -58,7 +58,7 @@ export class HistoryDraft {
     last.of.set(subject, (last.of.get(subject) ?? 0) + amount);
   }
 
-  write(unit: Unit): void {
+  write(unit: OpenUnitOfWork): void {
     const expiresAtMs = unit.nowMs + (HISTORY_DAYS + 1) * DAY_MS;
     const row = Math.floor(unit.nowMs) % TOTAL_ROWS;
     for (const [day, amounts] of this.days) {

@@ -1,6 +1,6 @@
 /** Stored holds. A batch reads and writes each hold once, regardless of its items. */
 import { type DocumentKey, documentName } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { BudgetAmount, BudgetSubject, HoldKey } from './contract.js';
 import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
 import type { Charged } from './state.js';
@@ -56,7 +56,7 @@ export class HoldRows {
   private readonly rows = new Map<string, ReadRow>();
 
   constructor(
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
     private readonly finished: FinishedIds,
   ) {}
 

@@ -20,7 +20,7 @@ import {
   type BudgetCaller,
   budgets,
   HOLD_PROBLEMS,
-  USAGE_REFUSALS,
+  USAGE_ERROR_CODES,
   type UsageRecord,
 } from './contract.js';
 import { budgetProblems } from './problems.js';
@@ -208,7 +208,7 @@ const RECORD = {
   at: '2026-01-31T12:00:00.000Z',
   hold: 'call-1',
 };
-const isRecord = quickCheck(usageRecord as unknown as Struct<unknown, unknown>);
+const isUsageRecord = quickCheck(usageRecord as unknown as Struct<unknown, unknown>);
 
 const reportUsage = defineRoute({
   operationId: 'reportUsage',
@@ -238,7 +238,7 @@ const reportUsage = defineRoute({
           array(
             fields({
               index: integerBetween(0, RECORDS_MAX, 'The record’s index in the batch.'),
-              code: enums([...USAGE_REFUSALS]),
+              code: enums([...USAGE_ERROR_CODES]),
             }),
           ),
         ),
@@ -304,7 +304,7 @@ function ttlMsOf(seconds: number | null | undefined): number {
 /** In the order in which its fields came: a batch is known again by its digest. */
 function recordOf(given: unknown): UsageRecord | null {
   const record = withoutNullHold(given);
-  if (!isRecord(record)) return null;
+  if (!isUsageRecord(record)) return null;
   const { at, ...use } = record as Omit<UsageRecord, 'atMs'> & { readonly at: string };
   return Object.assign(use, { atMs: instantMs(at) });
 }

@@ -8,8 +8,8 @@ import type {
   AcknowledgeUsage,
   AddedUsage,
   AddUsage,
+  UsageErrorCode,
   UsageRecord,
-  UsageRefusal,
 } from './contract.js';
 import { type BudgetsDraft, canonicalSubject } from './draft.js';
 import { FINISHED_ROW_KEPT_MS } from './finished-ids.js';
@@ -66,7 +66,7 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
   if (draft.finished.has(key)) return { applied: false, late: [], refused: [] };
   requireRoom(unit, 'usage');
   const late = new Set<string>();
-  const bad: { index: number; code: UsageRefusal }[] = [];
+  const bad: { index: number; code: UsageErrorCode }[] = [];
   for (const [index, record] of usage.records.entries()) {
     const result = addRecord(draft, usage.gateway, record);
     if (result === 'late' && record?.hold !== undefined) late.add(record.hold);
@@ -100,7 +100,7 @@ function addRecord(
   draft: BudgetsDraft,
   gateway: string,
   record: UsageRecord | null,
-): 'in time' | 'late' | UsageRefusal {
+): 'in time' | 'late' | UsageErrorCode {
   if (record === null) return 'record_invalid';
   const { atMs, amount, hold } = record;
   const budget = draft.known.get(record.budget);
@@ -124,7 +124,7 @@ function addRecord(
 }
 
 /** Why a use that settles nothing cannot be counted. */
-function refusalOf({ known, unit }: BudgetsDraft, record: UsageRecord): UsageRefusal | undefined {
+function refusalOf({ known, unit }: BudgetsDraft, record: UsageRecord): UsageErrorCode | undefined {
   if (!known.has(record.budget)) return 'budget_unknown';
   const aheadMs = record.atMs - unit.nowMs;
   return aheadMs < -AGE_MAX_MS || aheadMs > AHEAD_MAX_MS ? 'time_out_of_range' : undefined;

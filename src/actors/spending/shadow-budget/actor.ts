@@ -18,7 +18,7 @@ import type { Log } from '../../../runtime/log/log.js';
 import { newRow, type Store } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import { streamActor } from '../../../writes/stream.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { GatewaysState } from '../../control/gateways/state.js';
 import { requireRoom } from '../budgets/capacity.js';
 import { BudgetsDraft, type KnownBudgets } from '../budgets/draft.js';
@@ -62,7 +62,7 @@ export interface ShadowBudgetEnvironment {
 }
 
 interface Draft {
-  readonly unit: Unit;
+  readonly unit: OpenUnitOfWork;
   readonly budgets: BudgetsDraft;
 }
 

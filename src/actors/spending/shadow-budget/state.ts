@@ -2,7 +2,7 @@
  * Storage layout of jobs, reservations and pairs. Each is a document; nothing is kept in memory.
  */
 import type { DocumentKey, Store } from '../../../storage/store.js';
-import type { Unit } from '../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { holdKey } from '../budgets/hold-rows.js';
 import type { Budget } from '../budgets/settings.js';
 import { useKey } from '../budgets/state.js';
@@ -61,7 +61,7 @@ export interface StoredJob {
 
 /** Puts a pair behind all others. */
 export function putPair(
-  unit: Unit,
+  unit: OpenUnitOfWork,
   id: string,
   { summary, text }: KeptPair,
   expiresAtMs: number,

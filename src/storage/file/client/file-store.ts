@@ -32,7 +32,7 @@ import {
 import { StoreError } from '../../store-error.js';
 import { type FileSystem, systemFileSystem } from '../directory/file-system.js';
 import { HeadsReader } from '../heads.js';
-import { type FileStoreConnection, type GrantedUnit, writeBody } from '../protocol.js';
+import { type FileStoreConnection, type GrantedUnitOfWork, writeBody } from '../protocol.js';
 import { storeTime } from '../writer/store-clock.js';
 import { FileEvidence } from './file-evidence.js';
 import { readJournal } from './journal-reader.js';
@@ -270,7 +270,7 @@ export class FileStore implements Store {
   /** The locks of the unit, with every record after its position, however far behind it is. */
   private async lock(
     unit: UnitOfWork,
-  ): Promise<{ granted: GrantedUnit; records: readonly StoredRecord[] }> {
+  ): Promise<{ granted: GrantedUnitOfWork; records: readonly StoredRecord[] }> {
     const { streams, kv = [], rows = [], documents = [], fence } = unit;
     const fenced = fence === undefined ? {} : { fence };
     const foreign: StoredRecord[] = [];
@@ -302,7 +302,7 @@ export class FileStore implements Store {
   /** What is to be written; undefined when nothing is. The locks are free if it throws or is. */
   private decide(
     unit: UnitOfWork,
-    granted: GrantedUnit,
+    granted: GrantedUnitOfWork,
     decide: () => Changes,
   ): Changes | undefined {
     let changes: Changes | undefined;
@@ -321,7 +321,10 @@ export class FileStore implements Store {
   }
 
   /** Undefined when the unit has to start over. */
-  private async write(granted: GrantedUnit, changes: Changes): Promise<Committed | undefined> {
+  private async write(
+    granted: GrantedUnitOfWork,
+    changes: Changes,
+  ): Promise<Committed | undefined> {
     const body = writeBody(granted.unit, changes);
     const written = await this.calls.call('write', body);
     if (written.restart) return undefined;

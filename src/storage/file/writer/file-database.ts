@@ -28,7 +28,7 @@ import { type CommitState, GroupCommit, type PendingWrite } from './group-commit
 import { JournalTail } from './journal-tail.js';
 import { LockTable } from './lock-table.js';
 import { StoreClock } from './store-clock.js';
-import { Units } from './units.js';
+import { UnitOfWorkTable } from './units.js';
 
 const BYTES_PER_MIB = 1_048_576;
 /** However large the heap: a Map has at most 2^24 entries, and a small hold takes 200 bytes. */
@@ -47,7 +47,7 @@ export type FileDatabaseOptions = GenerationOptions &
 /** One open data directory; `lockDirectory` must hold it before, until after `close`. */
 export class FileDatabase {
   readonly sharedHeads: SharedArrayBuffer;
-  readonly units: Units;
+  readonly units: UnitOfWorkTable;
   readonly tables = new Tables();
   /** In memory only: when this process stops, no gateway is connected to it. */
   readonly acks = new AckTable();
@@ -72,7 +72,7 @@ export class FileDatabase {
     heads.setDocumentBytes(this.tables.bytes);
     const generations = (): Generations => this.generations;
     this.group = new GroupCommit(this.state, loaded.log, clock, random, log, generations);
-    this.units = new Units(locks, clock, this.group);
+    this.units = new UnitOfWorkTable(locks, clock, this.group);
     this.generations = new Generations(options, this.state, this.group, loaded);
   }
 

@@ -10,7 +10,7 @@ import type {
   CallRequest,
   Calls,
   CallType,
-  GrantedUnit,
+  GrantedUnitOfWork,
   Request,
   WriteBody,
 } from '../protocol.js';
@@ -22,7 +22,7 @@ import {
 } from '../tables/evaluate.js';
 import type { FileDatabase } from './file-database.js';
 import { documentLock, valueLock } from './lock-table.js';
-import type { Unit } from './units.js';
+import type { HeldUnitOfWork } from './units.js';
 
 type Send = (answer: Answer) => void;
 type CallOf<Type extends CallType> = Extract<CallRequest, { readonly type: Type }>;
@@ -171,7 +171,7 @@ export class FileSession {
     );
   }
 
-  private grant(unit: Unit): GrantedUnit | Behind {
+  private grant(unit: HeldUnitOfWork): GrantedUnitOfWork | Behind {
     const { database } = this;
     const { position, kv, documents } = unit.body;
     this.requireTerm(unit);
@@ -186,12 +186,12 @@ export class FileSession {
     };
   }
 
-  private isFenced({ body: { fence } }: Unit): boolean {
+  private isFenced({ body: { fence } }: HeldUnitOfWork): boolean {
     const { leases, nowMs } = this.database;
     return fence !== undefined && !leases.holds(fence, nowMs);
   }
 
-  private requireTerm(unit: Unit): void {
+  private requireTerm(unit: HeldUnitOfWork): void {
     if (this.isFenced(unit)) throw fencedError();
   }
 

@@ -25,7 +25,7 @@ export const IDLE_HOLDER_MAX_MS = 2_000;
 const UNITS_MAX = 10_000;
 
 /** One unit of work between its lock request and its end. */
-export interface Unit {
+export interface HeldUnitOfWork {
   readonly id: number;
   /** Whose it is; all units of a client end with it. */
   readonly owner: object;
@@ -36,8 +36,8 @@ export interface Unit {
 }
 
 /** Gives every unit its time bounds, so that a stopped client never stops everyone. */
-export class Units {
-  private readonly units = new Map<number, Unit>();
+export class UnitOfWorkTable {
+  private readonly units = new Map<number, HeldUnitOfWork>();
   private newestId = 0;
 
   constructor(
@@ -51,7 +51,7 @@ export class Units {
   begin(
     owner: object,
     body: LockRequestBody,
-    onGranted: (unit: Unit) => void,
+    onGranted: (unit: HeldUnitOfWork) => void,
     onFailed: (error: unknown) => void,
   ): void {
     if (this.units.size >= UNITS_MAX) {
@@ -59,7 +59,7 @@ export class Units {
       return;
     }
     this.newestId += 1;
-    const unit: Unit = {
+    const unit: HeldUnitOfWork = {
       id: this.newestId,
       owner,
       body,
@@ -79,7 +79,7 @@ export class Units {
   }
 
   /** The held unit of that owner, now writing; undefined when its time was up. */
-  write(owner: object, id: number): Unit | undefined {
+  write(owner: object, id: number): HeldUnitOfWork | undefined {
     const unit = this.units.get(id);
     if (unit === undefined || unit.owner !== owner || unit.state !== 'held') return undefined;
     unit.timer.cancel();
@@ -93,7 +93,7 @@ export class Units {
   }
 
   /** The locks are free again. */
-  end(unit: Unit): void {
+  end(unit: HeldUnitOfWork): void {
     unit.timer.cancel();
     unit.state = 'gone';
     this.units.delete(unit.id);
@@ -109,8 +109,8 @@ export class Units {
   }
 
   private granted(
-    unit: Unit,
-    onGranted: (unit: Unit) => void,
+    unit: HeldUnitOfWork,
+    onGranted: (unit: HeldUnitOfWork) => void,
     onFailed: (error: unknown) => void,
   ): void {
     unit.timer.cancel();

@@ -51,7 +51,7 @@ export class CurrentServer {
   }
 
   /** For a new connection: it may lead to a newer server, and all others are then obsolete. */
-  admit(run: ServerRun): void {
+  accept(run: ServerRun): void {
     Atomics.compareExchange(this.words, SYSTEM, 0n, run.system);
     for (;;) {
       const { system, age } = this.run;

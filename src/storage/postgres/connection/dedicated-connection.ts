@@ -96,7 +96,7 @@ export class DedicatedConnection {
 
   private async connect(): Promise<pg.Client> {
     const { client } = this;
-    const { pooled, current, onServer = (run) => current.admit(run) } = this.options;
+    const { pooled, current, onServer = (run) => current.accept(run) } = this.options;
     await client.connect();
     if (pooled) return client;
     const server = await handshake(rowQueryOf(client));

@@ -177,7 +177,7 @@ export class Connections {
       (await session.send({ name: '', text }, [], CONNECT_MAX_MS))[0] ?? [];
     try {
       session.server = await handshake(ask);
-      this.options.current.admit(session.server);
+      this.options.current.accept(session.server);
       return session;
     } catch (error) {
       session.abandon();

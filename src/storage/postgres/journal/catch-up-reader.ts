@@ -2,8 +2,10 @@
  * The dedicated connection for catch-up reads, which writers waiting on a lock can never occupy. A
  * failure rejects pending reads immediately, and the next read reconnects.
  */
+
 import type pg from 'pg';
 import type { Random } from '../../../runtime/random.js';
+import { backoffMs } from '../../../runtime/time/backoff.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import { CATCH_UP_PAGE_MAX, type DocumentKey, type Position } from '../../store.js';
 import { StoreError } from '../../store-error.js';
@@ -120,8 +122,8 @@ export class CatchUpReader {
       (error: unknown) => {
         this.opening = undefined;
         this.failures += 1;
-        const backOffMs = Math.min(BACK_OFF_MAX_MS, BACK_OFF_MIN_MS * 2 ** this.failures);
-        this.retryAtMs = clock.monotonicMs() + backOffMs * (0.5 + random.fraction() / 2);
+        const bounds = { backoffMinMs: 2 * BACK_OFF_MIN_MS, backoffMaxMs: BACK_OFF_MAX_MS };
+        this.retryAtMs = clock.monotonicMs() + backoffMs(this.failures, bounds, random);
         throw toStoreError(error);
       },
     );

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/actors/control/decisions/policy-history.js';
 import { policyDigest } from '../../../../src/policy/validation/check-policy.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
-import { Unit } from '../../../../src/writes/unit-of-work.js';
+import { OpenUnitOfWork } from '../../../../src/writes/unit-of-work.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { HALOS, POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
@@ -123,7 +123,7 @@ t.test('a policy that there is no room for any more leaves the store', async (t)
   const keep = async (digest: string, packed: string): Promise<void> => {
     const position = await store.position();
     await store.commit({ streams: [], position, documents: [POLICY_INDEX] }, (locked) => {
-      const unit = new Unit(locked, testRecorder);
+      const unit = new OpenUnitOfWork(locked, testRecorder);
       archivePolicy(unit, digest, packed);
       return unit.changes();
     });

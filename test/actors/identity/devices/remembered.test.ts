@@ -4,8 +4,8 @@ import { devices, packAllowed } from '../../../../src/actors/identity/devices/co
 import type { ForgetCredentials } from '../../../../src/credentials/auth-cache.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import {
-  type Admission,
   CredentialCache,
+  type PendingAuthentication,
 } from '../../../../src/http/forward-auth/credential-cache.js';
 import type { ActorRef, AnswerSink } from '../../../../src/runtime/actors/ask.js';
 import { clientOf } from '../../../../src/runtime/actors/contract.js';
@@ -77,7 +77,7 @@ async function openDoor(t: Test, Store = ModelStore): Promise<ForwardAuth> {
 
 function admitted(remembered: CredentialCache<string>, credential: string): Promise<string> {
   return new Promise((resolve) => {
-    const admission: Admission = {
+    const admission: PendingAuthentication = {
       digest: digestOf(credential),
       startedMs: systemClock.monotonicMs(),
       isCached: remembered.has(digestOf(credential)),

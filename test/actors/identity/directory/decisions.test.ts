@@ -7,7 +7,7 @@ import {
   userRecord,
 } from '../../../../src/actors/identity/directory/state.js';
 import type { Append, Locked } from '../../../../src/storage/store.js';
-import { Unit } from '../../../../src/writes/unit-of-work.js';
+import { OpenUnitOfWork } from '../../../../src/writes/unit-of-work.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 
 const ADMIN = { type: 'admin', id: 'root' };
@@ -19,7 +19,7 @@ function directoryOf(): (decide: (draft: DirectoryDraft) => unknown) => readonly
   let nowMs = 1_000;
   return (decide) => {
     nowMs += 1_000;
-    const unit = new Unit({ storeTimeMs: nowMs, writeFormat: 2 } as Locked, testRecorder);
+    const unit = new OpenUnitOfWork({ storeTimeMs: nowMs, writeFormat: 2 } as Locked, testRecorder);
     decide(new DirectoryDraft(state, unit));
     const { appends = [] } = unit.changes();
     for (const append of appends) applyDirectory(state, { ...append, id: 1, batch: '' });

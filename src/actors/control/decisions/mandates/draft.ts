@@ -5,7 +5,7 @@ import type { View } from '../../../../http/schema/view.js';
 import type { PolicyRequest } from '../../../../policy/request/request.js';
 import { refused } from '../../../../runtime/problem.js';
 import { actTime } from '../../../../writes/audit-event-kinds.js';
-import type { Unit } from '../../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import { userIn } from '../../../identity/directory/state.js';
 import type { MandateCaller, MandateView, RegisterMandate, RevokeMandate } from './contract.js';
 import { mandateProblems } from './problems.js';
@@ -49,7 +49,7 @@ export class MandatesDraft {
 
   constructor(
     private readonly at: Standing,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
   ) {}
 
   register(input: RegisterMandate): View<typeof registeredMandate> {

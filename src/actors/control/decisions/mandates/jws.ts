@@ -1,4 +1,5 @@
 /** Signs and verifies a mandate's JWS. */
+
 import { hash, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
 import { canonicalJson, type JsonObject } from '../../../../audit-format/canonical-json.js';
@@ -8,6 +9,7 @@ import { name } from '../../../../http/schema/schema.js';
 import { entityNamed } from '../../../../policy/request/entity-name.js';
 import { canonicalEntity, canonicalUser } from '../../../../policy/request/user-name.js';
 import type { CodedError } from '../../../../runtime/failure.js';
+import { isRecord } from '../../../../runtime/is-record.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { MandateTerms } from './contract.js';
 import { mandateProblems } from './problems.js';
@@ -74,8 +76,8 @@ function claimsOf(jws: string): MandateClaims {
 
 /** RFC 7519 allows `aud` as a list and fractional times, and JWT libraries write both. */
 function normalized(payload: unknown): unknown {
-  if (typeof payload !== 'object' || payload === null || Array.isArray(payload)) return payload;
-  const { aud, iat, exp } = payload as Record<string, unknown>;
+  if (!isRecord(payload)) return payload;
+  const { aud, iat, exp } = payload;
   return {
     ...payload,
     ...(Array.isArray(aud) && aud.length === 1 && { aud: aud[0] }),

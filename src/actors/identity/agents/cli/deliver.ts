@@ -8,6 +8,7 @@ import type { GivenOptions } from '../../../../command-line/option-table.js';
 import { replacePrivateFile } from '../../../../command-line/private-file.js';
 import { readAs } from '../../../../command-line/read-response.js';
 import { systemRandom } from '../../../../runtime/random.js';
+import { backoffMs } from '../../../../runtime/time/backoff.js';
 import { type Clock, delay, systemClock } from '../../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../../runtime/time/keep-alive.js';
 import { tokenResponse } from '../schemas.js';
@@ -53,21 +54,24 @@ export async function keepFresh(
 ): Promise<never> {
   const release = keepProcessAlive();
   let validUntilMs = Number.NEGATIVE_INFINITY;
-  let retryMs = PAUSE_MIN_MS;
+  const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: RETRY_PAUSE_MAX_MS };
+  let failures = 0;
   try {
     for (;;) {
-      let pauseMs = retryMs;
+      let pauseMs: number;
       try {
         const lifetimeMs = await renew();
         validUntilMs = clock.wallMs() + lifetimeMs;
-        [pauseMs, retryMs] = [Math.max(lifetimeMs / 2, PAUSE_MIN_MS), PAUSE_MIN_MS];
+        pauseMs = Math.max(lifetimeMs / 2, PAUSE_MIN_MS);
+        failures = 0;
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         const { status = 503 } = error.problem;
         const isRejection = status < 500 && status !== 429;
         if (isRejection && clock.wallMs() >= validUntilMs) throw error;
+        failures += 1;
+        pauseMs = backoffMs(failures, bounds);
         output.err(`halo: ${printable(error.message)} (retrying in ${pauseMs / 1000} s)\n`);
-        retryMs = Math.min(retryMs * 2, RETRY_PAUSE_MAX_MS);
       }
       await pause(clock, pauseMs);
     }

@@ -2,10 +2,11 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { SignJWT } from 'jose';
-import { Api, ApiError, isRecord, textOf } from '../../../../command-line/api.js';
+import { Api, ApiError, textOf } from '../../../../command-line/api.js';
 import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { unexpectedResponse } from '../../../../command-line/read-response.js';
 import { digestOf } from '../../../../credentials/secrets.js';
+import { isRecord } from '../../../../runtime/is-record.js';
 import { systemRandom, uuidV7 } from '../../../../runtime/random.js';
 import { firstToken } from '../../../../runtime/text/secret-lines.js';
 import { systemClock } from '../../../../runtime/time/clock.js';

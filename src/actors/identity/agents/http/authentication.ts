@@ -3,10 +3,10 @@
  * digest: a cache miss needs the text to verify the signature, and a hit then hashes nothing.
  */
 
-import { unpackAdmission } from '../../../../credentials/auth-cache.js';
+import { unpackAuthentication } from '../../../../credentials/auth-cache.js';
 import { bearerCredential } from '../../../../http/callers/authorization.js';
-import type { Refusal } from '../../../../http/callers/failed-attempts.js';
-import type { Admitting } from '../../../../http/forward-auth/credential-cache.js';
+import type { ProblemResponse } from '../../../../http/callers/failed-attempts.js';
+import type { AuthenticatingActor } from '../../../../http/forward-auth/credential-cache.js';
 import type { Credentials } from '../../../../http/forward-auth/credentials.js';
 import { noted } from '../../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../../http/forward-auth/response.js';
@@ -43,10 +43,10 @@ const WRONG_AUDIENCE = refusalOf(agentProblems.audience_mismatch);
 const SCOPE_MISSING = refusalOf(agentProblems.scope_missing);
 
 /** Verifies the signature, then has the actor check the chain. */
-export function agentAdmitting(
+export function agentAuthenticatingActor(
   keys: Pick<SigningKeys, 'verify'>,
   actor: Client<typeof agents>,
-): Admitting {
+): AuthenticatingActor {
   return {
     stillAllowed: (nothing, sink) => actor.stillAllowed(nothing, sink),
     authenticate: (token, sink) => {
@@ -90,14 +90,14 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return this.required;
   }
 
-  refusal(): Refusal {
+  refusal(): ProblemResponse {
     if (this.required.audiences.length === 0) return QUERY_INVALID;
     const isMissing = bearerCredential(noted.authorization) === undefined;
     return isMissing || noted.authorizations > 1 ? MISSING : INVALID;
   }
 
   allowed(packed: string): AllowedAgent {
-    const claims = JSON.parse(unpackAdmission(packed)) as Claims;
+    const claims = JSON.parse(unpackAuthentication(packed)) as Claims;
     const { client_id: name, aud } = claims;
     const user = userOf(claims);
     const root = claims.halo.chain[0]?.jti ?? '';
@@ -111,11 +111,11 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return { ...allowedAnswer(headers, body), aud, scope };
   }
 
-  afterRefusal(_required: Required, refused: Refusal): Refusal {
+  afterDenial(_required: Required, refused: ProblemResponse): ProblemResponse {
     return refused;
   }
 
-  objection(allowed: AllowedAgent, required = this.required): Refusal | undefined {
+  objection(allowed: AllowedAgent, required = this.required): ProblemResponse | undefined {
     for (const audience of required.audiences) if (!isFor(allowed, audience)) return WRONG_AUDIENCE;
     for (const scope of required.scope) if (!allowed.scope.includes(scope)) return SCOPE_MISSING;
     return undefined;
@@ -135,6 +135,6 @@ function requiredBy(query: string): Required {
   return { audiences, scope };
 }
 
-function refusalOf(problem: Problem): Refusal {
+function refusalOf(problem: Problem): ProblemResponse {
   return { problem, extras: problem.detail === undefined ? {} : { detail: problem.detail } };
 }

@@ -1,4 +1,5 @@
 /** Strict parsing of compact JWS, before any signature is verified. */
+import { isRecord } from '../../../../runtime/is-record.js';
 
 /** For workload tokens and holder proofs. Never `none` or an HMAC. */
 export const EXTERNAL_ALGORITHMS = [
@@ -37,8 +38,7 @@ export function parseJws(text: string): Jws | undefined {
 export function parseMembers(text: string): Members | undefined {
   try {
     const value: unknown = JSON.parse(text);
-    const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-    return isObject ? (value as Members) : undefined;
+    return isRecord(value) ? value : undefined;
   } catch {
     return undefined;
   }

@@ -1,6 +1,6 @@
 /** A write batch's pending changes to SCIM users and groups. */
 import { SERVER } from '../../../../writes/audit-event-kinds.js';
-import type { Unit } from '../../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import { MembershipsDraft } from './memberships.js';
 import {
   type KnownGroup,
@@ -26,7 +26,7 @@ export class ScimDraft {
 
   constructor(
     readonly state: ScimState,
-    readonly unit: Unit,
+    readonly unit: OpenUnitOfWork,
   ) {
     this.people = new ResourcesDraft(state.people, unit);
     this.groups = new ResourcesDraft(state.groups, unit);

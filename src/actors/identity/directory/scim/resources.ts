@@ -1,7 +1,7 @@
 /** Users or groups indexed by their lookup keys, and a write batch's overlay on them. */
 import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { OverlaidMap } from '../../../../runtime/collections/overlaid-map.js';
-import type { Unit } from '../../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import type { Resource } from './records.js';
 
 /** Of one view. */
@@ -56,7 +56,7 @@ export class ResourcesDraft<One extends Resource> {
 
   constructor(
     private readonly known: Resources<One>,
-    unit: Unit,
+    unit: OpenUnitOfWork,
   ) {
     this.byId = unit.over(known.byId);
     this.byName = unit.over(known.byName);

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { timeText } from '../../../../runtime/time/instant.js';
 import { SERVER } from '../../../../writes/audit-event-kinds.js';
-import type { Unit } from '../../../../writes/unit-of-work.js';
+import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import { type FleetState, fetchStateRecord, pointerRecord } from '../state.js';
 import { type Fetched, type FetchFailure, type SignedPointer, UNREACHABLE } from './contract.js';
 import type { FetchState, StoredPointer } from './record.js';
@@ -15,7 +15,7 @@ export class PointerDraft {
 
   constructor(
     state: FleetState,
-    private readonly unit: Unit,
+    private readonly unit: OpenUnitOfWork,
   ) {
     this.pointer = state.pointer;
     this.fetchState = state.fetchState;

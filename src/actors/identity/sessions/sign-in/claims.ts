@@ -1,6 +1,8 @@
 /** Derives the signed-in user from the identity provider's claims. */
+
 import { name } from '../../../../http/schema/schema.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
+import { isRecord } from '../../../../runtime/is-record.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { ProviderOptions } from './options.js';
 import { signInProblems } from './problems.js';
@@ -87,7 +89,7 @@ function isVerified(claims: Claims): boolean {
  * key on the way may contain dots itself, as URLs and client ids do.
  */
 function claimAt(claims: unknown, path: string): unknown {
-  if (!isObject(claims)) return undefined;
+  if (!isRecord(claims)) return undefined;
   if (Object.hasOwn(claims, path)) return claims[path];
   for (let dot = path.indexOf('.'); dot !== -1; dot = path.indexOf('.', dot + 1)) {
     const key = path.slice(0, dot);
@@ -101,21 +103,17 @@ function claimAt(claims: unknown, path: string): unknown {
 
 /** The claim is one name, a list, or an object keyed by name, as ZITADEL sends roles. */
 function groupEntries(claim: unknown): unknown[] {
-  if (isObject(claim)) return Object.keys(claim).filter((key) => isGranted(claim[key]));
+  if (isRecord(claim)) return Object.keys(claim).filter((key) => isGranted(claim[key]));
   const entries: unknown[] = Array.isArray(claim) ? claim : [claim];
   return entries.flatMap((entry) => {
     if (entry === undefined || entry === null || entry === '') return [];
     // In a list, `{"id": "1", "name": "ops"}` describes one group: its keys are not names.
-    return isObject(entry) && Object.values(entry).every(isObject) ? Object.keys(entry) : [entry];
+    return isRecord(entry) && Object.values(entry).every(isRecord) ? Object.keys(entry) : [entry];
   });
 }
 
 function isGranted(value: unknown): boolean {
   return Boolean(value) && value !== 'false';
-}
-
-function isObject(value: unknown): value is Claims {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Entra sends where to ask for them instead of more than 200 groups. */

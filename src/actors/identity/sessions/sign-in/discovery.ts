@@ -3,9 +3,11 @@
  * provider outage does not stop a replica from starting. The libraries are also loaded then, so a
  * server without a provider pays nothing.
  */
+
 import type * as jose from 'jose';
 import type * as openid from 'openid-client';
 import type { Log } from '../../../../runtime/log/log.js';
+import { backoffMs } from '../../../../runtime/time/backoff.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { ProviderOptions } from './options.js';
 import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
@@ -79,8 +81,9 @@ export class Discovery {
       this.found = found;
       return found;
     } catch (error) {
-      const pauseMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.failures);
       this.failures += 1;
+      const bounds = { backoffMinMs: RETRY_MIN_MS, backoffMaxMs: RETRY_MAX_MS };
+      const pauseMs = backoffMs(this.failures, bounds);
       this.notBeforeMs = this.clock.monotonicMs() + pauseMs;
       this.rejection = rejectionBy(error, this.log);
       if (this.rejection !== undefined) throw this.rejection;

@@ -1,4 +1,5 @@
 /** Validates the provider's logout token (OIDC Back-Channel Logout 1.0 §2.6). */
+import { isRecord } from '../../../../runtime/is-record.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { SignOutByProvider } from '../contract.js';
@@ -57,10 +58,6 @@ function isOutage(error: unknown, { errors }: FoundProvider['jose']): boolean {
 function invalid(log: Log, reason: string): Error {
   log.warn({ reason }, 'A logout token was rejected.');
   return refused(signInProblems.logout_token_invalid);
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isText(value: unknown): value is string {

@@ -1,8 +1,9 @@
 /** Parses PATCH operations (RFC 7644 §3.5.2) as real SCIM clients send them. */
+import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
 import { scimProblems } from '../problems.js';
 import { isPath, type Path, pathInvalid, pathOf } from './paths.js';
-import { isReceived, type Received, valueInvalid } from './values.js';
+import { type Received, valueInvalid } from './values.js';
 
 /** One thing to do at one path; what came without a path is taken apart by its names. */
 export interface Operation {
@@ -35,7 +36,7 @@ export function operationsOf(body: Received): readonly Operation[] {
 
 /** One entry of `Operations`, as one operation for each attribute that it targets. */
 export function* operationsIn(operation: unknown): Generator<Operation> {
-  if (!isReceived(operation)) throw valueInvalid('Each of the Operations', 'an object');
+  if (!isRecord(operation)) throw valueInvalid('Each of the Operations', 'an object');
   const op = wordOf(memberOf(operation, 'op'));
   const path = memberOf(operation, 'path');
   const value = memberOf(operation, 'value');
@@ -49,8 +50,7 @@ export function* operationsIn(operation: unknown): Generator<Operation> {
   }
   if (path !== undefined && path !== null && path !== '') throw valueInvalid('path', 'text');
   if (op === 'remove') throw refused(scimProblems.directory_target_missing, 'remove needs a path.');
-  if (!isReceived(value))
-    throw valueInvalid('The value of an operation without a path', 'an object');
+  if (!isRecord(value)) throw valueInvalid('The value of an operation without a path', 'an object');
   yield* namedIn(op, value);
 }
 
@@ -65,7 +65,7 @@ function* namedIn(op: 'add' | 'replace', object: Received): Generator<Operation>
     } else if (value === null) {
       yield { op: 'remove', path: pathOf(key), value, isOfObject: true };
     } else {
-      if (!isReceived(value)) throw valueInvalid('The value of a schema', 'an object');
+      if (!isRecord(value)) throw valueInvalid('The value of a schema', 'an object');
       for (const [name, one] of Object.entries(value)) {
         const path = `${key}:${name}`;
         if (isPath(path)) yield { op, path: pathOf(path), value: one, isOfObject: true };

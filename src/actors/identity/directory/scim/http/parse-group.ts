@@ -1,11 +1,12 @@
 /** Parses groups from SCIM clients into directory actor calls. */
+import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
 import { CORE_GROUP } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { memberOf, type Operation, operationsOf, requireValue, simpleValue } from './operations.js';
 import { externalIdOf, writtenName } from './parse-user.js';
 import { nameIn, pathInvalid } from './paths.js';
-import { isReceived, type Received, valueInvalid } from './values.js';
+import { type Received, valueInvalid } from './values.js';
 
 /** One change of a group's members. `retain` removes all but the listed ones, and adds none. */
 export interface MembersEdit {
@@ -96,7 +97,7 @@ export function membersEdit({ op, path, value }: Operation): MembersEdit | undef
 function idsIn(value: unknown): readonly string[] {
   const ids = (Array.isArray(value) ? value : [value]).map((member) => {
     // SCIM 1.1 marks a removal this way; reading it as a plain member would add the user.
-    if (isReceived(member) && memberOf(member, 'operation') !== undefined) {
+    if (isRecord(member) && memberOf(member, 'operation') !== undefined) {
       throw valueInvalid('Each member', 'without `operation`: remove it with a remove operation');
     }
     const id = idOf(member);
@@ -108,6 +109,6 @@ function idsIn(value: unknown): readonly string[] {
 
 /** Undefined for a malformed entry. */
 export function idOf(member: unknown): string | undefined {
-  const id = isReceived(member) ? memberOf(member, 'value') : member;
+  const id = isRecord(member) ? memberOf(member, 'value') : member;
   return typeof id === 'string' ? id : undefined;
 }

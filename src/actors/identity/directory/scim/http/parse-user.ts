@@ -1,5 +1,7 @@
 /** Parses users from SCIM clients into directory actor calls. */
+
 import { NAME_LENGTH_MAX } from '../../../../../http/schema/schema.js';
+import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
 import {
   type Attribute,
@@ -15,15 +17,7 @@ import { scimProblems } from '../problems.js';
 import type { Condition } from './filters.js';
 import { memberOf, type Operation, operationsOf, requireValue, simpleValue } from './operations.js';
 import { isSchema, nameIn, pathInvalid } from './paths.js';
-import {
-  flag,
-  isReceived,
-  keptValue,
-  onlyOne,
-  type Received,
-  text,
-  valueInvalid,
-} from './values.js';
+import { flag, keptValue, onlyOne, type Received, text, valueInvalid } from './values.js';
 
 /** What is said of a person, whole or in part. */
 export interface PersonChange {
@@ -72,7 +66,7 @@ export function personIn(body: Received): NewPerson {
 function keptIn(body: Received): Kept {
   const kept = keptOf(PERSON_ATTRIBUTES, body);
   const enterprise = memberOf(body, ENTERPRISE_USER);
-  const extension = isReceived(enterprise) ? keptOf(ENTERPRISE_ATTRIBUTES, enterprise) : {};
+  const extension = isRecord(enterprise) ? keptOf(ENTERPRISE_ATTRIBUTES, enterprise) : {};
   return Object.keys(extension).length === 0 ? kept : { ...kept, [ENTERPRISE_USER]: extension };
 }
 
@@ -142,7 +136,7 @@ function editsOf(operation: Operation): readonly Edit[] {
   if (isMany) return [{ ...edit, ...where, value: memberValue(attribute, value) }];
   // Sub-attributes that the value does not name stay unchanged (RFC 7644 §3.5.2.3).
   const one = onlyOne(value);
-  const named = isReceived(one) ? one : (keptValue(attribute, one) as Received | undefined);
+  const named = isRecord(one) ? one : (keptValue(attribute, one) as Received | undefined);
   if (named === undefined) return [edit];
   return Object.entries(named).flatMap(([key, partValue]) => editOfPart(key, partValue));
 }

@@ -3,14 +3,16 @@
  * removes its group members. A SCIM client repeats a flawed request unchanged, so the access would
  * otherwise remain for as long as the flaw does.
  */
+
 import { CodedError } from '../../../../../runtime/failure.js';
+import { isRecord } from '../../../../../runtime/is-record.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { memberOf, type Operation, operationsIn, simpleValue } from './operations.js';
 import { type GroupChange, idOf, type MembersEdit, membersEdit } from './parse-group.js';
 import type { PersonChange } from './parse-user.js';
 import { nameIn } from './paths.js';
-import { flag, isReceived, type Received } from './values.js';
+import { flag, type Received } from './values.js';
 
 type Method = 'PUT' | 'PATCH';
 
@@ -108,8 +110,8 @@ function readable<Found>(
 
 /** Splits an operation without a path, so that one invalid attribute does not hide the others. */
 function perAttribute(operation: unknown): readonly unknown[] {
-  if (!isReceived(operation) || memberOf(operation, 'path')) return [operation];
+  if (!isRecord(operation) || memberOf(operation, 'path')) return [operation];
   const [op, value] = [memberOf(operation, 'op'), memberOf(operation, 'value')];
-  if (!isReceived(value)) return [operation];
+  if (!isRecord(value)) return [operation];
   return Object.entries(value).map(([name, one]) => ({ op, value: { [name]: one } }));
 }

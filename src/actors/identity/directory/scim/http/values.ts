@@ -1,6 +1,7 @@
 /**
  * Normalizes received values: SCIM clients send strings for booleans and lists for single values.
  */
+import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
 import { type Attribute, attributeOf } from '../attributes.js';
 import { scimProblems } from '../problems.js';
@@ -14,11 +15,6 @@ const MANY_MAX = 100;
 /** Throws for a list with more members than anybody has. */
 export function requireShortList(name: string, all: readonly unknown[]): void {
   if (all.length > MANY_MAX) throw valueInvalid(name, `a list of at most ${MANY_MAX}`);
-}
-
-/** Whether it is an object and no list. */
-export function isReceived(value: unknown): value is Received {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Refuses a value, and says of which attribute. */
@@ -41,7 +37,7 @@ function keptOne(attribute: Attribute, value: unknown): unknown {
   const { name, type } = attribute;
   if (type === 'boolean') return flag(name, value);
   if (type === 'string') return text(name, value);
-  if (isReceived(value)) return keptParts(attribute, value);
+  if (isRecord(value)) return keptParts(attribute, value);
   // A reference may come as the id alone.
   const part = attributeOf(attribute.parts ?? [], 'value');
   if (part === undefined || typeof value !== 'string') throw valueInvalid(name, 'an object');
@@ -83,5 +79,5 @@ export function text(name: string, value: unknown): string {
 
 function bare(value: unknown): unknown {
   const one = onlyOne(value);
-  return isReceived(one) && Object.hasOwn(one, 'value') ? one['value'] : one;
+  return isRecord(one) && Object.hasOwn(one, 'value') ? one['value'] : one;
 }
