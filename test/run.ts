@@ -1,39 +1,43 @@
 /**
- * The test runner: each test file in a process of its own, four at a time. `npm test` runs the
- * files that need nothing but Node, and `--system` those named `*.system.test.ts`. With words as
- * arguments it runs the files of both kinds whose paths contain one of them.
+ * The test runner. `npm test` runs the files that need nothing but Node, `--system` those named
+ * `*.system.test.ts`, and `--long` those named `*.long.test.ts` and the randomized tests with more
+ * rounds. Words as arguments select the files whose paths contain one of them.
  *
  * It uses tap's library rather than its command, which loads tracing into every process and thread
  * that a test starts and so doubles the start-up cost of each server.
  */
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { constants } from 'node:os';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { report } from '@tapjs/reporter';
 import t from 'tap';
 import { SHARED_PORT, startCluster } from './fixtures/postgres/database.js';
 import { LATE_WASM_OPTIMIZATION } from './fixtures/programs/halo-server.js';
+import { cpuSeconds } from './runner/cpu-time.js';
+import { MORE_ROUNDS } from './runner/more-rounds.js';
+import type { FileResult } from './runner/run-files.js';
 
 /** CI has two cores, and a file waits for half of its time: for a lease, a process, a disk. */
 const JOBS = 4;
+/** Enough files to pay for loading the modules once, and few enough to balance the jobs. */
+const FILES_PER_PROCESS_MAX = 12;
 /**
- * The only limit on a whole file. It detects a hang (a leaked handle, a lost response), so it is
+ * The only limit on a whole process. It detects a hang (a leaked handle, a lost response), so it is
  * far above what the slowest file takes while it shares the machine.
  */
 const FILE_TIMEOUT_SECONDS = Number(process.env['TAP_TIMEOUT'] ?? 1_200);
 
-/** Those that take most of a minute or more begin first, so that none is alone at the end. */
-const LONG = [
+/** These take the longest, so they start first and none is left running at the end. */
+const SLOWEST = [
   'faults/short-run.system',
-  'load/run.system',
-  'load/profiles-run.system',
-  'load/profiles-scale.system',
-  'load/profiles-calls.system',
+  'load/run.long',
+  'load/profiles-run.long',
+  'load/profiles-scale.long',
+  'load/profiles-calls.long',
   'actors/audit/export/server.system',
   'storage/file-crash.system',
   'server/evidence-rounds.system',
-  'simulation/short-run.system',
   'server/random-rounds.system',
   'actors/control/decisions/commands.system',
   'docs/readme.system',
@@ -41,15 +45,22 @@ const LONG = [
   'server/shutdown-bounds.system',
   'server/lifecycle.system',
   'console/journeys.system',
-  'deploy/container.system',
   'storage/contract-file',
   'actors/replicas/leader/servers',
+].map((name) => `${name}.test.js`);
+
+/** These measure the heap or change the state of their process, so they do not share one. */
+const OWN_PROCESS = [
+  'actors/identity/sessions/memory',
+  'runtime/supervisor',
+  'storage/postgres-connection',
+  'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);
 
 /** These test what an idle server can do, so they run last, with no other file. */
 const ALONE = ['server/burst.system.test.js'];
 
-/** What the portable front end emulates is in these; they take ten seconds of processor time. */
+/** What the portable front end emulates is in these, so they run on both. */
 const ON_BOTH_FRONTS = [
   'http/connection-places',
   'http/early-answers',
@@ -64,14 +75,24 @@ const ON_BOTH_FRONTS = [
 
 const folder = fileURLToPath(new URL('./', import.meta.url));
 const sources = fileURLToPath(new URL('../../test/', import.meta.url));
-const wantsSystem = process.argv.includes('--system');
-const words = process.argv.slice(2).filter((word) => word !== '--system');
-const isSelected = (name: string): boolean =>
-  words.length === 0
-    ? name.endsWith('.system.test.js') === wantsSystem
-    : words.some((word) => name.includes(word));
+const words = process.argv.slice(2).filter((word) => !word.startsWith('--'));
+const flags = process.argv.slice(2).filter((word) => word.startsWith('--'));
+if (flags.length > 1 || flags.some((flag) => flag !== '--system' && flag !== '--long'))
+  throw new Error('Usage: run.js [--system | --long] [WORD…]');
+const tier = flags[0]?.slice(2);
+const tierOf = (name: string): string | undefined => /\.(system|long)\.test\.js$/.exec(name)?.[1];
+const moreRounds = (name: string) =>
+  tier === 'long' ? MORE_ROUNDS[name.replace(/\.test\.js$/, '')] : undefined;
+
+function isSelected(name: string): boolean {
+  if (words.length > 0 && !words.some((word) => name.includes(word))) return false;
+  if (words.length > 0 && tier === undefined) return true;
+  return tierOf(name) === tier || moreRounds(name) !== undefined;
+}
+
 const NODE_ARGUMENTS = [
-  '--enable-source-maps',
+  // They cost a third of a second per process, so only selected files get them.
+  ...(words.length > 0 ? ['--enable-source-maps'] : []),
   LATE_WASM_OPTIMIZATION,
   // The same for JavaScript: most test processes end before optimized code pays off.
   '--interrupt-budget=2000000',
@@ -80,13 +101,49 @@ const NODE_ARGUMENTS = [
 /** By the sources: what was compiled of a file that has moved since is still in `dist`. */
 const all = readdirSync(sources, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
-  .map((name) => name.replace(/\.ts$/, '.js'));
+  .map((name) => name.replace(/\.ts$/, '.js'))
+  .sort();
 // Otherwise a renamed file would silently lose its run on the portable front end.
-const unknown = [...LONG, ...ALONE, ...ON_BOTH_FRONTS].filter((name) => !all.includes(name));
+const unknown = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...ON_BOTH_FRONTS].filter(
+  (name) => !all.includes(name),
+);
 if (unknown.length > 0) throw new Error(`test/run.ts lists missing files: ${unknown.join(', ')}`);
-const names = all
-  .filter(isSelected)
-  .sort((one, other) => Number(LONG.includes(other)) - Number(LONG.includes(one)));
+const names = all.filter(isSelected);
+
+/** The files of one process, and the variables that it gets. */
+interface Job {
+  readonly title: string;
+  readonly files: readonly string[];
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** Neighbors in path order share a process, so the same selection always forms the same groups. */
+function jobsOf(files: readonly string[], variables: Job['variables'] = {}, suffix = ''): Job[] {
+  const separate = [...SLOWEST, ...OWN_PROCESS, ...ALONE];
+  const isSeparate = (name: string) =>
+    tier === 'long' || tierOf(name) !== undefined || separate.includes(name);
+  const groups = files.filter(isSeparate).map((name) => [name]);
+  const sharing = files.filter((name) => !isSeparate(name));
+  const size = Math.min(FILES_PER_PROCESS_MAX, Math.ceil(sharing.length / JOBS));
+  for (let at = 0; at < sharing.length; at += size) groups.push(sharing.slice(at, at + size));
+  return groups.map((group) => ({
+    title: (group.length === 1 ? `${group[0]}` : `${group[0]} to ${group.at(-1)}`) + suffix,
+    files: group,
+    variables: { ...variables, ...moreRounds(group[0] ?? '') },
+  }));
+}
+
+const isAlone = (job: Job): boolean => job.files.some((name) => ALONE.includes(name));
+function rank(job: Job): number {
+  if (isAlone(job)) return 3;
+  if (job.files.some((name) => SLOWEST.includes(name))) return 0;
+  return job.files.length > 1 ? 1 : 2;
+}
+const onBothFronts = names.filter((name) => ON_BOTH_FRONTS.includes(name));
+const jobs = [
+  ...jobsOf(names),
+  ...jobsOf(onBothFronts, { HALO_TEST_FRONT: 'portable' }, ', portable'),
+].sort((one, other) => rank(one) - rank(other));
 
 /** At a terminal, what `tap` shows there; to anything else, plain TAP. */
 const isWatched = process.stdout.isTTY === true;
@@ -110,11 +167,20 @@ if (shared !== undefined) {
 const MARK = 'HALO_TEST_RUN';
 process.env[MARK] = String(process.pid);
 
+// With it, every Node process parses all certificates at startup. Tests use loopback only.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 const options = {
   buffered: true,
   stdio: isWatched ? 'pipe' : 'inherit',
   timeout: FILE_TIMEOUT_SECONDS * 1_000,
-  env: { ...process.env, TAP_TIMEOUT: String(FILE_TIMEOUT_SECONDS), TAP_SAVE_FIXTURE: '1' },
+  env: {
+    ...process.env,
+    TAP_TIMEOUT: String(FILE_TIMEOUT_SECONDS),
+    TAP_SAVE_FIXTURE: '1',
+    // A test that cannot run is reported as skipped, except in CI.
+    ...(process.env['CI'] === 'true' ? { TAP_FAIL_SKIP: '1' } : {}),
+  },
 } as const;
 /** Ends what files have left running, such as those that ran out of time; says how many. */
 function endLeftProcesses(): number {
@@ -145,6 +211,27 @@ function removeTestDirectories(): void {
   }
 }
 
+const scratch = mkdtempSync(join(tmpdir(), 'halo-test-run-'));
+const resultsFile = join(scratch, 'results');
+
+/** Prints the CPU and wall time of each file, most expensive last, and names the failed files. */
+function printResults(): void {
+  const lines = existsSync(resultsFile) ? readFileSync(resultsFile, 'utf8').trim().split('\n') : [];
+  const results = lines
+    .map((line) => JSON.parse(line) as FileResult)
+    .sort((one, other) => one.cpuSeconds - other.cpuSeconds);
+  const row = (cpu: number, wall: number, name: string) =>
+    `# ${cpu.toFixed(1).padStart(7)} ${wall.toFixed(1).padStart(7)}  ${name}\n`;
+  process.stdout.write(
+    [
+      '#   CPU s  wall s  file\n',
+      ...results.map((file) => row(file.cpuSeconds, file.wallSeconds, file.name)),
+      row(cpuSeconds(), process.uptime(), 'total, with the runner and the shared PostgreSQL'),
+      ...results.filter(({ isOk }) => !isOk).map(({ name }) => `# failed file: ${name}\n`),
+    ].join(''),
+  );
+}
+
 const waiting = new Set<string>();
 const failed: string[] = [];
 t.on('subtestEnd', ({ name, results }) => {
@@ -152,6 +239,8 @@ t.on('subtestEnd', ({ name, results }) => {
   if (results?.ok !== true) failed.push(name);
 });
 process.once('exit', () => {
+  printResults();
+  rmSync(scratch, { recursive: true, force: true });
   const left = process.platform === 'linux' ? endLeftProcesses() : 0;
   if (left > 0) process.stdout.write(`# ${left} processes were left running, and were ended\n`);
   if (failed.length > 0) process.stdout.write(`# failed: ${failed.join(', ')}\n`);
@@ -175,19 +264,13 @@ if (process.platform === 'linux') {
 t.jobs = JOBS;
 t.setTimeout(0);
 if (names.length === 0) t.bailout(`No test file is named like ${words.join(' or ')}.`);
-const again = names.filter((name) => ON_BOTH_FRONTS.includes(name));
-t.plan(names.length + again.length);
-
-function start(name: string, title: string, settings: Readonly<Record<string, string>>): void {
-  waiting.add(title);
-  if (!existsSync(folder + name)) return;
+t.plan(jobs.length);
+for (const job of jobs) {
+  waiting.add(job.title);
+  const program = [`${folder}runner/run-files.js`, resultsFile, ...job.files];
   // The library would still put the tracing into NODE_OPTIONS.
-  const command = ['-u', 'NODE_OPTIONS', process.execPath, ...NODE_ARGUMENTS, folder + name];
+  const command = ['-u', 'NODE_OPTIONS', process.execPath, ...NODE_ARGUMENTS, ...program];
   // A copy each: the library notes the name and the outcome of a file in what it is given.
-  const env = { ...options.env, ...settings };
-  void t.spawn('env', command, { ...options, env, buffered: !ALONE.includes(name) }, title);
+  const env = { ...options.env, ...job.variables };
+  void t.spawn('env', command, { ...options, env, buffered: !isAlone(job) }, job.title);
 }
-
-for (const name of names) if (!ALONE.includes(name)) start(name, name, {});
-for (const name of again) start(name, `${name}, portable`, { HALO_TEST_FRONT: 'portable' });
-for (const name of names) if (ALONE.includes(name)) start(name, name, {});

@@ -8,6 +8,7 @@ import { type Chromium, hasChromium, startChromium } from '../fixtures/http/chro
 import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../fixtures/programs/halo-server.js';
 
@@ -63,7 +64,7 @@ async function sessionsOf(server: HaloServer | undefined): Promise<number> {
 }
 
 if (!hasChromium() || !hasNginx()) {
-  t.not(process.env.CI, 'true', 'Chromium or nginx is not installed: no browser was tried');
+  reportMissing(t, 'Chromium or nginx');
 } else {
   t.before(start);
 

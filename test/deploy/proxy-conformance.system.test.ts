@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { hasNginx } from '../fixtures/http/nginx.js';
 import { answering, closing, Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 import { nginxProxy, PROXIES, plainProxy, type RunningProxy, send } from './fixtures/proxies.js';
 
@@ -74,7 +75,7 @@ async function realHalos(t: Test): Promise<number> {
 
 for (const [name, isInstalled, start] of PROXIES) {
   if (!isInstalled) {
-    t.not(process.env.CI, 'true', `${name} is not installed: its configuration was not tested`);
+    reportMissing(t, name);
     continue;
   }
   for (const site of ['devices', 'people'] as const) {

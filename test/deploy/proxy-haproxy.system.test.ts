@@ -3,11 +3,12 @@ import t from 'tap';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, DEVICE_ID, GATEWAY_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { StreamClient } from '../fixtures/http/stream-client.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 
 if (!hasHaproxy()) {
-  t.not(process.env.CI, 'true', 'HAProxy is not installed: the configuration was not tried');
+  reportMissing(t, 'HAProxy');
 } else {
   t.test('only replicas that are ready are asked, whatever a client sends', async (t) => {
     const options = { trustedProxies: ['127.0.0.1'] };

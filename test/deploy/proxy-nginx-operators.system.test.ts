@@ -11,9 +11,10 @@ import {
   startFront,
 } from '../fixtures/http/http-front.js';
 import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
+import { reportMissing } from '../fixtures/installed.js';
 
 if (!hasNginx()) {
-  t.not(process.env.CI, 'true', 'nginx is not installed: the configuration was not tried');
+  reportMissing(t, 'nginx');
 } else {
   t.test('the admin API and the kill list’s stream pass nginx', async (t) => {
     const front = await startFront({ options: { trustedProxies: ['127.0.0.1'] } });

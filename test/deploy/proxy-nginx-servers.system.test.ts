@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { hasNginx, type Nginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
 
@@ -51,7 +52,7 @@ function traces(failed: readonly string[], servers: readonly HaloServer[], nginx
 }
 
 if (!hasNginx()) {
-  t.not(process.env.CI, 'true', 'nginx is not installed: no server was tried behind it');
+  reportMissing(t, 'nginx');
 } else {
   t.test('devices are let in and kept out of a page by two replicas', async (t) => {
     const { halo, nginx, application } = await startSite(t);

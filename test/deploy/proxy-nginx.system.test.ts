@@ -12,6 +12,7 @@ import {
   visit,
 } from '../fixtures/http/nginx.js';
 import { answering, closing, Neighbour, silent } from '../fixtures/http/proxy-upstreams.js';
+import { reportMissing } from '../fixtures/installed.js';
 
 const IDENTITY = { 'x-halo-device': 'dev_1', 'x-halo-user': 'ann' };
 const allowing = answering(200, IDENTITY);
@@ -48,7 +49,7 @@ async function until(condition: () => boolean, withinMs: number): Promise<void> 
 }
 
 if (!hasNginx()) {
-  t.not(process.env.CI, 'true', 'nginx is not installed: the configuration was not tried');
+  reportMissing(t, 'nginx');
 } else {
   t.test('Halos is asked with the credential and where it comes from, and no more', async (t) => {
     const { nginx, halos, application } = await startSite(t);
@@ -125,7 +126,7 @@ if (!hasNginx()) {
 
   t.test('with headers-more, whatever begins with x-halo- is deleted', async (t) => {
     if (!hasHeadersMore()) {
-      t.not(process.env.CI, 'true', 'the module is not installed: it was not tried');
+      reportMissing(t, 'the headers-more module of nginx');
       return;
     }
     const { nginx, application } = await startSite(t, 1, {

@@ -7,6 +7,7 @@ import { type Front, freshSecret, startFront } from '../fixtures/http/http-front
 import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
 import { startSignIn } from '../fixtures/http/sign-in-fronts.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { hasCaddy, startCaddy } from './fixtures/caddy.js';
@@ -96,7 +97,7 @@ async function checkSite(
 }
 
 if (!hasNginx()) {
-  t.not(process.env.CI, 'true', 'nginx is not installed: the configuration was not tried');
+  reportMissing(t, 'nginx');
 } else {
   t.test('nginx lets people in who are signed in, and leads the others there', async (t) => {
     const site = await open(t);
@@ -173,7 +174,7 @@ const PLAIN_PROXIES = [
 
 for (const [name, isInstalled, start] of PLAIN_PROXIES) {
   if (!isInstalled) {
-    t.not(process.env.CI, 'true', `${name} is not installed: its configuration was not tested`);
+    reportMissing(t, name);
     continue;
   }
   t.test(`${name} allows signed-in users and redirects the others`, async (t) => {

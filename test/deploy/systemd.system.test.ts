@@ -10,6 +10,7 @@ import { EXIT_USAGE } from '../../src/command-line/exit-codes.js';
 import { GATEWAY_OPTIONS } from '../../src/gateway/options.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { SHADOW_OPTIONS } from '../../src/shadow/options.js';
+import { reportMissing } from '../fixtures/installed.js';
 
 const SHIPPED = fileURLToPath(new URL('../../../deploy/systemd/', import.meta.url));
 const UNIT = 'halo-server.service';
@@ -65,7 +66,7 @@ function analyze(...args: string[]): { status: number | null; said: string } {
 }
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
-if (!hasSystemd) t.comment('systemd is not installed: the unit was only read');
+if (!hasSystemd) reportMissing(t, 'systemd');
 
 t.test('systemd takes the units, with and without PostgreSQL', async (t) => {
   if (!hasSystemd) return;

@@ -1,25 +1,29 @@
 /** What `docs/internals/testing.md` says of the rounds that tests run is what they run. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
+import { MORE_ROUNDS } from '../runner/more-rounds.js';
 
-const ROW = /^\| `([\w./-]+)` \|.*\| `([A-Z_]+)` \| (\d+) \|$/gm;
+const ROW = /^\| `([\w./-]+)` \|.*\| `([A-Z_]+)` \| (\d+) \| (\d+) \|$/gm;
 /** A number of rounds that the environment may change, and what it is otherwise. */
 const ROUNDS = /process\.env(?:\['|\.)([A-Z_]*ROUNDS)(?:'\])? \?\? (\d+)\)/;
 
 t.test('the page names each test with random rounds, and how many it plays', async (t) => {
   const page = [...readFileSync('docs/internals/testing.md', 'utf8').matchAll(ROW)].map(
-    ([, name, variable, rounds]) => `${name}: ${variable} ${rounds}`,
+    ([, name, variable, rounds, long]) => `${name}: ${variable} ${rounds} ${long}`,
   );
   const tests = readdirSync('test', { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
     .flatMap((file) => {
       const found = ROUNDS.exec(readFileSync(`test/${file}`, 'utf8'));
-      return found === null ? [] : [`${file.slice(0, -8)}: ${found[1]} ${found[2]}`];
+      if (found === null) return [];
+      const [name, variable = '', rounds] = [file.slice(0, -8), found[1], found[2]];
+      return [`${name}: ${variable} ${rounds} ${MORE_ROUNDS[name]?.[variable]}`];
     });
+  t.equal(Object.keys(MORE_ROUNDS).length, tests.length, 'the long suite names no other file');
   t.same(page.sort(), tests.sort());
 });
 
-t.test('each audit log guarantee names existing tests', async (t) => {
+t.test('each audit log guarantee names existing tests, and CI runs one of them', async (t) => {
   const [, section = ''] = readFileSync('docs/internals/testing.md', 'utf8').split(
     '\n## Audit log guarantees\n',
   );
@@ -34,6 +38,11 @@ t.test('each audit log guarantee names existing tests', async (t) => {
       ([, name]) => name,
     );
     const missing = names.filter((name) => !existsSync(`test/${name}.test.ts`));
-    t.ok(names.length > 0 && missing.length === 0, row);
+    t.ok(missing.length === 0 && names.some((name) => !name?.endsWith('.long')), row);
   }
+});
+
+t.test('CI checks the simulation invariants and the fault invariants', async (t) => {
+  for (const name of ['simulation/short-run', 'faults/short-run'])
+    t.ok(existsSync(`test/${name}.system.test.ts`), name);
 });

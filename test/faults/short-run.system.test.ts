@@ -1,11 +1,13 @@
 /** A short run of the faults; `npm run faults` has the long ones (docs/internals/testing.md). */
 import t from 'tap';
+import { FAULTS } from './faults.js';
 import { play } from './play.js';
 import { roundOf } from './schedule.js';
 
-/** Its first 20 rounds have every kind of fault. */
-const SEED = Number(process.env['SEED'] ?? 191);
-const ROUNDS = Number(process.env['ROUNDS'] ?? 20);
+/** Its first 13 rounds have every kind of fault. */
+const COMPLETE_SEED = 144_716;
+const SEED = Number(process.env['SEED'] ?? COMPLETE_SEED);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 13);
 /** Faster clients would saturate two cores and starve the test files that run alongside. */
 const PAUSE_MAX_MS = 100;
 
@@ -33,6 +35,12 @@ t.test(`every promise is kept through ${ROUNDS} rounds of faults, seed ${SEED}`,
   ]) {
     t.ok(played.cases[name], `${played.cases[name]} ${name}`);
   }
+});
+
+t.test('the default run injects every kind of fault', async (t) => {
+  const rounds = Array.from({ length: 13 }, (_, at) => roundOf(COMPLETE_SEED, at + 1, 2));
+  const faults = new Set(rounds.flatMap(({ strikes }) => strikes.map(({ fault }) => fault)));
+  t.same([...faults].sort(), Object.keys(FAULTS).sort());
 });
 
 t.test('the same seed draws the same rounds, and another seed others', async (t) => {

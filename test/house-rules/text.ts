@@ -77,7 +77,7 @@ const lineLength: UnitRule = {
     }),
 };
 
-const KEBAB_CASE = /^[a-z0-9]+(-[a-z0-9]+)*((\.system)?\.test|\.d)?\.tsx?$/;
+const KEBAB_CASE = /^[a-z0-9]+(-[a-z0-9]+)*((\.system|\.long)?\.test|\.d)?\.tsx?$/;
 const KEBAB_FOLDER = /^[a-z0-9]+(-[a-z0-9]+)*$/;
 const NOTHING_SAID = new Set(['util', 'utils', 'common', 'helper', 'helpers', 'manager', 'misc']);
 

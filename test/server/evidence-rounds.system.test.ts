@@ -16,7 +16,7 @@ import { type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
-const ROUNDS = Number(process.env['ROUNDS'] ?? 10);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
 const REPLICAS = 3;
 /** Who asks at the same time: more than replicas, so that each is in the middle of something. */
 const ASKERS = 12;

@@ -12,7 +12,7 @@ import {
 } from '../fixtures/programs/halo-server.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
-const ROUNDS = Number(process.env['ROUNDS'] ?? 60);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 24);
 /** One round in so many kills a replica; each costs the start of another. */
 const KILL_EVERY = 8;
 /** 422: a key of the round that was used with another body. */

@@ -3,7 +3,7 @@ import t from 'tap';
 import { simulate } from './simulator.js';
 
 /** Enough to meet every kind of fault a few times, in a few seconds. */
-const SEEDS = 40;
+const SEEDS = Number(process.env['ROUNDS'] ?? 40);
 const FIRST_SEED = Number(process.env['SEED'] ?? 1);
 
 t.test(`every promise is kept in ${SEEDS} simulated runs from seed ${FIRST_SEED}`, async (t) => {

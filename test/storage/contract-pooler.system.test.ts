@@ -1,5 +1,6 @@
 /** The contract of the storage seam behind a pooler in transaction mode. */
 import t from 'tap';
+import { reportMissing } from '../fixtures/installed.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { registerStorageContract } from './contract.js';
@@ -16,5 +17,5 @@ if (hasPgbouncer()) {
   const urlOf = ({ url }: { url: string }): string => pooler.urlOf(url);
   registerStorageContract(contractBackend('pooler', cluster, { urlOf, pooled: true }));
 } else {
-  t.not(process.env.CI, 'true', 'pgbouncer is not installed: the pooler was not tried');
+  reportMissing(t, 'pgbouncer');
 }

@@ -6,6 +6,7 @@ import { CurrentServer } from '../../src/storage/postgres/connection/current-ser
 import { DedicatedConnection } from '../../src/storage/postgres/connection/dedicated-connection.js';
 import { check } from '../../src/storage/postgres/migration/migrate.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, openStore } from '../fixtures/postgres/stores.js';
@@ -50,7 +51,7 @@ for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
 
 t.test('a pooler may lose its server at any byte of an answer', async (t) => {
   if (!hasPgbouncer()) {
-    t.not(process.env.CI, 'true', 'pgbouncer is not installed: the pooler was not tried');
+    reportMissing(t, 'pgbouncer');
     return;
   }
   const proxy = await startProxy(t);

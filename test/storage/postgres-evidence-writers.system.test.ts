@@ -7,12 +7,13 @@ import t, { type Test } from 'tap';
 import { seededRandom } from '../../src/runtime/random.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
 
 /** `EVIDENCE_ROUNDS=100` for a night. */
-const ROUNDS = Number(process.env['EVIDENCE_ROUNDS'] ?? 10);
+const ROUNDS = Number(process.env['EVIDENCE_ROUNDS'] ?? 4);
 const REPLICAS = 3;
 /** Acknowledged between two deaths, at most: enough for every process to be in the midst of it. */
 const ACKNOWLEDGED_MAX = 120;
@@ -203,5 +204,5 @@ if (hasPgbouncer()) {
     await dieInTurn(t, one, 3, { url: pooler.urlOf(one.database.url), pooled: true });
   });
 } else {
-  t.not(process.env.CI, 'true', 'pgbouncer is not installed: the pooler was not tried');
+  reportMissing(t, 'pgbouncer');
 }

@@ -6,6 +6,7 @@ import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import { check, finish, migrate, plan } from '../../src/storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { reportMissing } from '../fixtures/installed.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
@@ -157,5 +158,5 @@ if (hasPgbouncer()) {
     },
   );
 } else {
-  t.not(process.env.CI, 'true', 'pgbouncer is not installed: the pooler was not tried');
+  reportMissing(t, 'pgbouncer');
 }

@@ -7,7 +7,7 @@ import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/h
 import { type HaloAnswer, type HaloServer, pause } from '../../../fixtures/programs/halo-server.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
-const ROUNDS = Number(process.env['ROUNDS'] ?? 12);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
 const PEOPLE = 5;
 /** One round in so many kills a replica; each costs the start of another. */
 const KILL_EVERY = 4;

@@ -1,5 +1,6 @@
 /** The contract of the storage seam on the older of the two releases that are tried. */
 import t from 'tap';
+import { reportMissing } from '../fixtures/installed.js';
 import { hasPostgres } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { registerStorageContract } from './contract.js';
@@ -11,5 +12,5 @@ if (hasPostgres('15')) {
   t.jobs = 4;
   registerStorageContract(contractBackend('postgres 15', cluster));
 } else {
-  t.pass('PostgreSQL 15 is not installed: only 18 was tried');
+  reportMissing(t, 'PostgreSQL 15');
 }

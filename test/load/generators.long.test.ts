@@ -12,6 +12,7 @@ import { shareOf } from '../../load/generators/generator.js';
 import { AutocannonGenerator } from '../../load/generators/generator-autocannon.js';
 import { WrkGenerator } from '../../load/generators/generator-wrk.js';
 import { LatencyHistogram } from '../../load/report/statistics.js';
+import { reportMissing } from '../fixtures/installed.js';
 
 const CONNECTIONS = 8;
 /** As a rule thousands of answers; wrk knows whole seconds only, and takes one. */
@@ -198,7 +199,7 @@ checkGenerator('autocannon', (t) => {
 if (WrkGenerator.isInstalled()) {
   checkGenerator('wrk', (t) => new WrkGenerator(t.testdir({})));
 } else {
-  t.comment('wrk is not installed: its generator is not tested');
+  reportMissing(t, 'wrk');
 }
 
 t.test('autocannon keeps a rate over all connections', async (t) => {

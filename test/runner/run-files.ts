@@ -1,0 +1,59 @@
+/**
+ * Runs test files one after another in this process, each as a subtest. Loading and compiling the
+ * modules takes a second of CPU time, which is more than most files need for their tests.
+ *
+ * Arguments: the file to which results are appended, then the paths of the files below `dist/test`.
+ */
+import { appendFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import root, { type Test } from 'tap';
+import { cpuSeconds } from './cpu-time.js';
+
+/** One line of the results file. */
+export interface FileResult {
+  readonly name: string;
+  readonly isOk: boolean;
+  readonly cpuSeconds: number;
+  readonly wallSeconds: number;
+}
+
+const [results = '', ...names] = process.argv.slice(2);
+const subtest = root.test.bind(root);
+const fail = root.fail.bind(root);
+
+/** Test files call these on tap's root test. They apply to the running file instead. */
+const REDIRECTED = [
+  ...(['test', 'before', 'beforeEach', 'afterEach', 'teardown'] as const),
+  ...(['testdir', 'comment', 'pass', 'fail'] as const),
+];
+
+function redirectRoot(file: Test): void {
+  for (const method of REDIRECTED)
+    Object.defineProperty(root, method, { configurable: true, value: file[method].bind(file) });
+  Object.defineProperty(root, 'jobs', {
+    configurable: true,
+    set: (jobs: number) => {
+      file.jobs = jobs;
+    },
+  });
+}
+
+let before = { cpu: 0, wall: 0 };
+for (const name of names) {
+  const testdir = resolve('.tap', 'fixtures', `dist-test-${name.replaceAll('/', '-')}`);
+  const running = subtest(name, { testdir, buffered: false }, async (file) => {
+    redirectRoot(file);
+    await import(`../${name}`);
+  });
+  await running;
+  if (running.subtest?.count === 0) fail(`${name} has no tests`);
+  const now = { cpu: cpuSeconds(), wall: process.uptime() };
+  const result: FileResult = {
+    name,
+    isOk: running.subtest?.passing() === true,
+    cpuSeconds: now.cpu - before.cpu,
+    wallSeconds: now.wall - before.wall,
+  };
+  appendFileSync(results, `${JSON.stringify(result)}\n`);
+  before = now;
+}
