@@ -46,7 +46,7 @@ const SLOWEST = [
   'server/lifecycle.system',
   'console/journeys.system',
   'storage/contract-file',
-  'actors/replicas/leader/servers',
+  'actors/replicas/leader/servers.system',
 ].map((name) => `${name}.test.js`);
 
 /** These measure the heap or change the state of their process, so they do not share one. */
