@@ -34,7 +34,7 @@ export interface Variant {
   readonly reporter?: number;
 }
 
-/** `isKilled`: the caller's kill list has the release's run. */
+/** `isKilled`: the release's run is on the caller's kill list. */
 export function assign(config: ReleaseConfig, unit: string, isKilled = false): Variant {
   const { id: release, current, run, candidate = current, share = 0 } = config;
   if (isKilled || config.killed) return { release, value: current, reason: 'killed' };

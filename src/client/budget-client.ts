@@ -17,20 +17,19 @@ import type { UsageCounts, UsageEvent } from './usage-events.js';
 import { UsageQueue } from './usage-queue.js';
 import { DiskSpool } from './usage-spool.js';
 
-/** A gateway can wait so long before it answers whoever asks it; a hold takes milliseconds. */
+/** A hold takes milliseconds; this bounds how long the gateway's own caller waits. */
 const HOLD_TIMEOUT_MS = 2_000;
-/** Some 400,000 records of usual names. */
+/** About 400,000 records with typical names. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** Time for a request that gets no answer and for another one; less than a container has to end. */
+/** Allows one timed-out request and a retry, within a container's termination grace period. */
 const FLUSH_TIMEOUT_MS = 20_000;
-/** Ids that are remembered as given back: ten seconds of a thousand holds a second. */
-const GIVEN_UP_MAX = 10_000;
-/** Some 24 days: a timer that is set to more fires at once. */
+/** Abandoned hold IDs to keep: ten seconds' worth at 1,000 holds per second. */
+const ABANDONED_IDS_MAX = 10_000;
+/** About 24 days. A timer with a longer delay fires immediately. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
-/** How often it is looked for what processes have left that are gone. */
+/** How often to look for spool files left by dead processes. */
 const TAKE_OVER_PERIOD_MS = 60_000;
 
-/** Options for `openBudgets`. */
 export interface BudgetsOptions extends ServerAccess {
   /**
    * Directory on a local disk that stores usage until the server has counted it. Processes with
@@ -45,7 +44,6 @@ export interface BudgetsOptions extends ServerAccess {
   readonly onEvent?: (event: UsageEvent) => void;
 }
 
-/** Options for `Budgets.hold`. */
 export interface HoldOptions {
   /** Fail closed (`refuse`, the default) or open (`allow`) when no server responds. */
   readonly whenAway?: 'refuse' | 'allow';
@@ -76,7 +74,6 @@ export interface Hold {
   readonly problem?: string;
 }
 
-/** Usage to report. */
 export interface Usage extends BudgetAmount {
   /** When the usage occurred, at most 7 days ago. Default: now. */
   readonly at?: Date;
@@ -119,11 +116,11 @@ export class BudgetClient implements Budgets {
   private readonly ids: NumberedIds;
   private readonly queue: UsageQueue;
   private readonly spool: DiskSpool | undefined;
-  private readonly looking: Timer | undefined;
-  /** A server may still allow these ids, but what they charge is given back. Oldest first. */
-  private readonly givenUp = new Set<string>();
-  /** Holds without an answer yet; each ends within its time-out. */
-  private readonly asking = new Set<Promise<Hold>>();
+  private readonly adoptionTimer: Timer | undefined;
+  /** Abandoned hold IDs, oldest first. A server may still grant one, but its charge is released. */
+  private readonly abandonedIds = new Set<string>();
+  /** Hold requests in flight. Each ends within its timeout. */
+  private readonly pendingHolds = new Set<Promise<Hold>>();
   private takingOver = Promise.resolve();
   private closing: Promise<number> | undefined;
 
@@ -142,59 +139,60 @@ export class BudgetClient implements Budgets {
     this.queue = new UsageQueue({ calls, clock, random, bytesMax, spool, onEvent });
     if (spool === undefined) return;
     this.takingOver = this.takeOver(spool);
-    this.looking = repeat(clock, TAKE_OVER_PERIOD_MS, () => {
+    this.adoptionTimer = repeat(clock, TAKE_OVER_PERIOD_MS, () => {
       this.takingOver = this.takeOver(spool);
       return this.takingOver;
     });
   }
 
   hold(items: readonly HoldItem[], options: HoldOptions = {}): Promise<Hold> {
-    const asking = this.ask(items, options);
-    this.asking.add(asking);
-    return asking.finally(() => this.asking.delete(asking));
+    const pendingHolds = this.createHold(items, options);
+    this.pendingHolds.add(pendingHolds);
+    return pendingHolds.finally(() => this.pendingHolds.delete(pendingHolds));
   }
 
-  private async ask(given: readonly HoldItem[], options: HoldOptions): Promise<Hold> {
+  private async createHold(given: readonly HoldItem[], options: HoldOptions): Promise<Hold> {
     // JavaScript callers may pass null for an absent option.
     const { whenAway } = options;
     const ttlSeconds = options.ttlSeconds ?? undefined;
     const id = options.id ?? this.ids.next(this.clock.wallMs());
-    // The caller may use its objects again. What is no list is for the server to refuse.
+    // Copied because the caller may reuse its objects. A non-array is left for the server to
+    // reject.
     const items = Array.isArray(given) ? given.map((item) => ({ ...item })) : given;
     if (id === options.id && this.hasEnded(id)) {
       return { id, items, isAway: false, allowed: false, problem: 'hold_mismatch' };
     }
-    // It could be neither settled nor given back.
+    // A hold created while closing could be neither settled nor released.
     if (this.closing !== undefined) {
       return { id, items, isAway: true, allowed: whenAway === 'allow' };
     }
-    const asked = { id, items, ...(ttlSeconds === undefined ? {} : { ttlSeconds }) };
-    const { outcome, isInDoubt } = await this.request(asked);
+    const request = { id, items, ...(ttlSeconds === undefined ? {} : { ttlSeconds }) };
+    const { outcome, isInDoubt } = await this.request(request);
     const hold = outcome.isAway
       ? { id, items, isAway: true, allowed: whenAway === 'allow' }
-      : { id, items, isAway: false, ...answerIn(outcome) };
-    // One that may have been made all the same, and that nobody would settle.
+      : { id, items, isAway: false, ...parseHoldResponse(outcome) };
+    // The server may have created the hold anyway, and the caller will never settle it.
     if (!hold.allowed && isInDoubt) {
       this.release({ id, items });
-      this.giveUp(id);
+      this.abandon(id);
     }
     return hold;
   }
 
   /** The server does not know yet about settlements that are still buffered. */
   private hasEnded(id: string): boolean {
-    return this.givenUp.has(id) || this.queue.waiting.some((batch) => endsHold(batch, id));
+    return this.abandonedIds.has(id) || this.queue.waiting.some((batch) => endsHold(batch, id));
   }
 
-  /** A denial may be due to holds that are already settled here: sends those and asks again. */
+  /** A denial may be due to settlements that are still buffered, so this sends them and retries. */
   private async request(hold: HoldRequest): Promise<HoldOutcome> {
     const { clock, holds, queue } = this;
-    const timeoutMs = timeoutOf(this.options.holdTimeoutMs, HOLD_TIMEOUT_MS);
+    const timeoutMs = resolveTimeoutMs(this.options.holdTimeoutMs, HOLD_TIMEOUT_MS);
     const endMs = clock.monotonicMs() + timeoutMs;
     // A batch that is counted during the request may still have arrived after it.
     const before = queue.waiting;
     const first = await requestHold(holds, clock, hold, timeoutMs);
-    const refusedBy = first.outcome.isAway ? undefined : answerIn(first.outcome).refusedBy;
+    const refusedBy = first.outcome.isAway ? undefined : parseHoldResponse(first.outcome).refusedBy;
     if (refusedBy === undefined) return first;
     const batches = [...before, ...queue.waiting].filter((batch) => settlesAny(batch, refusedBy));
     if (batches.length === 0) return first;
@@ -209,9 +207,9 @@ export class BudgetClient implements Budgets {
     for (const use of usage) this.add(use, id);
   }
 
-  /** As a settlement with nothing, it goes with other usage, and counts once. */
+  /** Sent as a zero settlement, so it is batched with other usage and counted once. */
   release({ id, items, problem, refusedBy }: Pick<Hold, 'id' | 'items'> & Partial<Hold>): void {
-    // It has charged nothing: what has its id, now or later, is another hold.
+    // Nothing was charged. Any hold with this ID, now or later, is a different one.
     if (problem === 'hold_mismatch' || refusedBy !== undefined) return;
     for (const { budget, subject } of items) this.add({ budget, subject, amount: 0 }, id);
   }
@@ -226,19 +224,19 @@ export class BudgetClient implements Budgets {
 
   async flush({ timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<number> {
     await this.takingOver;
-    return this.queue.flush(timeoutOf(timeoutMs, FLUSH_TIMEOUT_MS));
+    return this.queue.flush(resolveTimeoutMs(timeoutMs, FLUSH_TIMEOUT_MS));
   }
 
   close({ timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<number> {
-    this.closing ??= this.end(timeoutOf(timeoutMs, FLUSH_TIMEOUT_MS));
+    this.closing ??= this.end(resolveTimeoutMs(timeoutMs, FLUSH_TIMEOUT_MS));
     return this.closing;
   }
 
   private async end(timeoutMs: number): Promise<number> {
-    this.looking?.cancel();
+    this.adoptionTimer?.cancel();
     const endMs = this.clock.monotonicMs() + timeoutMs;
-    if (this.asking.size > 0) {
-      await Promise.all([this.flush({ timeoutMs }), this.holdsEnded(timeoutMs)]);
+    if (this.pendingHolds.size > 0) {
+      await Promise.all([this.flush({ timeoutMs }), this.awaitPendingHolds(timeoutMs)]);
     }
     const waiting = await this.flush({ timeoutMs: Math.max(0, endMs - this.clock.monotonicMs()) });
     await this.queue.close();
@@ -246,26 +244,28 @@ export class BudgetClient implements Budgets {
     return waiting;
   }
 
-  /** A hold that gets no answer is given back through the queue, which must be open then. */
-  private holdsEnded(withinMs: number): Promise<void> {
+  /**
+   * A hold that times out is released through the queue, so the queue must stay open until then.
+   */
+  private awaitPendingHolds(withinMs: number): Promise<void> {
     return new Promise((done) => {
       const timer = this.clock.schedule(done, withinMs);
-      void Promise.allSettled(this.asking).then(() => {
+      void Promise.allSettled(this.pendingHolds).then(() => {
         timer.cancel();
         this.clock.afterTurn(done);
       });
     });
   }
 
-  private giveUp(id: string): void {
-    this.givenUp.add(id);
-    if (this.givenUp.size <= GIVEN_UP_MAX) return;
-    const [oldest = ''] = this.givenUp;
-    this.givenUp.delete(oldest);
+  private abandon(id: string): void {
+    this.abandonedIds.add(id);
+    if (this.abandonedIds.size <= ABANDONED_IDS_MAX) return;
+    const [oldest = ''] = this.abandonedIds;
+    this.abandonedIds.delete(oldest);
   }
 
   private add({ budget, subject, amount, at }: Usage, hold?: string): void {
-    // A date that is none has no text: the server refuses the record, and it is told.
+    // An invalid date serializes as null. The server rejects the record, which emits an event.
     const time = new Date(at ?? this.clock.wallMs()).toJSON();
     const record = { budget, subject, amount, at: time };
     this.queue.add(hold === undefined || hold === null ? record : { ...record, hold });
@@ -276,7 +276,7 @@ export class BudgetClient implements Budgets {
       path: folder && resolve(folder),
       random: this.random,
       clock: this.clock,
-      onFailure: (reason) => this.unsaved(reason),
+      onFailure: (reason) => this.emitUnsaved(reason),
     });
   }
 
@@ -287,22 +287,22 @@ export class BudgetClient implements Budgets {
         (batch) => this.queue.take(batch),
       );
     } catch (error) {
-      this.unsaved((error as Error).message);
+      this.emitUnsaved((error as Error).message);
     }
   }
 
-  private unsaved(reason: string): void {
+  private emitUnsaved(reason: string): void {
     this.clock.afterTurn(() => this.options.onEvent?.({ type: 'unsaved', reason }));
   }
 }
 
-/** NaN is what `Number` makes of an environment variable that is not set. */
-function timeoutOf(givenMs: number | undefined, usualMs: number): number {
-  const ms = Math.min(givenMs ?? usualMs, TIMEOUT_MAX_MS);
-  return Number.isNaN(ms) ? usualMs : ms;
+/** Treats NaN as absent, because `Number` returns it for an unset environment variable. */
+function resolveTimeoutMs(givenMs: number | undefined, defaultMs: number): number {
+  const ms = Math.min(givenMs ?? defaultMs, TIMEOUT_MAX_MS);
+  return Number.isNaN(ms) ? defaultMs : ms;
 }
 
-function answerIn({ status, body }: Answered): Omit<Hold, 'id' | 'items' | 'isAway'> {
+function parseHoldResponse({ status, body }: Answered): Omit<Hold, 'id' | 'items' | 'isAway'> {
   if (status !== 200) return { allowed: false, problem: String(body['code']) };
   const { allowed, expiresAt, refusedBy } = body;
   return {

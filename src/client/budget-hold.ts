@@ -6,16 +6,16 @@ import type { HoldRequests } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
 import type { Answered, Unavailable } from './server-calls.js';
 
-/** The first pause between two attempts; each further one is twice as long. */
+/** Delay before the first retry. It doubles with each attempt. */
 const PAUSE_MIN_MS = 50;
 
-/** `isInDoubt`: an attempt had no answer, and may have made it or be still on its way. */
+/** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
 export interface HoldOutcome {
   readonly outcome: Answered | Unavailable;
   readonly isInDoubt: boolean;
 }
 
-/** Takes as long as it may, and little more. Rejects only where JSON has no way to say it. */
+/** Returns within about `withinMs`. Rejects only if the hold cannot be serialized as JSON. */
 export async function requestHold(
   requests: HoldRequests,
   clock: Clock,
@@ -27,22 +27,22 @@ export async function requestHold(
   let isInDoubt = false;
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endMs - clock.monotonicMs();
-    // An address that does not answer must leave time for the others.
+    // An unresponsive server must leave time to try the others.
     const others = Math.max(0, requests.addresses - 1 - attempt);
     const withinMs = leftMs / (1 + others);
-    const outcome = await requests[attempt === 0 ? 'together' : 'alone'](text, withinMs);
+    const outcome = await requests[attempt === 0 ? 'sendBatched' : 'sendSingle'](text, withinMs);
     if (!outcome.isAway) {
-      // Another hold has this id: that one is not to be touched.
+      // The ID belongs to a different hold, which must not be released.
       const isOther = outcome.body['code'] === 'hold_mismatch';
       return { outcome, isInDoubt: isInDoubt && !isOther };
     }
     isInDoubt ||= outcome.isInDoubt;
-    const askedMs = others > 0 ? 0 : (outcome.retryAfterMs ?? 0);
+    const retryAfterMs = others > 0 ? 0 : (outcome.retryAfterMs ?? 0);
     const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: Number.POSITIVE_INFINITY };
-    const pauseMs = Math.max(backoffMs(attempt + 1, bounds), askedMs);
+    const pauseMs = Math.max(backoffMs(attempt + 1, bounds), retryAfterMs);
     if (clock.monotonicMs() + pauseMs >= endMs) return { outcome, isInDoubt };
-    const letGo = keepProcessAlive();
+    const allowExit = keepProcessAlive();
     await delay(clock, pauseMs);
-    letGo();
+    allowExit();
   }
 }

@@ -22,29 +22,27 @@ import type { HttpAgent } from './server-access.js';
 
 const SUBPROTOCOL = 'halo.kill-list.v1';
 const PATH = '/api/v1/kill-list/stream';
-/** Three heartbeats: a server that is silent for so long is gone, whatever TCP says. */
+/** Three heartbeat periods. A server silent for this long is treated as dead, even if TCP is up. */
 export const SILENT_MAX_MS = 15_000;
-/** An upgrade that takes longer is a server that does not answer. */
 const HANDSHAKE_MAX_MS = 10_000;
-/** A server that does not say goodbye by then holds up nobody's end. */
+/** Limits how long an unfinished close handshake can delay process exit. */
 const CLOSE_MAX_MS = 2_000;
-/** More than a change of the whole list at its bound, with reasons of full length. */
+/** Exceeds a delta that replaces a maximum-size list with full-length reasons. */
 const FRAME_BYTES_MAX = 32 * 1024 * 1024;
-/** How often the server is asked whether all that it knew is here. */
+/** How often a ping confirms that everything the server has sent has arrived. */
 const PING_PERIOD_MS = 5_000;
-/** How often it is looked whether anything of this is due. */
-const LOOK_PERIOD_MS = 1_000;
-/** The clocks of a machine differ by so much only after a sleep, or when one was set. */
+/** How often to check for sleep, silence and a due ping. */
+const TICK_PERIOD_MS = 1_000;
+/** The wall and monotonic clocks diverge this much only after a sleep or a clock adjustment. */
 const SLEPT_MIN_MS = 2_000;
-/** What the client itself closes with: it missed something, or does not understand. */
+/** Close code that the client sends after a missed or unparsable frame. */
 const CLOSE_GAP = 4000;
-const SHUT_OUT = 4403;
+const CLOSE_TOKEN_REVOKED = 4403;
 
-/** What a client is made of. */
 export interface FollowerOptions {
-  /** Servers' addresses, `http://` or `https://`; tried in turn. */
+  /** `http://` or `https://` server URLs, tried in turn. */
   readonly urls: readonly string[];
-  /** Asked before each connection, and about once a second while its token is refused. */
+  /** Called before each connection, and about once a second while the token is rejected. */
   readonly token: () => string | Promise<string>;
   readonly onEvent: (event: KillListEvent) => void;
   readonly agent?: HttpAgent | undefined;
@@ -52,51 +50,53 @@ export interface FollowerOptions {
   readonly random: Random;
 }
 
-/** One socket, from its request on. Mutable. */
+/** Mutable state of one WebSocket connection, from the upgrade request on. */
 interface Connection {
   readonly socket: WebSocket;
-  /** What the socket is on; there once the server has upgraded it. */
+  /** The underlying TCP socket, set after the upgrade. */
   wire: Socket | undefined;
   openedAtMs: number | undefined;
   ackedVersion: number;
-  /** Bytes that had come, and when there were last more: a long frame is no silence. */
+  /**
+   * Bytes received, and when that count last grew, so that a slow frame is not taken for silence.
+   */
   heardBytes: number;
   heardAtMs: number;
-  /** When the newest question was asked: the request at first, then pings, which are counted. */
+  /** When the latest probe was sent: first the upgrade request, then numbered pings. */
   askedAt: Moment;
   isAnswered: boolean;
   pings: number;
 }
 
-/** Why a connection was not had or is over. */
-interface Ending {
+/** Why a connection failed or closed. */
+interface Disconnect {
   readonly code: number;
   readonly reason: string;
   readonly refused?: boolean;
-  /** Another token could be let in at once. */
+  /** A different token might be accepted immediately. */
   readonly byToken?: boolean;
   readonly serverAskedMs?: number;
 }
 
-/** One for each gateway process. `start` once; `close` is idempotent. */
+/** Call `start` once. `close` is idempotent. */
 export class Follower {
   readonly copy = new KillListCopy();
   private readonly pause: ReconnectPause;
   private readonly token: GatewayToken;
   private current: Connection | undefined;
   private timer: Timer | undefined;
-  private looking: Timer | undefined;
-  private lookedAt: Moment;
-  /** Counts connections that were tried: whoever waited for something meanwhile is too late. */
+  private ticker: Timer | undefined;
+  private lastTickAt: Moment;
+  /** Counts connection attempts. Asynchronous work compares it to detect that it is stale. */
   private attempts = 0;
   private triedToken: string | undefined;
-  private refusedToken: string | undefined;
+  private rejectedToken: string | undefined;
   private isClosed = false;
 
   constructor(private readonly options: FollowerOptions) {
     this.pause = new ReconnectPause(options.random);
     this.token = new GatewayToken(options.token, options.clock);
-    this.lookedAt = momentOf(options.clock);
+    this.lastTickAt = momentOf(options.clock);
   }
 
   get isConnected(): boolean {
@@ -104,14 +104,14 @@ export class Follower {
   }
 
   start(): void {
-    this.looking = repeat(this.options.clock, LOOK_PERIOD_MS, () => this.look());
+    this.ticker = repeat(this.options.clock, TICK_PERIOD_MS, () => this.tick());
     void this.connect();
   }
 
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
-    this.looking?.cancel();
+    this.ticker?.cancel();
     const socket = this.current?.socket;
     this.current = undefined;
     if (socket?.readyState === WebSocket.OPEN) socket.close(1000);
@@ -124,14 +124,14 @@ export class Follower {
     const url = urls[this.attempts % urls.length] ?? '';
     this.attempts += 1;
     const attempt = this.attempts;
-    const isOver = (): boolean => this.isClosed || attempt !== this.attempts;
+    const isStale = (): boolean => this.isClosed || attempt !== this.attempts;
     try {
       const token = await this.token.read();
-      if (isOver()) return;
+      if (isStale()) return;
       this.triedToken = token;
-      this.serve(this.open(url, token), url);
+      this.attachListeners(this.open(url, token), url);
     } catch (error) {
-      if (!isOver()) this.again(undefined, { code: 0, reason: messageOf(error) });
+      if (!isStale()) this.scheduleReconnect(undefined, { code: 0, reason: messageOf(error) });
     }
   }
 
@@ -139,7 +139,7 @@ export class Follower {
     const { since } = this.copy;
     const query = since === undefined ? '' : `?since=${since}`;
     const address = url.replace(/^http/, 'ws').replace(/\/+$/, '') + PATH + query;
-    // The library's types do not know `closeTimeout` yet.
+    // The `ws` type definitions lack `closeTimeout`.
     const options: ClientOptions & { readonly closeTimeout: number } = {
       agent: agentFor(url, this.options.agent),
       headers: { authorization: `Bearer ${token}` },
@@ -151,9 +151,9 @@ export class Follower {
     return new WebSocket(address, SUBPROTOCOL, options);
   }
 
-  private serve(socket: WebSocket, url: string): void {
+  private attachListeners(socket: WebSocket, url: string): void {
     const { clock } = this.options;
-    let ending: Ending | undefined;
+    let disconnect: Disconnect | undefined;
     const askedAt = momentOf(clock);
     const connection: Connection = {
       socket,
@@ -167,8 +167,8 @@ export class Follower {
       pings: 0,
     };
     this.current = connection;
-    socket.on('upgrade', (answer) => {
-      connection.wire = answer.socket;
+    socket.on('upgrade', (response) => {
+      connection.wire = response.socket;
     });
     socket.on('open', () => {
       connection.openedAtMs = clock.monotonicMs();
@@ -182,19 +182,25 @@ export class Follower {
       const isNewest = String(data) === String(connection.pings);
       if (this.current === connection && isNewest) this.answered(connection);
     });
-    socket.on('unexpected-response', (request, answer) => {
-      const { statusCode = 0, headers } = answer;
-      ending = endingOf(statusCode, retryAfterMs(headers['retry-after'], clock.wallMs()));
+    socket.on('unexpected-response', (request, response) => {
+      const { statusCode = 0, headers } = response;
+      disconnect = disconnectFromStatus(
+        statusCode,
+        retryAfterMs(headers['retry-after'], clock.wallMs()),
+      );
       request.destroy();
       socket.terminate();
     });
     socket.on('error', (error) => {
-      ending ??= { code: 0, reason: withProxyHint(messageOf(error), this.options.agent) };
+      disconnect ??= { code: 0, reason: withProxyHint(messageOf(error), this.options.agent) };
     });
     socket.on('close', (code, reason) => {
       if (this.current !== connection) return;
       const text = reason.toString('utf8');
-      this.again(connection, code === 1006 && ending ? ending : closeOf(code, text));
+      this.scheduleReconnect(
+        connection,
+        code === 1006 && disconnect ? disconnect : disconnectFromClose(code, text),
+      );
     });
   }
 
@@ -213,7 +219,7 @@ export class Follower {
       return;
     }
     if (outcome === 'part') return;
-    // A server catches up before it answers: what it says first was so when it was asked, or later.
+    // The server catches up before it responds, so its first frame is no older than the request.
     if (connection.pings === 0) this.answered(connection);
     // The acknowledgment means that the listener has acted on the change.
     const event = this.eventOf(frame, outcome);
@@ -259,23 +265,25 @@ export class Follower {
     connection.socket.send(JSON.stringify({ type: 'ack', version }));
   }
 
-  /** Whatever the server had sent before it answered has come before the answer. */
+  /** Frames arrive in order, so everything sent before the response has been received. */
   private answered(connection: Connection): void {
     connection.isAnswered = true;
     this.copy.answered(connection.askedAt);
   }
 
-  private look(): void {
+  private tick(): void {
     const { clock } = this.options;
-    const { lookedAt, current } = this;
+    const { lookedAt: lastTickAt, current } = this;
     const now = momentOf(clock);
-    this.lookedAt = now;
-    const awakeMs = now.monotonicMs - lookedAt.monotonicMs;
-    if (msBetween(lookedAt, now) - awakeMs >= SLEPT_MIN_MS) this.wake();
-    else if (current?.wire !== undefined) this.watch(current, current.wire, now);
+    this.lastTickAt = now;
+    const awakeMs = now.monotonicMs - lastTickAt.monotonicMs;
+    if (msBetween(lastTickAt, now) - awakeMs >= SLEPT_MIN_MS) this.wake();
+    else if (current?.wire !== undefined) this.checkLiveness(current, current.wire, now);
   }
 
-  /** What was connected is most likely dead without a word, and no pause is worth its reason. */
+  /**
+   * After a sleep the connection is probably dead and any backoff is obsolete, so reconnect now.
+   */
   private wake(): void {
     const { current } = this;
     const wasConnected = this.isConnected;
@@ -289,7 +297,7 @@ export class Follower {
     this.emit({ type: 'disconnected', code: 0, reason, retryInMs: 0 });
   }
 
-  private watch(connection: Connection, { bytesRead }: Socket, now: Moment): void {
+  private checkLiveness(connection: Connection, { bytesRead }: Socket, now: Moment): void {
     if (bytesRead !== connection.heardBytes) {
       connection.heardBytes = bytesRead;
       connection.heardAtMs = now.monotonicMs;
@@ -304,67 +312,76 @@ export class Follower {
     connection.socket.ping(String(connection.pings));
   }
 
-  /** Nothing more of this connection is looked at; the library ends it if the server does not. */
+  /** Ignores further frames. `ws` terminates the socket if the server does not close it. */
   private abandon(connection: Connection, reason: string): void {
     connection.socket.close(CLOSE_GAP, reason);
-    this.again(connection, { code: CLOSE_GAP, reason });
+    this.scheduleReconnect(connection, { code: CLOSE_GAP, reason });
   }
 
-  private again(connection: Connection | undefined, ending: Ending): void {
+  private scheduleReconnect(connection: Connection | undefined, disconnect: Disconnect): void {
     this.current = undefined;
     this.copy.disconnected();
     if (this.isClosed) return;
     const { clock } = this.options;
     const openedAtMs = connection?.openedAtMs;
     this.pause.ended(openedAtMs === undefined ? 0 : clock.monotonicMs() - openedAtMs);
-    const retryInMs = Math.round(this.pause.nextMs(ending));
-    const { code, reason } = ending;
-    if (ending.refused === true) this.emit({ type: 'refused', retryInMs });
+    const retryInMs = Math.round(this.pause.nextMs(disconnect));
+    const { code, reason } = disconnect;
+    if (disconnect.refused === true) this.emit({ type: 'refused', retryInMs });
     else this.emit({ type: 'disconnected', code, reason, retryInMs });
     if (this.isClosed) return;
-    this.wait(retryInMs, ending.byToken === true ? this.tokenPauseMs() : retryInMs);
+    this.wait(retryInMs, disconnect.byToken === true ? this.tokenPauseMs() : retryInMs);
   }
 
-  /** When to look for another token: ever later only where each one is another, and refused. */
+  /** Delay before the token is read again. It backs off only if each new token is rejected too. */
   private tokenPauseMs(): number {
-    const isAnother = this.triedToken !== this.refusedToken;
-    this.refusedToken = this.triedToken;
-    return isAnother ? this.pause.nextMs() : LOOK_PERIOD_MS;
+    const isAnother = this.triedToken !== this.rejectedToken;
+    this.rejectedToken = this.triedToken;
+    return isAnother ? this.pause.nextMs() : TICK_PERIOD_MS;
   }
 
-  /** Connects after that time; earlier if there is another token when it is looked. */
-  private wait(forMs: number, lookInMs: number): void {
+  /**
+   * Connects after `forMs`, or earlier if the token has changed, first checked after `checkInMs`.
+   */
+  private wait(forMs: number, checkInMs: number): void {
     this.timer = this.options.clock.schedule(async () => {
       const { attempts } = this;
-      const leftMs = forMs - lookInMs;
+      const leftMs = forMs - checkInMs;
       const isDue = leftMs <= 0 || (await this.token.differsFrom(this.triedToken));
       if (this.isClosed || attempts !== this.attempts) return;
       if (isDue) void this.connect();
-      else this.wait(leftMs, Math.min(leftMs, LOOK_PERIOD_MS));
-    }, lookInMs);
+      else this.wait(leftMs, Math.min(leftMs, TICK_PERIOD_MS));
+    }, checkInMs);
   }
 }
 
-/** The server did not upgrade: a token that is not known, or a reason that passes. */
-function endingOf(status: number, serverAskedMs: number | undefined): Ending {
+/** For a failed upgrade: a rejected token or a transient error. */
+function disconnectFromStatus(status: number, serverAskedMs: number | undefined): Disconnect {
   return {
     code: status,
     reason: `the server returned ${status}`,
     refused: status === 401 || status === 403,
-    // 429: too many refusals, which hold up no token that is known.
+    // 429 follows too many rejected attempts, but does not apply to a valid token.
     byToken: status === 401 || status === 403 || status === 429,
     ...(serverAskedMs === undefined ? {} : { serverAskedMs }),
   };
 }
 
-/** The server closed: 1012 and 1013 may say in their reason when to come back. */
-function closeOf(code: number, reason: string): Ending {
-  const ending = { code, reason, refused: code === SHUT_OUT, byToken: code === SHUT_OUT };
+/** For a close by the server. With 1012 and 1013, the reason may specify a retry delay. */
+function disconnectFromClose(code: number, reason: string): Disconnect {
+  const disconnect = {
+    code,
+    reason,
+    refused: code === CLOSE_TOKEN_REVOKED,
+    byToken: code === CLOSE_TOKEN_REVOKED,
+  };
   try {
     const { retryAfterMs } = JSON.parse(reason) as { retryAfterMs?: unknown };
-    return typeof retryAfterMs === 'number' ? { ...ending, serverAskedMs: retryAfterMs } : ending;
+    return typeof retryAfterMs === 'number'
+      ? { ...disconnect, serverAskedMs: retryAfterMs }
+      : disconnect;
   } catch {
-    return ending;
+    return disconnect;
   }
 }
 

@@ -16,7 +16,7 @@ export interface KillEntry extends KillTarget {
   readonly expiresAt?: string;
 }
 
-/** One page of the whole list; the last has `more: false`. */
+/** One page of the full list. The last page has `more: false`. */
 export interface SnapshotFrame {
   readonly type: 'snapshot';
   readonly epoch: string;
@@ -34,19 +34,18 @@ export interface DeltaFrame {
   readonly lift: readonly KillTarget[];
 }
 
-/** Where the list is, and when the server knew it. */
+/** The server's list version, and when the server last confirmed it. */
 export interface HeartbeatFrame {
   readonly type: 'heartbeat';
   readonly version: number;
   readonly asOf: string;
-  /** How long ago the server knew that when it said so; older versions do not say. */
+  /** The age of `asOf` when the frame was sent. Older servers omit it. */
   readonly ageMs?: number;
 }
 
-/** Everything that a server sends. */
 export type Frame = SnapshotFrame | DeltaFrame | HeartbeatFrame;
 
-/** The frame in a text, or undefined. Fields that are not known are no error: servers may add. */
+/** Ignores unknown fields, because newer servers may add some. */
 export function parseFrame(text: string): Frame | undefined {
   let value: unknown;
   try {

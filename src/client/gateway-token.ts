@@ -6,7 +6,6 @@ const READ_MAX_MS = 10_000;
 /** A read that is younger than this is shared instead of starting another. */
 const SHARED_MS = 1_000;
 
-/** One for each client. */
 export class GatewayToken {
   /** The token that was read last. */
   last: string | undefined;
@@ -18,7 +17,9 @@ export class GatewayToken {
     private readonly clock: Clock,
   ) {}
 
-  /** Any call of the source that finishes ends all waits, so even a very slow source works. */
+  /**
+   * The first call of the source to finish resolves all readers, so even a very slow source works.
+   */
   read(): Promise<string> {
     const { clock, waiting } = this;
     const nowMs = clock.monotonicMs();
@@ -58,7 +59,7 @@ export class GatewayToken {
   }
 }
 
-/** No server would see such a token and reject it, so it would stay cached permanently. */
+/** A token that cannot be sent is never rejected by a server, so it would stay cached forever. */
 function sendable(token: string): string {
   if (/[^\t -~\x80-\xff]/.test(token)) throw new TypeError('the token is not a valid header value');
   return token;

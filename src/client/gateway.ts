@@ -79,7 +79,7 @@ export function followKillList(options: KillListOptions): KillList {
       options.onEvent?.(event);
     },
   });
-  const letGo = keepProcessAlive();
+  const allowExit = keepProcessAlive();
   follower.start();
   let isClosed = false;
   return {
@@ -106,7 +106,7 @@ export function followKillList(options: KillListOptions): KillList {
     close: () => {
       isClosed = true;
       follower.close();
-      letGo();
+      allowExit();
       for (const { reject } of waiting.splice(0)) reject(new Error('The kill list was closed.'));
     },
   };

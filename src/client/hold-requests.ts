@@ -2,26 +2,26 @@
 import type { Clock } from '../runtime/time/clock.js';
 import type { Answered, CallOptions, ServerCalls, Unavailable } from './server-calls.js';
 
-/** As the server takes them. */
+/** The server's limit per batch. */
 const HOLDS_MAX = 100;
-/** What is said of a body or an address: of one alone it can be another. */
-const SAID_OF_BATCH = new Set([400, 404, 413, 422]);
-/** For so long an older server is not asked for several at once again. */
-const ALONE_MS = 60_000;
+/** Errors about the batch's body or route. The same hold may succeed when sent alone. */
+const BATCH_ERRORS = new Set([400, 404, 413, 422]);
+/** How long to stop batching after a 404 from an older server. */
+const UNBATCHED_MS = 60_000;
 
 type PostOptions = CallOptions & { readonly body: string };
 
 interface Waiting {
-  /** What is asked for, as JSON: what cannot be written concerns nobody else. */
+  /** Already serialized, so that an unserializable hold cannot fail the batch. */
   readonly hold: string;
   readonly withinMs: number;
   readonly answered: (outcome: Answered | Unavailable) => void;
 }
 
-/** Never rejects, as `ServerCalls`. */
+/** Like `ServerCalls`, never rejects. */
 export class HoldRequests {
   private waiting: Waiting[] = [];
-  private aloneUntilMs = 0;
+  private unbatchedUntilMs = 0;
 
   constructor(
     private readonly calls: ServerCalls,
@@ -32,16 +32,16 @@ export class HoldRequests {
     return this.calls.addresses;
   }
 
-  /** With what else is asked for in this turn. */
-  together(hold: string, withinMs: number): Promise<Answered | Unavailable> {
+  /** Batches the hold with the others of this event-loop iteration. */
+  sendBatched(hold: string, withinMs: number): Promise<Answered | Unavailable> {
     return new Promise((answered) => {
       this.waiting.push({ hold, withinMs, answered });
       if (this.waiting.length === 1) this.clock.afterTurn(() => this.send());
     });
   }
 
-  alone(hold: string, withinMs: number): Promise<Answered | Unavailable> {
-    return this.post('/api/v1/holds', { body: hold, withinMs, isAnswer: isVerdict });
+  sendSingle(hold: string, withinMs: number): Promise<Answered | Unavailable> {
+    return this.post('/api/v1/holds', { body: hold, withinMs, isAnswer: isHoldResult });
   }
 
   /** A replica of the previous release rejects `unit`, so it gets the request again without it. */
@@ -64,29 +64,29 @@ export class HoldRequests {
 
   private async sendEach(waiting: readonly Waiting[]): Promise<void> {
     const startMs = this.clock.monotonicMs();
-    if (waiting.length > 1 && startMs >= this.aloneUntilMs) {
+    if (waiting.length > 1 && startMs >= this.unbatchedUntilMs) {
       const body = `{"holds":[${waiting.map(({ hold }) => hold).join()}]}`;
       const withinMs = Math.min(...waiting.map((one) => one.withinMs));
       const isAnswer = ({ holds }: Answered['body']): boolean =>
-        Array.isArray(holds) && holds.length === waiting.length && holds.every(isVerdict);
+        Array.isArray(holds) && holds.length === waiting.length && holds.every(isHoldResult);
       const outcome = await this.post('/api/v1/hold-batches', { body, withinMs, isAnswer });
-      if (isSaidOfEach(outcome)) {
-        const said = outcome.isAway ? undefined : answersIn(outcome);
-        for (const [index, { answered }] of waiting.entries()) answered(said?.[index] ?? outcome);
+      if (appliesToEveryHold(outcome)) {
+        const result = outcome.isAway ? undefined : splitBatchResponse(outcome);
+        for (const [index, { answered }] of waiting.entries()) answered(result?.[index] ?? outcome);
         return;
       }
-      if (outcome.status === 404) this.aloneUntilMs = startMs + ALONE_MS;
+      if (outcome.status === 404) this.unbatchedUntilMs = startMs + UNBATCHED_MS;
     }
     const spentMs = this.clock.monotonicMs() - startMs;
     for (const { hold, withinMs, answered } of waiting) {
-      void this.alone(hold, withinMs - spentMs).then(answered);
+      void this.sendSingle(hold, withinMs - spentMs).then(answered);
     }
   }
 }
 
-/** Not where one hold can have the whole request refused: it must keep no other from its answer. */
-function isSaidOfEach(outcome: Answered | Unavailable): boolean {
-  return outcome.isAway ? outcome.isStoreFull !== true : !SAID_OF_BATCH.has(outcome.status);
+/** False if one hold may have failed the whole batch. The holds are then retried individually. */
+function appliesToEveryHold(outcome: Answered | Unavailable): boolean {
+  return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }
 
 /** The wording is that of the previous release, and differs from that for an invalid unit. */
@@ -97,17 +97,17 @@ function isUnitUnknown({ status, body: { errors } }: Answered): boolean {
   );
 }
 
-function isVerdict(said: Answered['body'] | null): boolean {
-  return typeof said?.['allowed'] === 'boolean';
+function isHoldResult(result: Answered['body'] | null): boolean {
+  return typeof result?.['allowed'] === 'boolean';
 }
 
-/** Each as if it had been asked for alone; undefined where the server said something else. */
-function answersIn({ status, body }: Answered): Answered[] | undefined {
+/** Splits a batch response into single-hold responses. Undefined for an error response. */
+function splitBatchResponse({ status, body }: Answered): Answered[] | undefined {
   const { holds } = body;
   if (status !== 200 || !Array.isArray(holds)) return undefined;
-  return holds.map((said: Answered['body']) => {
-    const { problem } = said;
-    if (problem === undefined) return { isAway: false, status, body: said };
+  return holds.map((result: Answered['body']) => {
+    const { problem } = result;
+    if (problem === undefined) return { isAway: false, status, body: result };
     return { isAway: false, status: 422, body: { code: problem } };
   });
 }

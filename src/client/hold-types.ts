@@ -1,4 +1,3 @@
-/** The parts of a hold request and its response. */
 import type { BudgetAmount } from './usage-batch.js';
 
 /** An amount to hold. */
@@ -7,7 +6,6 @@ export interface HoldItem extends BudgetAmount {
   readonly unit?: 'microusd' | 'tokens' | 'requests';
 }
 
-/** The body of a hold request. */
 export interface HoldRequest {
   readonly id: string;
   readonly items: readonly HoldItem[];

@@ -6,27 +6,32 @@ import type { DeltaFrame, Frame, HeartbeatFrame, KillEntry, SnapshotFrame } from
 import { type Moment, msBetween } from './moment.js';
 
 /**
- * What a frame came to. `changed`: the list is another now. `current`: the server has the same.
- * `part`: more of a snapshot is to come. `known`: it says nothing new. `gap`: something between was
- * missed, or the server is behind; connect again.
+ * The result of applying a frame.
+ * - `changed`: the list changed.
+ * - `current`: the list matches the server's.
+ * - `part`: more snapshot pages follow.
+ * - `known`: the frame has nothing new.
+ * - `gap`: a frame was missed or the server is behind, so the client must reconnect.
  */
 export type Outcome = 'changed' | 'current' | 'part' | 'known' | 'gap';
 
-/** What `nowMs` names is monotonic. */
+/** Every `nowMs` parameter is on the monotonic clock. */
 export class KillListCopy {
   private held = new Map<string, KillEntry>();
   private partial:
     | { readonly of: SnapshotFrame; readonly entries: Map<string, KillEntry> }
     | undefined;
-  /** When the server's newest word on the list came, less how old that was. */
-  private saidAt: Moment | undefined;
-  /** When the newest question was asked that was answered: all that was sent before is here. */
-  private askedAt: Moment | undefined;
-  /** The newest `asOf`, and how far the server's clock was ahead of the monotonic one then. */
+  /** When the latest list update or heartbeat arrived, minus its reported age. */
+  private updatedAt: Moment | undefined;
+  /**
+   * When the latest answered probe was sent. Everything the server sent before then has arrived.
+   */
+  private probeSentAt: Moment | undefined;
+  /** The latest `asOf`, and the server clock's offset from the monotonic clock at that time. */
   private asOfMs = 0;
   private serverAheadMs: number | undefined;
   epoch = '';
-  /** -1: no list yet. */
+  /** -1 before the first list. */
   version = -1;
 
   /** `<epoch>.<version>`; undefined while there is no list. */
@@ -34,7 +39,6 @@ export class KillListCopy {
     return this.version < 0 ? undefined : `${this.epoch}.${this.version}`;
   }
 
-  /** Takes what arrived on a connection. */
   take(frame: Frame, now: Moment): Outcome {
     switch (frame.type) {
       case 'snapshot':
@@ -46,44 +50,43 @@ export class KillListCopy {
     }
   }
 
-  /** The server has answered what was asked then, and whatever it had sent before was taken. */
-  answered(askedAt: Moment): void {
-    this.askedAt = askedAt;
+  /** Call this once the probe's response, and every frame before it, has been processed. */
+  answered(probeSentAt: Moment): void {
+    this.probeSentAt = probeSentAt;
   }
 
-  /** The connection is gone; pages of it are of no use to the next one. */
+  /** Discards a partial snapshot, which the next connection cannot continue. */
   disconnected(): void {
     this.partial = undefined;
   }
 
-  /** What is in force of that name now; expired entries are not, even when nobody says so. */
+  /** Evaluates expiry locally, so a kill expires without a frame from the server. */
   find(kind: string, id: string, nowMs: number, wallMs: number): KillEntry | undefined {
-    // Ids are killed without blanks around them: one more is no way past a kill.
+    // The server trims killed IDs, so surrounding whitespace must not bypass a kill.
     const bare = { kind, id: String(id).trim() };
-    const entry = this.held.get(nameOf({ kind, id })) ?? this.held.get(nameOf(bare));
-    return entry && this.isInForce(entry, nowMs, wallMs) ? entry : undefined;
+    const entry = this.held.get(targetKey({ kind, id })) ?? this.held.get(targetKey(bare));
+    return entry && this.isActive(entry, nowMs, wallMs) ? entry : undefined;
   }
 
-  /** Everything that is in force now. */
   entries(nowMs: number, wallMs: number): KillEntry[] {
-    return [...this.held.values()].filter((entry) => this.isInForce(entry, nowMs, wallMs));
+    return [...this.held.values()].filter((entry) => this.isActive(entry, nowMs, wallMs));
   }
 
   /**
-   * How long ago the list was last known to be the server's; undefined without a list. What arrives
-   * may have been on its way for long, so that its arrival proves nothing: an answer does.
+   * Time since the list was last confirmed current; undefined without a list. A frame may have been
+   * delayed in transit, so its arrival alone proves nothing: the last round trip also counts.
    */
   ageMs(now: Moment): number | undefined {
-    const { saidAt, askedAt } = this;
-    if (saidAt === undefined || askedAt === undefined) return undefined;
-    return Math.max(msBetween(saidAt, now), msBetween(askedAt, now));
+    const { saidAt: updatedAt, askedAt: probeSentAt } = this;
+    if (updatedAt === undefined || probeSentAt === undefined) return undefined;
+    return Math.max(msBetween(updatedAt, now), msBetween(probeSentAt, now));
   }
 
   private snapshot(frame: SnapshotFrame, now: Moment): Outcome {
     const first = this.partial?.of ?? frame;
     if (first.epoch !== frame.epoch || first.version !== frame.version) return 'gap';
     const entries = this.partial?.entries ?? new Map<string, KillEntry>();
-    for (const entry of frame.entries) entries.set(nameOf(entry), entry);
+    for (const entry of frame.entries) entries.set(targetKey(entry), entry);
     if (frame.more) {
       this.partial = { of: first, entries };
       return 'part';
@@ -94,7 +97,7 @@ export class KillListCopy {
     this.held = entries;
     this.epoch = frame.epoch;
     this.version = frame.version;
-    this.saidAt = now;
+    this.updatedAt = now;
     return isNew ? 'changed' : 'current';
   }
 
@@ -102,10 +105,10 @@ export class KillListCopy {
     if (this.partial !== undefined || this.version < 0) return 'gap';
     if (version <= this.version) return 'known';
     if (from !== this.version) return 'gap';
-    for (const target of lift) this.held.delete(nameOf(target));
-    for (const entry of set) this.held.set(nameOf(entry), entry);
+    for (const target of lift) this.held.delete(targetKey(target));
+    for (const entry of set) this.held.set(targetKey(entry), entry);
     this.version = version;
-    this.saidAt = now;
+    this.updatedAt = now;
     return 'changed';
   }
 
@@ -113,23 +116,26 @@ export class KillListCopy {
     if (this.partial !== undefined) return 'part';
     if (version !== this.version) return 'gap';
     const asOfMs = Date.parse(asOf);
-    // A server that says the same time again has not looked again: the list only got older.
+    // A repeated `asOf` means that the server has not refreshed its list, so the copy is no
+    // fresher.
     if (asOfMs === this.asOfMs) return 'known';
     this.asOfMs = asOfMs;
     this.serverAheadMs = asOfMs + ageMs - now.monotonicMs;
-    this.saidAt = { monotonicMs: now.monotonicMs - ageMs, wallMs: now.wallMs - ageMs };
+    this.updatedAt = { monotonicMs: now.monotonicMs - ageMs, wallMs: now.wallMs - ageMs };
     return 'current';
   }
 
-  /** By the server's clock as far as heartbeats told it, else by the machine's own. */
-  private isInForce({ expiresAt }: KillEntry, nowMs: number, wallMs: number): boolean {
+  /**
+   * Uses the server's clock as estimated from heartbeats, or the local wall clock before the first.
+   */
+  private isActive({ expiresAt }: KillEntry, nowMs: number, wallMs: number): boolean {
     if (expiresAt === undefined) return true;
     const serverMs = this.serverAheadMs === undefined ? wallMs : nowMs + this.serverAheadMs;
     return serverMs < Date.parse(expiresAt);
   }
 }
 
-/** A kind is a word and cannot contain the slash. */
-function nameOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
+/** Unambiguous, because a kind cannot contain a slash. */
+function targetKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
   return `${kind}/${id}`;
 }

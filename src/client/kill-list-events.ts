@@ -1,4 +1,3 @@
-/** Events of the kill list client. */
 import type { KillEntry, KillTarget } from './frames.js';
 
 /** Kill list events, for logging and for reacting to a kill immediately. */

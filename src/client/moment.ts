@@ -4,18 +4,16 @@
  */
 import type { Clock } from '../runtime/time/clock.js';
 
-/** What both clocks said. */
 export interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-/** The moment that is now. */
 export function momentOf(clock: Clock): Moment {
   return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
 }
 
-/** The time between two moments, a sleep included. A clock that was put ahead counts as one. */
+/** Elapsed time, including sleep. A forward jump of the wall clock counts as sleep. */
 export function msBetween(earlier: Moment, later: Moment): number {
   return Math.max(later.monotonicMs - earlier.monotonicMs, later.wallMs - earlier.wallMs);
 }

@@ -18,18 +18,19 @@ interface Row {
   readonly reporter: number;
   readonly instance: string;
   readonly arms: { readonly current: Arm; readonly candidate: Arm };
-  /** The number of outcomes that the server has. */
+  /** The number of outcomes that the server has acknowledged. */
   reported: number;
 }
 
-/** One for each client. */
 export class OutcomeReports {
   private readonly rows = new Map<string, Row>();
   private flushing = Promise.resolve(true);
 
   constructor(
     private readonly calls: ServerCalls,
-    /** Each row gets its own, so one that starts from zero again never replaces an earlier one. */
+    /**
+     * Each row gets its own instance ID, so a row that restarts at zero never replaces an old one.
+     */
     private readonly newInstance: () => string,
     /** Called after each flush that sent something; with undefined if it succeeded. */
     private readonly onResult: (problem: string | undefined) => void,

@@ -15,7 +15,6 @@ const REPORT_MS = 60_000;
 const RETRY_MS = 500;
 const CALL_TIMEOUT_MS = 5_000;
 
-/** Options for `openReleases`. */
 export interface ReleasesOptions extends ServerAccess {
   /** From `followKillList`. A rollback then applies as soon as its kill arrives. */
   readonly killList: { find(kind: string, id: string): unknown };
@@ -79,17 +78,19 @@ export class ReleasesClient implements Releases {
     }
     this.calls = new ServerCalls(options, clock);
     const newInstance = (): string => uuidV7(random, clock.wallMs());
-    this.reports = new OutcomeReports(this.calls, newInstance, (why) => this.note('reports', why));
+    this.reports = new OutcomeReports(this.calls, newInstance, (why) =>
+      this.setProblem('reports', why),
+    );
     this.reporting = repeat(clock, reportMs, () => void this.flush());
     void this.poll();
   }
 
   async ready(): Promise<void> {
     if (this.configs !== undefined) return;
-    const letGo = keepProcessAlive();
+    const allowExit = keepProcessAlive();
     const isReady =
       !this.stop.signal.aborted && (await new Promise((resolve) => this.waiting.push(resolve)));
-    letGo();
+    allowExit();
     if (!isReady) throw new Error('The releases client was closed.');
   }
 
@@ -99,7 +100,10 @@ export class ReleasesClient implements Releases {
     // JavaScript callers pass numeric IDs. Hashing a missing one would put all requests in one arm.
     const id = ['string', 'number', 'bigint'].includes(typeof unit) ? String(unit) : '';
     if (id === '') {
-      this.note(`unit ${release}`, `requests without a unit get the stable value of ${release}`);
+      this.setProblem(
+        `unit ${release}`,
+        `requests without a unit get the stable value of ${release}`,
+      );
       return { release, value: config.current, reason: 'stable' };
     }
     const { kind, run } = config;
@@ -121,7 +125,7 @@ export class ReleasesClient implements Releases {
     // Counting a missing metric as zero would make any candidate look acceptable.
     if (missing === undefined) this.reports.add({ run, reporter, arm }, metrics, outcome);
     else
-      this.note(
+      this.setProblem(
         `release ${release}`,
         `outcomes of ${release} are not counted without a number for ${missing}`,
       );
@@ -166,13 +170,13 @@ export class ReleasesClient implements Releases {
     const why = result.isAway
       ? result.reason
       : `the server returned ${String(result.body['code'])}`;
-    this.note(
+    this.setProblem(
       'configuration',
       isNew || result.status === 304 ? undefined : `the releases cannot be fetched: ${why}`,
     );
   }
 
-  private note(source: string, problem: string | undefined): void {
+  private setProblem(source: string, problem: string | undefined): void {
     if (problem === this.problems.get(source)) return;
     if (problem === undefined) {
       this.problems.delete(source);

@@ -28,7 +28,7 @@ export interface ServerAccess {
   readonly agent?: HttpAgent;
 }
 
-/** JavaScript passes what an environment variable holds that is not set: no address either. */
+/** Accepts undefined, which JavaScript callers pass for an unset variable, and throws for it. */
 export function addressesOf(url: string | readonly string[] | undefined): readonly string[] {
   const urls = typeof url === 'string' ? [url] : (url ?? []);
   const isAddress = (text: unknown): boolean =>
@@ -37,7 +37,7 @@ export function addressesOf(url: string | readonly string[] | undefined): readon
   throw new TypeError('url must be a URL such as https://halos.example');
 }
 
-/** Reads the token as it is now. The promise rejects for a slip in it (`TextError`). */
+/** Each call reads the current token, and rejects with `TextError` if its text is malformed. */
 export function tokenReader({ token }: ServerAccess): () => Promise<string> {
   return async () => {
     const text = await (typeof token === 'function' ? token() : token);

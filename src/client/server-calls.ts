@@ -16,7 +16,6 @@ export interface Answered {
   readonly headers?: IncomingHttpHeaders;
 }
 
-/** Options of one call. */
 export interface CallOptions {
   /** JSON text. */
   readonly body?: string;
@@ -30,7 +29,7 @@ export interface CallOptions {
 }
 
 /** These errors guarantee that nothing was done, unlike `outcome_unknown` or a proxy's error. */
-const UNDONE = new Set([
+const NO_EFFECT_CODES = new Set([
   'overloaded',
   'deadline_exceeded',
   'store_unavailable',
@@ -43,7 +42,7 @@ export function mayBlameToken(status: number): boolean {
   return status === 401 || status === 403 || status === 429;
 }
 
-/** One for each client. Calls never reject. */
+/** Calls never reject. */
 export class ServerCalls {
   /** For requests that carry another credential, such as forward authentication. */
   readonly transport: ServerTransport;
@@ -77,7 +76,7 @@ export class ServerCalls {
       Object.assign(headers, options.headers);
       const withinMs = endMs - clock.monotonicMs();
       return this.transport.send({ method, path, headers, body, withinMs, signal }, (response) =>
-        outcomeOf(response, isAnswer, clock),
+        parseOutcome(response, isAnswer, clock),
       );
     };
     const tried = this.token.last ?? (await this.readToken(endMs));
@@ -102,7 +101,7 @@ export class ServerCalls {
   }
 }
 
-function outcomeOf(
+function parseOutcome(
   { status, headers, text }: ServerResponse,
   isAnswer: CallOptions['isAnswer'],
   clock: Clock,
@@ -114,14 +113,14 @@ function outcomeOf(
     return { isAway: false, status, body, headers };
   }
   const isStoreFull = code === 'store_full';
-  const askedMs = retryAfterMs(headers['retry-after'], clock.wallMs());
+  const retryInMs = retryAfterMs(headers['retry-after'], clock.wallMs());
   return {
     isAway: true,
     status,
     reason: `the server returned ${status}${isStoreFull ? ': its storage is full' : ''}`,
     isStoreFull,
-    isInDoubt: status < 300 || (status >= 500 && !UNDONE.has(String(code))),
-    ...(askedMs === undefined ? {} : { retryAfterMs: askedMs }),
+    isInDoubt: status < 300 || (status >= 500 && !NO_EFFECT_CODES.has(String(code))),
+    ...(retryInMs === undefined ? {} : { retryAfterMs: retryInMs }),
   };
 }
 

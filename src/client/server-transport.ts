@@ -22,7 +22,6 @@ const NOT_CONNECTED = new Set([
   'ENETUNREACH',
 ]);
 
-/** One request. */
 export interface ServerRequest {
   readonly method: string;
   /** Includes the query. */
@@ -54,7 +53,7 @@ export interface Unavailable {
   readonly retryAfterMs?: number;
 }
 
-/** Uses the first URL until it fails, then the next one, and so on in a circle. */
+/** Uses one URL until it fails, then moves to the next, wrapping around. */
 export class ServerTransport {
   private readonly urls: readonly string[];
   private readonly targets: (RequestOptions | undefined)[] = [];

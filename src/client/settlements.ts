@@ -1,4 +1,4 @@
-/** Finds the settlements in buffered batches. They are indexed on demand, since few holds ask. */
+/** Finds settlements in buffered batches. Indexes are built lazily, because few holds need them. */
 import type { BudgetAmount, UsageBatch, UsageRecord } from './usage-batch.js';
 
 type Subject = Pick<BudgetAmount, 'budget' | 'subject'>;

@@ -25,18 +25,17 @@ import type { Random } from '../runtime/random.js';
 
 const PART = /^part-[0-9a-f]{16}$/;
 const SOCKET = 'alive.sock';
-/** What `sun_path` holds beside its final NUL: 104 bytes on macOS, 108 by unix(7) of Linux. */
+/** Size of `sun_path` (104 bytes on macOS, 108 on Linux), minus the final NUL. */
 const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
 
-/** This process's part of the folder. */
 export class SpoolFolder {
-  /** Where files of this process go. */
+  /** This process's subdirectory. */
   readonly own: string;
   private readonly name: string;
   private readonly descriptor: number | undefined;
   private readonly server: Server;
 
-  /** Makes the folder if it is not there. Throws the file system's error. */
+  /** Creates the directory if it is missing. Throws file system errors. */
   constructor(
     private readonly folder: string,
     random: Random,
@@ -44,27 +43,27 @@ export class SpoolFolder {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     this.name = `part-${Buffer.from(random.bytes(8)).toString('hex')}`;
     this.own = join(folder, this.name);
-    // Leaves room for the rest of a socket's address, where there is /proc.
+    // A path through /proc/self/fd keeps the socket address short, however long the folder's is.
     this.descriptor = existsSync('/proc/self/fd') ? openSync(folder, 'r') : undefined;
-    const making = `${this.name}.new`;
+    const stagingName = `${this.name}.new`;
     this.server = createServer((socket) => socket.destroy());
     try {
-      mkdirSync(join(folder, making), { mode: 0o700 });
-      this.listen(making);
-      renameSync(join(folder, making), this.own);
+      mkdirSync(join(folder, stagingName), { mode: 0o700 });
+      this.listen(stagingName);
+      renameSync(join(folder, stagingName), this.own);
     } catch (error) {
-      rmSync(join(folder, making), { recursive: true, force: true });
+      rmSync(join(folder, stagingName), { recursive: true, force: true });
       this.free();
       throw error;
     }
   }
 
-  /** False once something has deleted the socket: other processes then take this one for dead. */
+  /** False once the socket file is deleted, because other processes then treat this one as dead. */
   get isIntact(): boolean {
     return existsSync(process.platform === 'win32' ? this.own : join(this.own, SOCKET));
   }
 
-  /** Moves files of dead processes to its own, as long as there is room; their names. */
+  /** Adopts the files of dead processes while there is capacity, and yields their names. */
   async *takeOver(hasRoom: () => boolean): AsyncGenerator<string> {
     for (const part of readdirSync(this.folder).filter((name) => PART.test(name))) {
       if (!hasRoom()) return;
@@ -72,13 +71,13 @@ export class SpoolFolder {
       const path = join(this.folder, part);
       for (const file of filesIn(path)) {
         if (!hasRoom()) return;
-        if (hasMoved(join(path, file), join(this.own, file))) yield file;
+        if (tryRename(join(path, file), join(this.own, file))) yield file;
       }
       removeEmpty(path);
     }
   }
 
-  /** What is left in it is for whoever comes next. */
+  /** Remaining files are left for the next process to adopt. */
   close(): void {
     this.free();
     removeEmpty(this.own);
@@ -89,21 +88,21 @@ export class SpoolFolder {
     if (this.descriptor !== undefined) closeSync(this.descriptor);
   }
 
-  /** In a cluster, too, the worker itself listens; then it does so when this returns. */
+  /** With `exclusive`, even a cluster worker binds the socket itself, and does so synchronously. */
   private listen(part: string): void {
-    // Why it does not listen is said later only, and is of no use to anybody then.
+    // The error event is asynchronous, so the failure is detected through `listening` instead.
     this.server.on('error', () => undefined);
     this.server.listen({ path: this.address(part), exclusive: true });
     this.server.unref();
     if (this.server.listening) return;
-    // A full disk takes no file either, and says so.
+    // If the cause is a full disk, this throws the more useful error.
     writeFileSync(join(this.folder, part, 'file'), '');
     const reason =
       'does not support Unix sockets, which are needed to detect the processes that use it';
     throw new Error(`The folder ${this.folder} ${reason}.`);
   }
 
-  /** False only when the kernel says that nobody listens. */
+  /** False only if the kernel reports that there is no listener. */
   private isAlive(part: string): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect({ path: this.address(part) });
@@ -123,13 +122,13 @@ export class SpoolFolder {
     const { descriptor, folder } = this;
     const start = descriptor === undefined ? folder : `/proc/self/fd/${descriptor}`;
     const path = `${start}/${part}/${SOCKET}`;
-    // A longer one is cut without a word, and the socket made somewhere else.
+    // A longer path would be silently truncated, and the socket created elsewhere.
     if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return path;
     throw new Error(`The path of the folder ${folder} is too long for a Unix socket.`);
   }
 }
 
-/** None where another process has taken all over. */
+/** Empty if another process has already adopted the files and removed the directory. */
 function filesIn(part: string): string[] {
   try {
     return readdirSync(part).filter((name) => name !== SOCKET);
@@ -138,8 +137,8 @@ function filesIn(part: string): string[] {
   }
 }
 
-/** False: another process took it. */
-function hasMoved(from: string, to: string): boolean {
+/** False if another process adopted the file first. */
+function tryRename(from: string, to: string): boolean {
   try {
     renameSync(from, to);
     return true;

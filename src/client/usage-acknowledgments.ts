@@ -5,11 +5,10 @@
 import type { ServerCalls } from './server-calls.js';
 
 const PER_REQUEST = 32;
-/** As the server accepts them. */
+/** The server's limit per request. */
 const WAITING_MAX = 100;
 const TIMEOUT_MS = 8_000;
 
-/** One for each client. */
 export class UsageAcknowledgments {
   private waiting: string[] = [];
   private readonly closing = new AbortController();

@@ -19,35 +19,34 @@ export interface UsageRecord extends BudgetAmount {
   readonly hold?: string;
 }
 
-/** Mutable until it is sent: then it has its place on disk, if anywhere, and is only removed. */
+/** Mutable until it is first sent. After that, its spool file, if any, is only ever removed. */
 export interface UsageBatch {
   readonly id: string;
-  /** Each as the JSON that is sent. */
+  /** Serialized as JSON. */
   readonly records: string[];
-  /** Of all records together. */
+  /** Total size of the records. */
   bytes: number;
-  /** Since when they are refused as `budget_unknown`, ms since the Unix epoch. */
+  /** When the records were first rejected with `budget_unknown`, in ms since the Unix epoch. */
   readonly refusedSinceMs?: number;
   /** When to send it, on the monotonic clock. */
   dueAtMs: number;
 }
 
-/** As the server takes them. */
+/** The server's limit per batch. */
 export const BATCH_RECORDS_MAX = 1_000;
-/** Half of what the server takes, and below what proxies let through unless told otherwise. */
+/** Half the server's limit, and below the default body limit of proxies. */
 export const BATCH_BYTES_MAX = 512 * 1024;
-/** More than three names of full length, whose characters take up to four bytes each. */
+/** Exceeds three full-length names at four bytes per character. */
 export const RECORD_BYTES_MAX = 8 * 1024;
 
-/** A UUID of version 7, and how often its records were put into a batch of their own since. */
+/** A UUIDv7, with an optional suffix that counts how often its rejected records were requeued. */
 const BATCH_ID = /^([0-9a-f]{8})-([0-9a-f]{4})-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}(?:\.(\d+))?$/;
 
-/** As they are sent and stored. */
 export function bytesOf(records: readonly string[]): number {
   return records.reduce((sum, record) => sum + Buffer.byteLength(record), 0);
 }
 
-/** Files have their batches' ids as names. */
+/** Spool files are named after batch IDs. */
 export function isBatchId(text: string): boolean {
   return BATCH_ID.test(text);
 }
@@ -58,14 +57,14 @@ export function beganAtMs({ id }: UsageBatch): number {
   return Number.parseInt(high + low, 16);
 }
 
-/** How often its records were refused and put into another batch. */
+/** How often the records were rejected and requeued in a new batch. */
 export function timesRefused({ id }: UsageBatch): number {
   return Number(BATCH_ID.exec(id)?.[3] ?? 0);
 }
 
 /**
- * For what was refused of a batch. The id follows from that one's: whoever dies while it puts the
- * records there, and begins again, makes the same batch.
+ * Builds the retry batch for rejected records. Its ID derives from the original's, so a process
+ * that crashes midway and starts over produces the same batch.
  */
 export function refusedPartOf(
   batch: UsageBatch,

@@ -1,4 +1,3 @@
-/** Events and counters about the usage that a gateway reports. */
 import type { UsageRecord } from './usage-batch.js';
 
 /** Reports the outcome of usage records, or why they are not being sent. */

@@ -2,11 +2,11 @@
 import type { Answered } from './server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 
-/** Undefined for what no server could take: it would take its whole batch along. */
+/** Undefined for a record that would make the server reject its whole batch. */
 export function jsonOf(record: UsageRecord): string | undefined {
   try {
     const text = JSON.stringify(record);
-    // What is still an object in JSON may have keys for which the whole body is refused.
+    // A nested object may have keys for which the server rejects the whole body.
     if (hasObject(record) && hasObject(JSON.parse(text))) return undefined;
     return Buffer.byteLength(text) <= RECORD_BYTES_MAX ? text : undefined;
   } catch {
@@ -35,8 +35,8 @@ export function recordErrorsIn({ refused }: Answered['body']): readonly RecordEr
 }
 
 /**
- * `usage_mismatch`: the batch was counted whole, and what is here is what a full disk or a power
- * failure has left of it.
+ * Marks every record as rejected, except for `usage_mismatch`: then the batch was already counted,
+ * and this copy was truncated by a full disk or a power failure.
  */
 export function refusalOfAll(
   { records }: UsageBatch,

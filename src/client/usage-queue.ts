@@ -32,38 +32,39 @@ import {
 import type { UsageCounts, UsageEvent } from './usage-events.js';
 import { isReceipt, jsonOf, recordErrorsIn, refusalOfAll } from './usage-messages.js';
 
-/** How long records wait for others to go with. */
+/** How long a batch stays open for more records. */
 const BATCH_AGE_MS = 1_000;
-/** Longer than a server waits for its store before it says so. */
-const ANSWER_MAX_MS = 8_000;
-/** `budget_unknown`: a new policy has reached every replica by then. */
+/** Longer than the server's own storage timeout. */
+const RESPONSE_TIMEOUT_MS = 8_000;
+/**
+ * How long to retry after `budget_unknown`. A new policy reaches every replica within this time.
+ */
 export const UNKNOWN_MAX_MS = 600_000;
 /** How often a rejected token is read again. */
 const TOKEN_POLL_MS = 1_000;
 const UNKNOWN_PAUSE_MIN_MS = 1_000;
 const UNKNOWN_PAUSE_MAX_MS = 60_000;
-/** The server refuses older usage, and forgets a day later which batches it has counted. */
+/** The server rejects older usage, and drops its record of counted batch IDs a day later. */
 export const AGE_MAX_MS = 7 * 86_400_000;
-/** Nothing of such a batch is counted, and it would be refused again. */
-const REFUSALS = new Set([400, 413, 422]);
+/** Permanent errors: nothing in the batch was counted, and a retry would fail too. */
+const PERMANENT_ERRORS = new Set([400, 413, 422]);
 
-/** Where batches outlive the process. Nothing of it throws. */
+/** Persists batches across process restarts. No method throws. */
 export interface UsageSpool {
-  /** Called with each record that came to the batch, and with all of a new one at once. */
+  /** Called for each record appended to a batch, and once with all records of a retry batch. */
   add(batch: UsageBatch, records: readonly string[]): void;
-  /** Writes again what could not be written, or has been deleted since. */
+  /** Rewrites records that failed to save, or whose files were deleted. */
   catchUp(): void;
   /** The records of the batch that are in memory only. */
   unsaved(batch: UsageBatch): readonly string[];
   remove(batch: UsageBatch): void;
 }
 
-/** What a queue is made of. */
 export interface UsageQueueOptions {
   readonly calls: ServerCalls;
   readonly clock: Clock;
   readonly random: Random;
-  /** Of all waiting records together. */
+  /** Limit on the total size of buffered records. */
   readonly bytesMax: number;
   readonly spool: UsageSpool | undefined;
   readonly onEvent: (event: UsageEvent) => void;
@@ -75,7 +76,6 @@ interface Flush {
   done(): void;
 }
 
-/** One for each client. */
 export class UsageQueue {
   private readonly batches = new Set<UsageBatch>();
   private open: UsageBatch | undefined;
@@ -110,12 +110,12 @@ export class UsageQueue {
     return [...this.batches];
   }
 
-  /** Never throws, whatever a record is. */
+  /** Never throws, even for an invalid record. */
   add(record: UsageRecord): void {
     const text = jsonOf(record);
     if (text === undefined) {
       this.count.refused += 1;
-      this.tell({ type: 'refused', code: 'record_invalid', record });
+      this.emit({ type: 'refused', code: 'record_invalid', record });
       return;
     }
     const bytes = Buffer.byteLength(text);
@@ -131,7 +131,7 @@ export class UsageQueue {
     this.options.spool?.add(batch, [text]);
   }
 
-  /** Batches of a process that is gone, which may have sent them. */
+  /** Enqueues a complete batch, such as one from a dead process, which may already have sent it. */
   take(batch: UsageBatch): void {
     if (batch.records.length === 0) return;
     this.batches.add(batch);
@@ -140,8 +140,8 @@ export class UsageQueue {
   }
 
   /**
-   * Sends all that waits now, and resolves once there was an answer to it, or after that time, with
-   * the number of records that wait.
+   * Sends all buffered batches now. Resolves with the number of records still buffered, once each
+   * batch has a response or the timeout has passed.
    */
   async flush(withinMs: number): Promise<number> {
     await this.drain(new Set(this.batches), withinMs, false);
@@ -157,12 +157,12 @@ export class UsageQueue {
     if (left.size === 0) return Promise.resolve();
     for (const batch of left) batch.dueAtMs = 0;
     this.pausedUntilMs = 0;
-    const letGo = keepProcessAlive();
+    const allowExit = keepProcessAlive();
     return new Promise((resolve) => {
       const done = (): void => {
         this.flushes.delete(flush);
         timer.cancel();
-        letGo();
+        allowExit();
         resolve();
       };
       const flush = { left, endsOnFailure, done };
@@ -172,7 +172,7 @@ export class UsageQueue {
     });
   }
 
-  /** What waits is lost, unless it is on disk. Idempotent. */
+  /** Buffered records are lost unless they are on disk. Idempotent. */
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -188,7 +188,7 @@ export class UsageQueue {
       this.count.waiting -= unsaved.length;
     }
     this.batches.clear();
-    // What was told is heard before whoever waits for this ends the process.
+    // Delivers pending events before the caller can exit the process.
     await new Promise<void>((resolve) => this.options.clock.afterTurn(resolve));
   }
 
@@ -266,16 +266,16 @@ export class UsageQueue {
     const body = `{"batchId":"${batch.id}","records":[${batch.records.join(',')}]}`;
     const outcome = await calls.post('/api/v1/usage', {
       body,
-      withinMs: ANSWER_MAX_MS,
+      withinMs: RESPONSE_TIMEOUT_MS,
       isAnswer: isReceipt,
       signal: controller.signal,
     });
     if (this.isClosed) return;
-    if (outcome.isAway || (outcome.status !== 200 && !REFUSALS.has(outcome.status))) {
+    if (outcome.isAway || (outcome.status !== 200 && !PERMANENT_ERRORS.has(outcome.status))) {
       this.postpone(batch, outcome);
     } else {
       this.pause.ended(Infinity);
-      this.answered(batch, outcome);
+      this.handleResponse(batch, outcome);
     }
   }
 
@@ -297,7 +297,7 @@ export class UsageQueue {
     this.batches.delete(batch);
     this.batches.add(batch);
     const reason = outcome.isAway ? outcome.reason : String(outcome.body['code']);
-    this.tell({ type: 'delayed', status, reason, retryInMs });
+    this.emit({ type: 'delayed', status, reason, retryInMs });
   }
 
   /** Ends the pause early once the token differs from the rejected one. */
@@ -313,30 +313,30 @@ export class UsageQueue {
     }, TOKEN_POLL_MS);
   }
 
-  private answered(batch: UsageBatch, { status, body }: Answered): void {
+  private handleResponse(batch: UsageBatch, { status, body }: Answered): void {
     const { clock, spool } = this.options;
     const refused = status === 200 ? recordErrorsIn(body) : refusalOfAll(batch, body);
     const sinceMs = batch.refusedSinceMs ?? clock.wallMs();
-    const isAwaited = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, refused);
-    const again: string[] = [];
+    const shouldRetry = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, refused);
+    const toRetry: string[] = [];
     let counted = batch.records.length;
     for (const { index, code } of refused) {
       const record = batch.records[index];
       if (record === undefined) continue;
       counted -= 1;
-      if (code === 'budget_unknown' && isAwaited) {
-        again.push(record);
+      if (code === 'budget_unknown' && shouldRetry) {
+        toRetry.push(record);
       } else {
         this.count.refused += 1;
-        this.tell({ type: 'refused', code, record: JSON.parse(record) as UsageRecord });
+        this.emit({ type: 'refused', code, record: JSON.parse(record) as UsageRecord });
       }
     }
     this.count.counted += counted;
-    if (again.length > 0) {
+    if (toRetry.length > 0) {
       const bounds = { backoffMinMs: UNKNOWN_PAUSE_MIN_MS, backoffMaxMs: UNKNOWN_PAUSE_MAX_MS };
       const dueAtMs = clock.monotonicMs() + backoffMs(timesRefused(batch) + 1, bounds);
-      const part = refusedPartOf(batch, again, { refusedAtMs: sinceMs, dueAtMs });
-      // Before the other one goes: a process that dies in between sends both, and each counts once.
+      const part = refusedPartOf(batch, toRetry, { refusedAtMs: sinceMs, dueAtMs });
+      // Saved before the original is removed. After a crash, both are sent and each counts once.
       if (![...this.batches].some(({ id }) => id === part.id)) {
         spool?.add(part, part.records);
         this.take(part);
@@ -345,7 +345,7 @@ export class UsageQueue {
     this.remove(batch);
     if (status === 200) this.acknowledgments.add(batch.id);
     if (!Array.isArray(body['late'])) return;
-    for (const hold of body['late']) this.tell({ type: 'late', hold: String(hold) });
+    for (const hold of body['late']) this.emit({ type: 'late', hold: String(hold) });
   }
 
   /** Records of unknown budgets get half the capacity, so that they crowd out no other usage. */
@@ -369,12 +369,12 @@ export class UsageQueue {
   private lose(records: readonly string[], reason: 'full' | 'too old' | 'closed'): void {
     this.count.lost += records.length;
     for (const record of records) {
-      this.tell({ type: 'lost', reason, record: JSON.parse(record) as UsageRecord });
+      this.emit({ type: 'lost', reason, record: JSON.parse(record) as UsageRecord });
     }
   }
 
-  /** After this turn: what a listener throws, or calls here, meets no half of a change. */
-  private tell(event: UsageEvent): void {
+  /** Deferred, so that a listener that throws or calls back never sees a half-applied change. */
+  private emit(event: UsageEvent): void {
     this.options.clock.afterTurn(() => this.options.onEvent(event));
   }
 }

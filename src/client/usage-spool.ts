@@ -19,34 +19,32 @@ import { bytesOf, isBatchId, type UsageBatch } from './usage-batch.js';
 import type { UsageSpool } from './usage-queue.js';
 
 const SUFFIX = '.jsonl';
-/** Of the files' form; whoever does not know it leaves a file alone. */
+/** File format version. Files with another version are not read or deleted. */
 const VERSION = 1;
 
-/** Codes of a disk, or of a user's part of it, that has no room. */
+/** Disk full, or quota exceeded. */
 const FULL = new Set(['ENOSPC', 'EDQUOT']);
 
-/** How files are read and written. */
 export interface DiskSpoolOptions {
-  /** Where this process and others have their parts. */
+  /** The spool directory, which processes may share. */
   readonly path: string;
   readonly random: Random;
   readonly clock: Clock;
-  /** The disk does not take what it is given; said once until it does again. */
+  /** Called when a write fails, and not again until writes have recovered. */
   readonly onFailure: (reason: string) => void;
 }
 
-/** One for each client with a folder. */
 export class DiskSpool implements UsageSpool {
-  /** The file that was written last: mostly the next record goes there too. */
+  /** The last file written, kept open because the next record usually goes there too. */
   private file: { readonly id: string; readonly descriptor: number } | undefined;
-  /** Waiting batches that are not all on disk, and how many of their first records are. */
-  private readonly behind = new Map<UsageBatch, number>();
+  /** Batches that are not fully on disk, with the number of leading records that are. */
+  private readonly savedCounts = new Map<UsageBatch, number>();
   /** All batches that belong on disk. */
   private readonly batches = new Set<UsageBatch>();
   private isFailing = false;
   private folder: SpoolFolder | undefined;
 
-  /** Throws for a folder that is of no use. One on a full disk may be, later. */
+  /** Throws for an unusable folder, but not for a full disk, which may recover. */
   constructor(private readonly options: DiskSpoolOptions) {
     try {
       this.openFolder();
@@ -60,14 +58,15 @@ export class DiskSpool implements UsageSpool {
     const { file } = this;
     const isIntact = file?.id === batch.id ? isLinked(file.descriptor) : this.folder?.isIntact;
     this.batches.add(batch);
-    if (!this.behind.has(batch)) this.behind.set(batch, batch.records.length - records.length);
+    if (!this.savedCounts.has(batch))
+      this.savedCounts.set(batch, batch.records.length - records.length);
     if (isIntact === false) this.findDeleted();
-    if (this.save(batch)) this.saveBehind();
+    if (this.save(batch)) this.savePending();
   }
 
   catchUp(): void {
     this.findDeleted();
-    this.saveBehind();
+    this.savePending();
   }
 
   /** A temp file cleaner or a deployment may delete files: marks their batches as unsaved. */
@@ -79,7 +78,7 @@ export class DiskSpool implements UsageSpool {
       const path = join(folder.own, batch.id + SUFFIX);
       if (isIntact && existsSync(path)) continue;
       if (this.file?.id === batch.id) this.closeFile();
-      this.behind.set(batch, 0);
+      this.savedCounts.set(batch, 0);
     }
     if (isIntact) return;
     this.folder = undefined;
@@ -95,28 +94,28 @@ export class DiskSpool implements UsageSpool {
     }
   }
 
-  private saveBehind(): void {
-    for (const batch of this.behind.keys()) if (!this.save(batch)) return;
+  private savePending(): void {
+    for (const batch of this.savedCounts.keys()) if (!this.save(batch)) return;
   }
 
   unsaved(batch: UsageBatch): readonly string[] {
-    return batch.records.slice(this.behind.get(batch) ?? batch.records.length);
+    return batch.records.slice(this.savedCounts.get(batch) ?? batch.records.length);
   }
 
   remove(batch: UsageBatch): void {
     const { id } = batch;
-    this.behind.delete(batch);
+    this.savedCounts.delete(batch);
     this.batches.delete(batch);
     if (this.folder === undefined) return;
     try {
       if (this.file?.id === id) this.closeFile();
       rmSync(this.pathOf(id), { force: true });
     } catch {
-      // It is sent again by whoever takes it over, and counts once.
+      // The process that adopts the file resends it, and the server deduplicates it.
     }
   }
 
-  /** Batches of processes that are gone, while there is room for them. */
+  /** Adopts the batches of dead processes while there is capacity. */
   async takeOver(hasRoom: () => boolean, take: (batch: UsageBatch) => void): Promise<void> {
     this.catchUp();
     if (this.folder === undefined) return;
@@ -131,25 +130,25 @@ export class DiskSpool implements UsageSpool {
     this.folder?.close();
   }
 
-  /** Whether all of it is on disk now. Records keep their order, and none is written twice. */
+  /** Returns whether the whole batch is on disk. Preserves order and writes no record twice. */
   private save(batch: UsageBatch): boolean {
     const { records } = batch;
-    let saved = this.behind.get(batch) ?? records.length;
-    const onWhole = (lines: number): void => {
+    let saved = this.savedCounts.get(batch) ?? records.length;
+    const onWritten = (lines: number): void => {
       saved += lines;
     };
     try {
       const descriptor = this.descriptorOf(batch);
-      // One record first: a disk that is still full must not cost a whole batch each time.
-      if (this.isFailing) write(descriptor, records.slice(saved, saved + 1), onWhole);
-      write(descriptor, records.slice(saved), onWhole);
+      // Probes with one record, so that a disk that is still full does not cost a whole batch.
+      if (this.isFailing) write(descriptor, records.slice(saved, saved + 1), onWritten);
+      write(descriptor, records.slice(saved), onWritten);
     } catch (error) {
-      this.behind.set(batch, saved);
+      this.savedCounts.set(batch, saved);
       this.fail(error);
       return false;
     }
-    this.behind.delete(batch);
-    if (this.behind.size === 0) this.isFailing = false;
+    this.savedCounts.delete(batch);
+    if (this.savedCounts.size === 0) this.isFailing = false;
     return true;
   }
 
@@ -205,24 +204,24 @@ export class DiskSpool implements UsageSpool {
 }
 
 /**
- * A disk that is nearly full takes a part, and refuses the rest. Line ends come first, so that what
- * was torn ends there. `onWhole` hears how many lines were written whole, also where it throws.
+ * A nearly full disk may accept only part of a write. Each line starts with a newline, which
+ * terminates any torn line before it. `onWritten` gets the number of complete lines, even on error.
  */
 function write(
   descriptor: number,
   lines: readonly string[],
-  onWhole?: (lines: number) => void,
+  onWritten?: (lines: number) => void,
 ): void {
   const bytes = Buffer.from(lines.map((line) => `\n${line}`).join(''));
   let at = 0;
   try {
     while (at < bytes.length) at += writeSync(descriptor, bytes, at);
   } catch (error) {
-    // A line is whole if the next one begins no later than where the writing stopped.
-    onWhole?.(bytes.toString('latin1', 1, at + 1).split('\n').length - 1);
+    // A line is complete if the next one starts at or before the offset where the write stopped.
+    onWritten?.(bytes.toString('latin1', 1, at + 1).split('\n').length - 1);
     throw error;
   }
-  onWhole?.(lines.length);
+  onWritten?.(lines.length);
 }
 
 function isLinked(descriptor: number): boolean {

@@ -1,6 +1,5 @@
 /** Hints that tell a CLI user what to do about an error response. */
 
-/** What advice may name. */
 export interface AdviceFacts {
   readonly tokenFile: string;
   readonly tokenOption: string;
@@ -22,8 +21,8 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
 ]);
 
 /**
- * What to do about a problem, by its code; undefined where the server's own detail says more. It
- * takes the place of the detail, which for these codes repeats the title.
+ * The hint for an error code; undefined if the server's detail is more useful. A hint replaces the
+ * detail, which for these codes only repeats the title.
  */
 export function problemAdvice(
   code: string | undefined,
@@ -38,7 +37,7 @@ export function problemAdvice(
   return ADVICE.get(code);
 }
 
-/** What to do when a connection failed for this reason of the system's, or ''. */
+/** A message suffix for a connection error code, or ''. */
 export function connectionAdvice(reason: string): string {
   if (reason === 'ERR_SSL_WRONG_VERSION_NUMBER') return ': the server uses http, not https';
   if (reason === 'ECONNREFUSED') return ': is a server running there? Specify another with --url';

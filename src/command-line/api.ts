@@ -7,7 +7,7 @@ import { systemClock } from '../runtime/time/clock.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
 import { readText, whyUnreadable } from './private-file.js';
 
-/** A server that answered with a problem (RFC 9457), or did not answer. */
+/** The server returned a problem (RFC 9457), or did not respond. */
 export class ApiError extends Error {
   constructor(
     message: string,
@@ -23,41 +23,38 @@ export class ApiError extends Error {
   }
 }
 
-/** How to reach a server. */
 export interface ApiOptions {
   readonly url: string;
   readonly tokenFile: string;
-  /** The variable of the environment that names it, if one does. */
+  /** The environment variable that set `tokenFile`, if any. */
   readonly tokenVariable?: string;
-  /** The option that names it, unless that is `--token-file`. */
+  /** The option that sets `tokenFile`. Default: `--token-file`. */
   readonly tokenOption?: string;
-  /** See `unusedProxy`: said where there is no answer. */
+  /** A hint about an ignored proxy variable, appended to connection errors. */
   readonly unusedProxy?: string;
 }
 
-/** A person waits; anything longer than a server's own deadlines is a lost answer. */
-const ANSWER_TIMEOUT_MS = 15_000;
+/** Longer than the server's own deadlines, so the response must be lost by then. */
+const RESPONSE_TIMEOUT_MS = 15_000;
 
-/** What a request has beside method and path. */
-interface Extra {
+interface RequestParts {
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** One server and the token for it. */
 export class Api {
   private constructor(
-    /** Without a slash at its end. */
+    /** Without a trailing slash. */
     readonly url: string,
     readonly token: string,
     /** Where the token was read from, for messages. */
     readonly tokenFile: string,
     private readonly unusedProxy: string,
-    /** What names another token, for messages. */
+    /** The option that selects another token file, for messages. */
     readonly tokenOption: string,
   ) {}
 
-  /** Reads the token; throws `ApiError` when there is none to read. */
+  /** Throws `ApiError` if the token cannot be read. */
   static async open(options: ApiOptions): Promise<Api> {
     const { url, tokenFile, tokenVariable, unusedProxy = '' } = options;
     const { tokenOption = '--token-file' } = options;
@@ -71,7 +68,7 @@ export class Api {
           `file with ${tokenOption}`,
       );
     }
-    // What cannot stand in a header is not a token; fetch would say so in words about characters.
+    // Checked here because `fetch` reports an invalid header value with a confusing message.
     if (!/^[\x21-\x7e]+$/.test(token)) throw new ApiError(`${tokenFile} contains no token`);
     return new Api(url.replace(/\/+$/, ''), token, tokenFile, unusedProxy, tokenOption);
   }
@@ -93,34 +90,32 @@ export class Api {
     return this.call('POST', path, { body: form.toString(), headers });
   }
 
-  /** Reads; returns the parsed answer. Throws `ApiError`. */
+  /** Returns the parsed response. Throws `ApiError`. */
   get(path: string): Promise<unknown> {
     return this.call('GET', path, {});
   }
 
-  /** Changes something, under an `Idempotency-Key` of its own. Throws `ApiError`. */
+  /** Like `put` and `delete`, sends a new `Idempotency-Key`. Throws `ApiError`. */
   post(path: string, body: Readonly<Record<string, unknown>>): Promise<unknown> {
-    return this.change('POST', path, body);
+    return this.mutate('POST', path, body);
   }
 
-  /** As `post`. */
   put(path: string, body: Readonly<Record<string, unknown>>): Promise<unknown> {
-    return this.change('PUT', path, body);
+    return this.mutate('PUT', path, body);
   }
 
-  /** As `post`, without a body. */
   delete(path: string): Promise<unknown> {
-    return this.change('DELETE', path);
+    return this.mutate('DELETE', path);
   }
 
-  /** Reads what may be too long to hold: piece by piece. Throws `ApiError`, also on the way. */
+  /** Yields a large response in chunks. Throws `ApiError`, also partway through. */
   async *stream(path: string): AsyncGenerator<Buffer> {
-    const answer = await this.fetched('GET', path, {}, async (response) => {
-      if (!response.ok) readAnswer(response, await response.text(), this);
+    const response = await this.request('GET', path, {}, async (response) => {
+      if (!response.ok) parseResponse(response, await response.text(), this);
       return response;
     });
     try {
-      for await (const piece of answer.body ?? []) yield Buffer.from(piece as Uint8Array);
+      for await (const chunk of response.body ?? []) yield Buffer.from(chunk as Uint8Array);
     } catch (error) {
       const reason = reasonOf(error);
       throw new ApiError(`the response from ${this.url} was truncated: ${reason}`, {
@@ -129,7 +124,7 @@ export class Api {
     }
   }
 
-  private change(
+  private mutate(
     method: string,
     path: string,
     body?: Readonly<Record<string, unknown>>,
@@ -142,30 +137,30 @@ export class Api {
     });
   }
 
-  private call(method: string, path: string, extra: Extra): Promise<unknown> {
-    return this.fetched(method, path, extra, async (answer) =>
-      readAnswer(answer, await answer.text(), this),
+  private call(method: string, path: string, extra: RequestParts): Promise<unknown> {
+    return this.request(method, path, extra, async (response) =>
+      parseResponse(response, await response.text(), this),
     );
   }
 
-  /** What `read` makes of the answer, as long as that comes in time. */
-  private async fetched<T>(
+  /** The timeout covers both the request and `read`. */
+  private async request<T>(
     method: string,
     path: string,
-    extra: Extra,
-    read: (answer: Response) => Promise<T>,
+    extra: RequestParts,
+    read: (response: Response) => Promise<T>,
   ): Promise<T> {
     const abort = new AbortController();
-    const timer = systemClock.schedule(() => abort.abort(), ANSWER_TIMEOUT_MS);
+    const timer = systemClock.schedule(() => abort.abort(), RESPONSE_TIMEOUT_MS);
     try {
-      const answer = await fetch(this.url + path, {
+      const response = await fetch(this.url + path, {
         method,
         redirect: 'error',
         signal: abort.signal,
         headers: { ...extra.headers, ...(this.token && { authorization: `Bearer ${this.token}` }) },
         ...(extra.body === undefined ? {} : { body: extra.body }),
       });
-      return await read(answer);
+      return await read(response);
     } catch (error) {
       if (error instanceof ApiError) throw error;
       const reason = reasonOf(error);
@@ -178,28 +173,28 @@ export class Api {
   }
 }
 
-/** The value of an answer, or its problem as an `ApiError`. */
-function readAnswer(answer: Response, text: string, from: Api): unknown {
+/** Returns the parsed body, or throws the error response as an `ApiError`. */
+function parseResponse(response: Response, text: string, from: Api): unknown {
   const value = parseJson(text);
-  if (answer.ok) {
+  if (response.ok) {
     if (value === undefined) throw notHalos(from, 'a non-JSON response');
     return value;
   }
   const problem = isRecord(value) ? value : {};
   const title = textOf(problem['title'] ?? problem['error_description']);
-  if (title === undefined) throw notHalos(from, `status ${answer.status}`);
+  if (title === undefined) throw notHalos(from, `status ${response.status}`);
   const code = textOf(problem['code']);
   const more = problemAdvice(code, from) ?? textOf(problem['detail']);
   const requestId = textOf(problem['requestId']);
   throw new ApiError(more === undefined || more === title ? title : `${title}: ${more}`, {
-    status: answer.status,
+    status: response.status,
     retryable: problem['retryable'] === true,
     ...(code === undefined ? {} : { code }),
     ...(requestId === undefined ? {} : { requestId }),
   });
 }
 
-/** Something answered that does not speak as the API does: mostly the address is another's. */
+/** For a response that is not in the API's format, which usually means a wrong URL. */
 function notHalos({ url }: Api, what: string): ApiError {
   return new ApiError(`${what} from ${url}: is this a Halos server? Specify another with --url`);
 }
@@ -212,15 +207,14 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** A field that should be text, or undefined. */
 export function textOf(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** Why a connection failed, as the system calls it; the library's own message says less. */
+/** Prefers the system error code, because the message of `fetch` is generic. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
-  if (error.name === 'AbortError') return `timed out after ${ANSWER_TIMEOUT_MS / 1000} s`;
+  if (error.name === 'AbortError') return `timed out after ${RESPONSE_TIMEOUT_MS / 1000} s`;
   const { cause } = error;
   if (cause instanceof Error) return 'code' in cause ? String(cause.code) : cause.message;
   return error.message;

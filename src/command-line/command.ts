@@ -4,48 +4,46 @@ import type { Api } from './api.js';
 import type { Console } from './console.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 
-/** What a command found: the value for `--json`, and the text for people. */
+/** A command's result: `value` for `--json`, and `text` for human-readable output. */
 export interface CommandOutput {
   readonly value: unknown;
   readonly text: string;
-  /** It was asked, and the answer is not what was hoped for: the command ends with 1. */
+  /** The command ran but its result is negative, so it exits with code 1. */
   readonly hasFailed?: boolean;
 }
 
-/** One use of a command, with its words and its own options. */
+/** One invocation: its positional arguments and its own options. */
 export interface Call {
   readonly words: readonly string[];
   readonly given: GivenOptions<string>;
 }
 
-/** Thrown where a command writes on and on, and nobody reads any more: it ends, and is done. */
+/** Thrown when the reader of a long output has gone. The command ends successfully. */
 export class OutputClosed extends Error {}
 
-/** Where a command writes that tells more than one thing. */
+/** For commands that write output incrementally. */
 export interface Output {
   readonly isJson: boolean;
   err(text: string): void;
-  /** Writes a result as it is; resolves when more may be written. Rejects with `OutputClosed`. */
+  /** Writes text verbatim, with backpressure. Rejects with `OutputClosed`. */
   write(text: string): Promise<void>;
-  /** Asks a person; absent where nobody can answer. */
+  /** Prompts the user. Absent if the session is not interactive. */
   readonly confirm?: Console['confirm'];
   /** Whether progress may be shown. */
   readonly isTerminal: boolean;
 }
 
-/** A command: what to write, what it says of itself, and what it does. */
 export interface CommandSpec {
   readonly usage: string;
   readonly description: string;
   readonly options?: ReadonlyArray<OptionSpec<string>>;
   readonly isDefault?: boolean;
-  /** What --token-file is, where it is no admin token. */
+  /** Help text for --token-file, if the command does not take an admin token. */
   readonly tokenHelp?: string;
-  /** Checks the words and options first; what it returns is then done. */
+  /** Validates the arguments and options, and returns the action to run. */
   readonly prepare: (call: Call) => ServerCommand | Offline;
 }
 
-/** What a command asks a server. */
 export type ServerCommand = (api: Api, output: Output) => Promise<CommandOutput | undefined>;
 
 /** A command that needs no token file. It may call public routes at `serverUrl()`. */

@@ -6,38 +6,36 @@ import type { Command } from 'commander';
 import { eastAsianWidth } from 'get-east-asian-width';
 import { EXIT_DONE, EXIT_FAILED } from './exit-codes.js';
 
-/** Where a command's words go: results to `out`, everything else to `err`. Tests pass their own. */
+/** Results go to `out`, everything else to `err`. Tests pass their own implementation. */
 export interface Console {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Writes text as it is, line ends included. */
+  /** Writes text verbatim, without adding a newline. */
   out(text: string): void;
   err(text: string): void;
-  /** Whether `err` is a terminal: progress is shown nowhere else. Default: it is not. */
+  /** Whether `err` is a terminal, the only place where progress is shown. Default: false. */
   readonly isTerminal?: boolean;
-  /** Asks a person; there only where one can answer, at a terminal. */
+  /** Prompts the user. Present only at a terminal. */
   readonly confirm?: (question: string) => Promise<boolean>;
-  /** Resolves when more may be written to `out`: with false when nobody reads it any more. */
+  /** Resolves when `out` has drained, or with false if its reader has gone. */
   readonly taken?: () => Promise<boolean>;
 }
 
-/** A column of a table: its heading, and what stands in it. */
 export interface Column<Row> {
   readonly heading: string;
   readonly value: (row: Row) => string;
 }
 
-/** What a write meets whose reader has left: a pipe's, a terminal's, a socket's. */
-const READER_LEFT = new Set(['EPIPE', 'EIO', 'ECONNRESET']);
+/** Write errors of a pipe, terminal or socket whose reader has gone. */
+const READER_CLOSED_CODES = new Set(['EPIPE', 'EIO', 'ECONNRESET']);
 
 /**
- * The console of this process. Readers may leave, as `head` does: the command goes on and ends with
- * its own exit code, which may be all that is asked of it. Results that are lost in another way,
- * as on a full disk, are a failure.
+ * If the reader closes stdout, as `head` does, the command continues and keeps its exit code, which
+ * may be all that the caller wants. Any other write error, such as a full disk, is a failure.
  */
 export function processConsole(): Console {
   let taken = Promise.resolve(true);
   process.stdout.on('error', ({ code = 'unknown' }: NodeJS.ErrnoException) => {
-    if (READER_LEFT.has(code)) return;
+    if (READER_CLOSED_CODES.has(code)) return;
     process.stderr.write(`Cannot write the output: ${code}.\n`);
     process.once('exit', (exitCode) => {
       if (exitCode === EXIT_DONE) process.exitCode = EXIT_FAILED;
@@ -58,20 +56,20 @@ export function processConsole(): Console {
   };
 }
 
-/** Whatever is no yes is a no, the end of the input included. */
+/** Anything but "y" or "yes" means no, including end of input. */
 async function confirm(question: string): Promise<boolean> {
   process.stderr.write(`${question} [y/N] `);
   const lines = createInterface({ input: process.stdin, terminal: false });
   const answer = await Promise.race([once(lines, 'line'), once(lines, 'close')]);
   lines.close();
-  // A terminal that is read keeps the process alive.
+  // Reading from a terminal keeps the process alive.
   process.stdin.unref();
   return /^\s*y(es)?\s*$/i.test(String(answer[0] ?? ''));
 }
 
 /**
- * Settings of every command: it ends by an exception instead of the process, writes to `console`,
- * and never repeats the user and password of a URL that was given where none belongs.
+ * Makes the command throw instead of exiting, write to `console`, and redact the credentials of
+ * URLs in its error messages.
  */
 export function applyConsole(command: Command, console: Console): Command {
   return command
@@ -83,14 +81,14 @@ export function applyConsole(command: Command, console: Console): Command {
     .showHelpAfterError('(run with --help for usage)');
 }
 
-/** Text in which no URL has a user or a password. */
+/** Redacts the user and password of every URL. */
 export function withoutCredentials(text: string): string {
   return text.replaceAll(/:\/\/[^\s/]*@/g, '://…@');
 }
 
 const GAP = '  ';
 
-/** A table for people: headings, then a line per row, columns as wide as their widest value. */
+/** Each column is as wide as its widest value. */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
   const lines = [
     columns.map((column) => column.heading),
@@ -100,7 +98,7 @@ export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readon
   return lines.map((line) => `${alignLine(line, widths)}\n`).join('');
 }
 
-/** Names and values in two columns, for one thing. */
+/** A two-column list of names and values. */
 export function factsText(facts: ReadonlyArray<readonly [name: string, value: string]>): string {
   const widest = Math.max(...facts.map(([name]) => width(name)));
   return facts
@@ -108,7 +106,7 @@ export function factsText(facts: ReadonlyArray<readonly [name: string, value: st
     .join('');
 }
 
-/** Text of a server without what could steer a terminal. */
+/** Replaces control and format characters, so that server text cannot control the terminal. */
 export function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
 }
@@ -120,10 +118,10 @@ function alignLine(cells: readonly string[], widths: readonly number[]): string 
     .trimEnd();
 }
 
-/** An accent that stands on the letter before it takes no cell of its own. */
+/** Combining marks occupy no terminal cell. */
 const COMBINING = /\p{M}/u;
 
-/** Cells that a terminal takes for it: two for each Chinese character, and for an emoji. */
+/** Width in terminal cells. CJK characters and emoji take two. */
 function width(text: string | undefined): number {
   let cells = 0;
   for (const character of text ?? '') {
@@ -132,7 +130,7 @@ function width(text: string | undefined): number {
   return cells;
 }
 
-/** A column of minutes, from times of RFC 3339 in UTC, as the API has them. */
+/** Shows the API's RFC 3339 UTC timestamps to the minute. */
 export function timeColumn<Row>(
   heading: string,
   timeOf: (row: Row) => string | undefined,

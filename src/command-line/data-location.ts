@@ -8,21 +8,20 @@ import { UsageError } from './exit-codes.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parsePath } from './option-values.js';
 
-/** What a server makes by itself in its data directory. */
+/** The key file that a server generates in its data directory. */
 export const SIGNING_KEY_NAME = 'signing-key.pem';
-/** In the data directory, or behind the name of the signing key's file. */
+/** A file in the data directory or, with PostgreSQL, a suffix of the signing key's path. */
 export const CHECKPOINTS_NAME = 'published-checkpoints.json';
 
 const GROUP = 'Without a server:';
 
-/** What says that no server is asked, and where the data is. */
+/** Options that select direct storage access instead of a server. */
 export const DATA_OPTIONS = [
   { name: 'data-dir', value: 'DIR', group: GROUP, help: 'Data directory of a stopped server' },
   { name: 'database-url-file', value: 'FILE', group: GROUP, help: 'File with the PostgreSQL URL' },
   { name: 'database-insecure-tls', group: GROUP, help: 'Same as for `halo-server serve`' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** With what the server signs. */
 export const KEY_OPTION = {
   name: 'signing-key-file',
   value: 'FILE',
@@ -30,26 +29,24 @@ export const KEY_OPTION = {
   help: 'Same as for `halo-server serve`',
 } as const satisfies OptionSpec<string>;
 
-/** What a command needs that decides and records. */
+/** For commands that evaluate policy and write audit records without a server. */
 export const ONE_SHOT_OPTIONS = [
   ...DATA_OPTIONS,
   KEY_OPTION,
   { name: 'policy-dir', value: 'DIR', group: GROUP, help: 'Same as for `halo-server serve`' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** Where the data is. */
 export type DataLocation =
   | { readonly dataDir: string }
   | { readonly urlFile: string; readonly insecureTls: boolean };
 
-/** Where a one-shot command works. */
 export interface OneShotLocation {
   readonly where: DataLocation;
   readonly signingKeyFile: string;
   readonly policyDir: string | undefined;
 }
 
-/** Undefined when a server is to be asked. Throws `UsageError` for two places. */
+/** Undefined if the command should call a server. Throws `UsageError` for two locations. */
 export function dataLocation(given: GivenOptions<string>): DataLocation | undefined {
   const [dataDir, urlFile] = [givenPath(given, 'data-dir'), givenPath(given, 'database-url-file')];
   if (urlFile === undefined) return dataDir === undefined ? undefined : { dataDir };
@@ -57,7 +54,7 @@ export function dataLocation(given: GivenOptions<string>): DataLocation | undefi
   return { urlFile, insecureTls: given.on('database-insecure-tls') };
 }
 
-/** Undefined when a server is to be asked. Throws `UsageError` for options that do not fit. */
+/** Undefined if the command should call a server. Throws `UsageError` for conflicting options. */
 export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | undefined {
   const where = dataLocation(given);
   const keyFile = givenPath(given, 'signing-key-file');
@@ -71,31 +68,30 @@ export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | 
   return { where, signingKeyFile, policyDir };
 }
 
-/** Where a server on that data has its key unless it is told otherwise. */
+/** The server's default signing key path. PostgreSQL has no default. */
 export function keyFileIn(where: DataLocation): string | undefined {
   return 'dataDir' in where ? join(where.dataDir, SIGNING_KEY_NAME) : undefined;
 }
 
-/** A path that was given, or undefined. */
 export function givenPath(given: GivenOptions<string>, name: string): string | undefined {
   const text = given.text(name);
   return text === undefined ? undefined : parsePath(`--${name}`, text);
 }
 
-/** Where a server on that data remembers what it published unless it is told otherwise. */
+/** The server's default path for its record of published checkpoints. */
 export function checkpointFileOf(where: DataLocation, signingKeyFile: string): string {
   return 'dataDir' in where
     ? join(where.dataDir, CHECKPOINTS_NAME)
     : `${signingKeyFile}.${CHECKPOINTS_NAME}`;
 }
 
-/** With what an export is ended: a key, and where it is remembered what was published. */
+/** The files needed to end an export with a signed checkpoint. */
 export interface AuditKey {
   readonly signingKeyFile: string;
   readonly checkpointFile: string;
 }
 
-/** The key that was named, or that of the data directory; undefined where none is at hand. */
+/** The specified key, or else the data directory's. Undefined if there is neither. */
 export function auditKey(where: DataLocation, given: GivenOptions<string>): AuditKey | undefined {
   const own = keyFileIn(where);
   const named = givenPath(given, 'signing-key-file');

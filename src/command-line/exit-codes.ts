@@ -1,17 +1,15 @@
 /** Exit codes for scripts and orchestrators, listed in `docs/operations/troubleshooting.md`. */
 import { CodedError } from '../runtime/failure.js';
 
-/** It was done. */
 export const EXIT_DONE = 0;
-/** It was tried and did not work; the message says why. */
+/** The operation was attempted and failed. */
 export const EXIT_FAILED = 1;
-/** The command line or the environment is wrong; nothing was tried. */
+/** The command line or environment is invalid, so nothing was attempted. */
 export const EXIT_USAGE = 2;
-/** Refused to protect data: schema mismatch, data directory held, a chain that does not verify. */
+/** Stopped to protect data: schema mismatch, locked data directory or failed audit verification. */
 export const EXIT_REFUSED = 3;
 
-/** Codes that mean "refused to protect data", not "did not work". */
-const REFUSALS = new Set([
+const DATA_PROTECTION_CODES = new Set([
   'directory_held',
   'damaged',
   'incompatible',
@@ -22,18 +20,17 @@ const REFUSALS = new Set([
   'database_unsuitable',
 ]);
 
-/** How a process ends whose work was ended by this error. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof UsageError) return EXIT_USAGE;
   if (!(error instanceof CodedError)) return EXIT_FAILED;
-  // Options that contradict each other only together with what was found, such as the cores.
+  // Options that conflict only given what is detected at runtime, such as the core count.
   if (error.code === 'usage') return EXIT_USAGE;
-  return REFUSALS.has(error.code) ? EXIT_REFUSED : EXIT_FAILED;
+  return DATA_PROTECTION_CODES.has(error.code) ? EXIT_REFUSED : EXIT_FAILED;
 }
 
 /**
- * Thrown for a wrong command line; ends the process with `EXIT_USAGE`. The message never repeats a
- * received value that could be a secret (a URL with a password where a file name belongs).
+ * An invalid command line; exits with `EXIT_USAGE`. The message never repeats a value that could be
+ * a secret, such as a URL with a password given in place of a file name.
  */
 export class UsageError extends Error {
   constructor(message: string) {

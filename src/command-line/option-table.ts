@@ -9,20 +9,19 @@ import { UsageError } from './exit-codes.js';
 export interface OptionSpec<Name extends string> {
   /** As on the command line, without the dashes. */
   readonly name: Name;
-  /** One letter that stands for it too. */
+  /** The single-letter alias. */
   readonly letter?: string;
-  /** What stands for the value in the help, such as `HOST:PORT`. */
+  /** The value's placeholder in the help, such as `HOST:PORT`. */
   readonly value?: string;
   readonly help: string;
-  /** May come several times: its text has a line for each. */
+  /** May be repeated. The values are joined with newlines. */
   readonly repeats?: boolean;
-  /** Heading in the help under which it stands. */
+  /** The heading under which the help lists the option. */
   readonly group?: string;
 }
 
-/** What a command was given: the command line first, the environment where that is silent. */
+/** Option values from the command line, falling back to the environment. */
 export interface GivenOptions<Name extends string> {
-  /** The value of an option, or undefined when it was not given. */
   text(name: Name): string | undefined;
   /** Whether a switch is on. */
   on(name: Name): boolean;
@@ -30,12 +29,10 @@ export interface GivenOptions<Name extends string> {
   origin(name: Name): string;
 }
 
-/** The environment variable that stands in for an option. */
 export function environmentName(name: string): string {
   return `HALO_${name.replaceAll('-', '_').toUpperCase()}`;
 }
 
-/** Declares the options on a command, in the order of the table. */
 export function declareOptions<Name extends string>(
   command: Command,
   specs: ReadonlyArray<OptionSpec<Name>>,
@@ -48,8 +45,8 @@ export function declareOptions<Name extends string>(
 }
 
 /**
- * Gathers what was given from a parsed command and the environment. Throws `UsageError` for a
- * switch in the environment that is neither true nor false. An empty variable counts as not set.
+ * Throws `UsageError` if a switch's environment variable is neither true nor false. An empty
+ * variable counts as unset.
  */
 export function gatherOptions<Name extends string>(
   command: Command,

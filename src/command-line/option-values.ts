@@ -9,11 +9,10 @@ import type { Clock } from '../runtime/time/clock.js';
 import { instantMs, isInstant } from '../runtime/time/instant.js';
 import { UsageError } from './exit-codes.js';
 
-/** Where to listen. */
 export interface ListenAddress {
-  /** An address or a host name, IPv6 without its brackets. */
+  /** An IP address or host name. IPv6 has no brackets. */
   readonly host: string;
-  /** 0 means a free one. */
+  /** 0 selects a free port. */
   readonly port: number;
 }
 
@@ -41,7 +40,7 @@ export function parseListenAddress(origin: string, text: string): ListenAddress 
   return { host, port };
 }
 
-/** Whether only this machine can reach the host; IPv6 with or without its brackets. */
+/** Accepts IPv6 with or without brackets. */
 export function isLoopback(host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1');
   if (name === 'localhost' || name.endsWith('.localhost')) return true;
@@ -56,7 +55,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Reads `500ms`, `15s`, `2m`, `1h` or `7d` as milliseconds; a number without a unit is refused. */
+/** Parses `500ms`, `15s`, `2m`, `1h` or `7d` into milliseconds. The unit is required. */
 export function parseDurationMs(
   origin: string,
   text: string,
@@ -76,12 +75,12 @@ export function parseDurationMs(
   return ms;
 }
 
-/** Longer ago there was no evidence. */
+/** 100 years: older than any audit record. */
 const AGO_BOUNDS = { minMs: 0, maxMs: 100 * 365 * 24 * 3_600_000 };
 
 /**
- * Reads a moment as ms since the Unix epoch: a time with its offset, a day (in UTC, as everything
- * is shown), or how long ago it was.
+ * Parses a timestamp with an offset, a date (UTC, like all output) or an age such as `7d` into ms
+ * since the Unix epoch.
  */
 export function parseMomentMs(origin: string, text: string, clock: Pick<Clock, 'wallMs'>): number {
   if (/^\d+[a-z]+$/.test(text)) return clock.wallMs() - parseDurationMs(origin, text, AGO_BOUNDS);
@@ -99,7 +98,7 @@ export function formatDuration(ms: number): string {
   return `${ms}ms`;
 }
 
-/** Reads a whole number within bounds, both included. */
+/** The bounds are inclusive. */
 export function parseWholeNumber(
   origin: string,
   text: string,
@@ -112,10 +111,10 @@ export function parseWholeNumber(
   return value;
 }
 
-/** More than a proxy configuration names; a bound on what every request is compared with. */
+/** Ample for a proxy configuration, and bounds the comparisons per request. */
 const NETWORKS_MAX = 256;
 
-/** Reads `10.0.0.0/8,fd00::/8`; an address alone is a network of one. Returns them normalised. */
+/** Parses and normalizes `10.0.0.0/8,fd00::/8`. A bare address is a single-host network. */
 export function parseNetworks(origin: string, text: string): readonly string[] {
   const parts = text.split(',').map((part) => part.trim());
   if (parts.length > NETWORKS_MAX) {
@@ -135,13 +134,12 @@ function readNetwork(text: string): string | undefined {
     return `${ipaddr.IPv4.networkAddressFromCIDR(`${address}/${bits}`).toString()}/${Number(bits)}`;
   }
   const [address = '', bits = '128', ...rest] = text.split('/');
-  const sound = rest.length === 0 && /^\d{1,3}$/.test(bits) && Number(bits) <= 128;
-  if (!sound || !address.includes(':') || !ipaddr.IPv6.isValid(address)) return undefined;
+  const isWellFormed = rest.length === 0 && /^\d{1,3}$/.test(bits) && Number(bits) <= 128;
+  if (!isWellFormed || !address.includes(':') || !ipaddr.IPv6.isValid(address)) return undefined;
   if (address.includes('%')) return undefined;
   return `${ipaddr.IPv6.networkAddressFromCIDR(`${address}/${bits}`).toString()}/${Number(bits)}`;
 }
 
-/** Reads one of a few words. */
 export function parseChoice<Choice extends string>(
   origin: string,
   text: string,
@@ -152,10 +150,7 @@ export function parseChoice<Choice extends string>(
   throw new UsageError(`${origin} must be one of ${choices.join(', ')}`);
 }
 
-/**
- * Reads the name of a file or folder. A URL in its place is refused without repeating it: whoever
- * writes one there has just put a password into the process table.
- */
+/** Rejects a URL without repeating it, because it may contain a password. */
 export function parsePath(origin: string, text: string): string {
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) {
     throw new UsageError(

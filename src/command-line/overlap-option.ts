@@ -2,17 +2,16 @@
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parseDurationMs } from './option-values.js';
 
-/** As the API bounds it: an old credential or token may go on working for an hour at most. */
+/** The API's limit. */
 const OVERLAP_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
 
-/** The option as a command declares it. */
 export const OVERLAP: OptionSpec<string> = {
   name: 'overlap',
   value: 'DURATION',
   help: 'How long the old secret stays valid, 0s to 1h',
 };
 
-/** What was given, in seconds; undefined leaves it to the server. Throws `UsageError`. */
+/** Undefined selects the server's default. Throws `UsageError`. */
 export function overlapSeconds(given: GivenOptions<string>): number | undefined {
   const text = given.text('overlap');
   return text === undefined ? undefined : parseDurationMs('--overlap', text, OVERLAP_BOUNDS) / 1000;

@@ -6,23 +6,22 @@ import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parseWholeNumber } from './option-values.js';
 import { type Received, type ResponseSchema, readAs, unexpectedResponse } from './read-response.js';
 
-/** A person reads a page; a script asks for as many as there are. */
+/** High enough for a script to request everything. */
 const LIMIT_BOUNDS = { min: 1, max: 1_000_000 };
 const LIMIT_DEFAULT = '100';
 
-/** `--limit` of a list. */
 export const LIMIT: OptionSpec<'limit'> = {
   name: 'limit',
   value: 'N',
   help: `Maximum number of results (default ${LIMIT_DEFAULT})`,
 };
 
-/** What `--limit` says. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export function limitOf(given: GivenOptions<string>): number {
   return parseWholeNumber('--limit', given.text('limit') ?? LIMIT_DEFAULT, LIMIT_BOUNDS);
 }
 
-/** What a list command asks for: the most in all, and what else the address says. */
+/** The total item limit across pages, and any other query parameters. */
 export interface ListQuery {
   readonly limit: number;
   readonly [parameter: string]: string | number | undefined;
@@ -39,9 +38,9 @@ export async function itemsOf<Schema extends ResponseSchema>(
   const items: Received<Schema>[] = [];
   let cursor: string | undefined;
   do {
-    const asked = { limit: Math.min(pageLimitMax, limit - items.length), ...others, cursor };
+    const query = { limit: Math.min(pageLimitMax, limit - items.length), ...others, cursor };
     const parameters = new URLSearchParams();
-    for (const [name, value] of Object.entries(asked)) {
+    for (const [name, value] of Object.entries(query)) {
       if (value !== undefined) parameters.set(name, String(value));
     }
     const page = await api.get(`${path}?${parameters.toString()}`);
@@ -52,7 +51,7 @@ export async function itemsOf<Schema extends ResponseSchema>(
   return { items, more: cursor !== undefined };
 }
 
-/** Below a list that was cut: how to see more of it. */
+/** The footer of a truncated list. */
 export function moreText(more: boolean, limit: number): string {
   return more ? `More results are available: use --limit ${limit * 10}\n` : '';
 }

@@ -9,26 +9,26 @@ import { secretLines } from '../runtime/text/secret-lines.js';
 import { giveToFolderOwner } from '../storage/file/directory/folder-owner.js';
 import { makeFolder } from '../storage/file/directory/make-folder.js';
 
-/** A secret file is text that a person can read; anything greater is the wrong file. */
+/** Secret files are small, so a larger one must be the wrong file. */
 const SECRET_FILE_BYTES_MAX = 1_048_576;
 
 /**
- * Reads the file, or makes it with what `content` returns, mode 0600, in a folder of mode 0700 if
- * that is missing too. Of several processes that make it at once, all read what one of them wrote.
+ * Reads the file, or creates it from `content` with mode 0600 (0700 for a missing directory). If
+ * several processes race to create it, all of them get the winner's text.
  */
 export async function readOrMakePrivateFile(
   path: string,
   content: () => string,
   random: Random,
 ): Promise<string> {
-  const existing = await readIfThere(path);
+  const existing = await readIfExists(path);
   if (existing !== undefined) return existing;
   makeFolder(dirname(path));
   const suffix = Buffer.from(random.bytes(8)).toString('hex');
   const draft = join(dirname(path), `.${basename(path)}.${suffix}`);
   const text = content();
   try {
-    await writeWhole(draft, text);
+    await writeDurably(draft, text);
     await link(draft, path);
     return text;
   } catch (error) {
@@ -39,10 +39,7 @@ export async function readOrMakePrivateFile(
   }
 }
 
-/**
- * The text of a file that people write. Throws what the file system says, `TextError`, and for one
- * that is too big.
- */
+/** Reads a user-edited text file. Throws file system errors, `TextError`, or if it is too large. */
 export async function readText(path: string): Promise<string> {
   const bytes = await readFile(path);
   if (bytes.length <= SECRET_FILE_BYTES_MAX) return decodeText(bytes);
@@ -66,7 +63,7 @@ export async function replacePrivateFile(
 ): Promise<void> {
   const draft = `${path}.${Buffer.from(random.bytes(8)).toString('hex')}`;
   try {
-    await writeWhole(draft, text);
+    await writeDurably(draft, text);
     await rename(draft, path);
   } catch (error) {
     await unlink(draft).catch(() => undefined);
@@ -74,30 +71,30 @@ export async function replacePrivateFile(
   }
 }
 
-const SYSTEM_WORDS: Readonly<Record<string, string>> = {
+const ERRNO_MESSAGES: Readonly<Record<string, string>> = {
   ENOENT: 'no such file',
   ENOTDIR: 'a component of its path is not a directory',
   EISDIR: 'it is a directory',
   EACCES: 'permission denied',
 };
 
-/** Why a file could not be read: our own words, or the system's code without its path. */
+/** A short reason that omits the path, which system error messages include. */
 export function whyUnreadable(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error';
   if (error instanceof CodedError || !('code' in error)) return error.message;
   const code = String(error.code);
-  const words = SYSTEM_WORDS[code];
+  const words = ERRNO_MESSAGES[code];
   return words === undefined ? code : `${code}: ${words}`;
 }
 
-/** Whether anybody on the machine may read the file: the last three bits of its mode. */
+/** Whether the file is world-readable. */
 export async function othersCanRead(path: string): Promise<boolean> {
   return ((await stat(path)).mode & 0o004) !== 0;
 }
 
 /**
- * The URL in a file, which holds nothing else but comments. Throws `CodedError`
- * `database_url_invalid`, which names the file and never its content.
+ * The file may contain only the URL and comments. Throws `CodedError` `database_url_invalid`, which
+ * names the file but never quotes it.
  */
 export async function readDatabaseUrl(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {
@@ -112,12 +109,11 @@ export async function readDatabaseUrl(path: string): Promise<string> {
   );
 }
 
-/** Whether an error of the file system carries that code, such as `ENOENT`. */
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code;
 }
 
-async function readIfThere(path: string): Promise<string | undefined> {
+async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readText(path);
   } catch (error) {
@@ -126,8 +122,8 @@ async function readIfThere(path: string): Promise<string | undefined> {
   }
 }
 
-/** Durable before it gets its name: a key that signed must not be gone after a power cut. */
-async function writeWhole(path: string, text: string): Promise<void> {
+/** Syncs before the file is linked or renamed, so that a key in use survives a power failure. */
+async function writeDurably(path: string, text: string): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   try {
     giveToFolderOwner(path, file.fd);

@@ -3,10 +3,10 @@ import { type Command, CommanderError } from 'commander';
 import { type Console, withoutCredentials } from './console.js';
 import { EXIT_DONE, EXIT_USAGE, exitCodeOf } from './exit-codes.js';
 
-/** What a program is made of; a command that ends with another code than 0 tells `ended`. */
-export type BuildProgram = (console: Console, ended: (exitCode: number) => void) => Command;
+/** A command reports a nonzero exit code through `setExitCode`. */
+export type BuildProgram = (console: Console, setExitCode: (exitCode: number) => void) => Command;
 
-/** Returns the exit code. Never throws: what went wrong is told in a line. */
+/** Returns the exit code. Never throws: an error is printed as one line. */
 export async function runProgram(
   build: BuildProgram,
   args: readonly string[],

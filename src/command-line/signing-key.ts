@@ -32,7 +32,7 @@ export function publicKeyOf(privateKey: KeyObject): string {
   return createPublicKey(privateKey).export({ format: 'jwk' }).x ?? '';
 }
 
-/** What was signed is public, so a web server must be able to read it: it gets the usual mode. */
+/** Uses the default mode, because signed content is public and a web server must read it. */
 export async function writeSignedFile(path: string, text: string): Promise<void> {
   await writeFile(path, text).catch((error: unknown) => {
     throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);

@@ -3,10 +3,10 @@ import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 
-/** PowerShell writes so with `>`. */
+/** The UTF-16LE byte-order mark, which PowerShell's `>` writes. */
 const UTF_16 = 'fffe';
 
-/** In their order, without line ends and byte order mark. Rejects as `open` does. */
+/** Strips line endings and the byte-order mark. Rejects with file system errors. */
 export async function* textLines(path: string): AsyncGenerator<string> {
   const file = await open(path, 'r');
   const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0).finally(() => file.close());

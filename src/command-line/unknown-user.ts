@@ -23,7 +23,6 @@ export async function isUnknownUser(api: Api, user: string): Promise<boolean> {
   }
 }
 
-/** Writes the warning to standard error. */
 export function warnOfUnknownUser(output: Pick<Output, 'err'>, user: string): void {
   output.err(`halo: warning: ${printable(unknownUserText(user))}\n`);
 }

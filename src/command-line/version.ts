@@ -7,7 +7,6 @@ interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
 }
 
-/** Semantic version, such as `0.1.0`. */
 export function packageVersion(): string {
   return manifest().version;
 }

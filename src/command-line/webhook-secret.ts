@@ -3,13 +3,13 @@ import { CodedError } from '../runtime/failure.js';
 import { onlySecret } from '../runtime/text/secret-lines.js';
 import { hasCode, readText, whyUnreadable } from './private-file.js';
 
-/** A secret that can be guessed signs nothing: 32 characters, as an admin token. */
+/** The same minimum as for an admin token, so that the secret cannot be guessed. */
 const SECRET_LENGTH_MIN = 32;
 const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
 
 /**
- * Throws `CodedError` `webhook_secret_invalid` with what is wrong with the file: a text that
- * follows on its name, and never its content.
+ * Throws `CodedError` `webhook_secret_invalid`. Its message is meant to follow the file name, and
+ * never quotes the content.
  */
 export async function readWebhookSecret(file: string): Promise<string> {
   const secret = await readText(file)

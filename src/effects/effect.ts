@@ -4,20 +4,18 @@
  */
 import { CodedError } from '../runtime/failure.js';
 
-/** Whether an effect with a key is there already, as far as its kind can tell. */
+/** Whether the effect with a given key has already been performed. */
 export type EffectStatus = 'done' | 'not-done' | 'unknown';
 
-/** One kind of effect. */
 export interface Effect {
   /** Such as `webhook`. */
   readonly kind: string;
-  /** Asked before an effect that may have been done is done again. */
+  /** Called before retrying an effect that may already have been performed. */
   lookUp(key: string, payload: string, signal: AbortSignal): Promise<EffectStatus>;
-  /** Resolves when it is done. Rejects with a `CodedError`; it may have been done all the same. */
+  /** Rejects with a `CodedError`, in which case the effect may still have happened. */
   perform(key: string, payload: string, signal: AbortSignal): Promise<void>;
 }
 
-/** The kinds that a process knows. */
 export class EffectRegistry {
   private readonly effects: ReadonlyMap<string, Effect>;
 

@@ -5,20 +5,19 @@ import ipaddr = require('ipaddr.js');
 
 import { CodedError } from '../runtime/failure.js';
 
-/** An address of a host, as the system resolves it. */
 export interface HostAddress {
   readonly address: string;
   readonly family: number;
 }
 
-/** Every address of a host; rejects with what the system says. */
+/** Returns all addresses of a host, or rejects with the system's error. */
 export type ResolveHost = (host: string) => Promise<readonly HostAddress[]>;
 
 const resolveBySystem: ResolveHost = (host) => lookup(host, { all: true });
 
 /**
- * Looks up one host at a time: each look-up holds one of the few threads that the process has for
- * files and names, and a name server that is away must not hold them all.
+ * Resolves one host at a time. Each lookup occupies a thread of the small libuv pool, which file
+ * I/O shares, so an unresponsive DNS server must not be able to block them all.
  */
 export class HostLookup {
   private last: Promise<unknown> = Promise.resolve();
@@ -26,15 +25,14 @@ export class HostLookup {
   constructor(private readonly resolve: ResolveHost = resolveBySystem) {}
 
   /**
-   * The addresses to connect to, in the system's order and in private networks only where that is
-   * allowed: one at least. Rejects with `CodedError` `webhook_unreachable` or
-   * `webhook_address_refused`.
+   * Returns at least one address, in resolver order, omitting private ones unless allowed. Rejects
+   * with `CodedError` `webhook_unreachable` or `webhook_address_refused`.
    */
   async find(host: string, allowPrivate: boolean): Promise<readonly HostAddress[]> {
     const bare = host.replace(/^\[(.*)\]$/, '$1');
-    const looking = this.last.then(() => this.resolve(bare));
-    this.last = looking.catch(() => undefined);
-    const addresses = await looking.catch((cause: unknown) => {
+    const pending = this.last.then(() => this.resolve(bare));
+    this.last = pending.catch(() => undefined);
+    const addresses = await pending.catch((cause: unknown) => {
       throw new CodedError('webhook_unreachable', 'the webhook host was not found', { cause });
     });
     const found = addresses.filter(({ address }) => allowPrivate || isPublic(address));
@@ -46,9 +44,8 @@ export class HostLookup {
 }
 
 /**
- * Whether anybody on the Internet has it: not loopback, link-local, private, shared (CGNAT), local
- * to a site, reserved, or one of those inside IPv6. Source: the special-purpose registries of RFC
- * 6890, as ipaddr.js has them.
+ * Whether the address is globally routable: not loopback, link-local, private, CGNAT, site-local,
+ * reserved, or one of these embedded in IPv6. Uses the RFC 6890 ranges of ipaddr.js.
  */
 export function isPublic(address: string): boolean {
   return ipaddr.isValid(address) && ipaddr.process(address).range() === 'unicast';

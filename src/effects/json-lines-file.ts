@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import { CodedError } from '../runtime/failure.js';
 import { fsyncHandle } from '../runtime/fsync.js';
 
-/** A line without its end, and what it is recognised by. */
+/** A line without its newline, and its deduplication key. */
 export interface JsonLine {
   readonly key: string;
   readonly text: string;
@@ -17,8 +17,8 @@ export interface JsonLine {
 const FILE_MODE = 0o600;
 const LINE_FEED = 0x0a;
 /**
- * How far back lines are recognised: several of the largest batches. What a crash left behind is
- * within the last one.
+ * How much of the file's tail is scanned for duplicates: several maximum-size batches. A crash
+ * affects only the last batch.
  */
 const TAIL_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -30,17 +30,17 @@ interface OpenFile {
   keys: Set<string>;
 }
 
-/** One writer at a time. What it rejects with is the file system's. */
+/** Supports one writer at a time. Rejects with file system errors. */
 export class JsonLinesFile {
   private opened: OpenFile | undefined;
 
   constructor(
     private readonly path: string,
-    /** The key of a line that is in the file; undefined for a line that has none. */
+    /** Extracts the deduplication key from a stored line, if it has one. */
     private readonly keyOf: (text: string) => string | undefined,
   ) {}
 
-  /** Resolves when all lines are on the disk. One that is there already is left out. */
+  /** Resolves once all lines are durable. Skips lines that are already in the file. */
   async append(lines: readonly JsonLine[]): Promise<void> {
     try {
       const file = await this.current();
@@ -51,7 +51,8 @@ export class JsonLinesFile {
       await fsyncHandle(file.handle);
       file.keys = new Set(lines.map(({ key }) => key));
     } catch (error) {
-      // Whatever was written of it is looked at anew: after a failed sync nothing is believed.
+      // After a failed write or fsync the contents are unknown, so the next append rescans the
+      // file.
       await this.close();
       throw error;
     }
@@ -64,12 +65,12 @@ export class JsonLinesFile {
     await opened?.handle.close().catch(() => undefined);
   }
 
-  /** The file under that name now: one that was renamed or removed is left alone. */
+  /** Reopens the path if the file was renamed or removed, as by log rotation. */
   private async current(): Promise<OpenFile> {
     const { opened } = this;
     if (opened !== undefined) {
-      const facts = await stat(this.path).catch(() => undefined);
-      if (facts?.ino === opened.inode && facts.dev === opened.device) return opened;
+      const stats = await stat(this.path).catch(() => undefined);
+      if (stats?.ino === opened.inode && stats.dev === opened.device) return opened;
       await this.close();
     }
     this.opened = await this.open();
@@ -79,11 +80,11 @@ export class JsonLinesFile {
   private async open(): Promise<OpenFile> {
     const handle = await open(this.path, 'a+', FILE_MODE);
     try {
-      const facts = await handle.stat();
-      if (!facts.isFile()) throw new CodedError('sink_no_file', 'the path is not a regular file');
-      const { dev: device, ino: inode, size } = facts;
+      const stats = await handle.stat();
+      if (!stats.isFile()) throw new CodedError('sink_no_file', 'the path is not a regular file');
+      const { dev: device, ino: inode, size } = stats;
       if (size === 0) await syncFolder(this.path);
-      const keys = await this.mend(handle, size);
+      const keys = await this.repairTail(handle, size);
       return { handle, device, inode, keys };
     } catch (error) {
       await handle.close().catch(() => undefined);
@@ -91,8 +92,8 @@ export class JsonLinesFile {
     }
   }
 
-  /** Cuts off a torn last line, and ends a whole one; the keys of those that stay. */
-  private async mend(handle: FileHandle, size: number): Promise<Set<string>> {
+  /** Truncates a torn last line or terminates a complete one. Returns the keys of the tail. */
+  private async repairTail(handle: FileHandle, size: number): Promise<Set<string>> {
     const from = Math.max(0, size - TAIL_BYTES_MAX);
     const tail = Buffer.alloc(size - from);
     for (let filled = 0; filled < tail.length; ) {
@@ -102,18 +103,18 @@ export class JsonLinesFile {
     }
     const end = tail.lastIndexOf(LINE_FEED) + 1;
     const last = tail.toString('utf8', end);
-    // Only a line of JSON that has no end yet is torn. What is whole, or no JSON, keeps its place.
+    // Only incomplete JSON counts as torn. A complete line, or one that is not JSON, is kept.
     const isTorn = last.startsWith('{') && this.keyOf(last) === undefined;
     if (isTorn) await handle.truncate(from + end);
     else if (last !== '') await handle.appendFile('\n');
     const lines = tail.toString('utf8', 0, isTorn ? end : tail.length).split('\n');
-    // The first one may be cut by where the reading began.
+    // The read may have started in the middle of the first line.
     const whole = from === 0 ? lines : lines.slice(1);
     return new Set(whole.map((line) => this.keyOf(line)).filter((key) => key !== undefined));
   }
 }
 
-/** So that the name of a new file is as durable as what is in it. */
+/** Makes a new file's directory entry durable. */
 async function syncFolder(path: string): Promise<void> {
   const folder = await open(dirname(path), 'r');
   try {

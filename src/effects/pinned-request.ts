@@ -28,7 +28,7 @@ export function sendPinned(
     port: url.port || (isSecure ? 443 : 80),
     path: url.pathname + url.search,
     agent: false,
-    // The certificate is the name's, not the number's.
+    // Verifies the certificate against the host name, not the IP address.
     ...(isSecure && isIP(name) === 0 ? { servername: name } : {}),
   };
   return new Promise((resolve, reject) => {

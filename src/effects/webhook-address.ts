@@ -1,9 +1,8 @@
 /** Validates the webhook URLs in a configuration. */
 
-/** Longer ones are mistakes. */
 const ADDRESS_LENGTH_MAX = 4_096;
 
-/** Whether it can be posted to; `allowPrivate`: also without TLS, as in a private network. */
+/** `allowPrivate` also permits plain HTTP, for private networks. */
 export function isWebhookAddress(url: string | undefined, allowPrivate: boolean): url is string {
   if (url === undefined || url.length > ADDRESS_LENGTH_MAX || !URL.canParse(url)) return false;
   const { protocol, username, password, hash } = new URL(url);

@@ -2,11 +2,11 @@
 import type { Effect } from './effect.js';
 import { postWebhook, type WebhookEnvironment, type WebhookTarget } from './webhook.js';
 
-/** The payload is the body, JSON. */
+/** The payload is the JSON request body. */
 export function webhookEffect(target: WebhookTarget, environment: WebhookEnvironment): Effect {
   return {
     kind: 'webhook',
-    // Only the receiver knows, and it is not asked: it drops what it has.
+    // The receiver cannot be queried. It drops duplicates instead.
     lookUp: async () => 'unknown',
     perform: (key, payload, signal) =>
       postWebhook(

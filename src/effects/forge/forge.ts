@@ -26,7 +26,7 @@ export interface PullRequest {
   readonly state: 'open' | 'closed' | 'merged';
 }
 
-/** What one attempt needs besides the settings. */
+/** Credentials and cancellation for one attempt. */
 export interface ForgeSession {
   readonly token: string;
   readonly clock: Clock;
