@@ -273,7 +273,7 @@ export class Follower {
 
   private tick(): void {
     const { clock } = this.options;
-    const { lookedAt: lastTickAt, current } = this;
+    const { lastTickAt, current } = this;
     const now = momentOf(clock);
     this.lastTickAt = now;
     const awakeMs = now.monotonicMs - lastTickAt.monotonicMs;

@@ -77,7 +77,7 @@ export class KillListCopy {
    * delayed in transit, so its arrival alone proves nothing: the last round trip also counts.
    */
   ageMs(now: Moment): number | undefined {
-    const { saidAt: updatedAt, askedAt: probeSentAt } = this;
+    const { updatedAt, probeSentAt } = this;
     if (updatedAt === undefined || probeSentAt === undefined) return undefined;
     return Math.max(msBetween(updatedAt, now), msBetween(probeSentAt, now));
   }

@@ -10,43 +10,40 @@ import { retryAfterMs } from '../runtime/time/retry-after.js';
 import type { HostLookup } from './host-lookup.js';
 import { sendPinned } from './pinned-request.js';
 
-/** Names the event: the same for each repeat of it. */
+/** The same for every delivery attempt of an event. */
 export const EVENT_ID_HEADER = 'x-halo-event-id';
-/** Seconds since the Unix epoch, as it is signed. */
+/** Seconds since the Unix epoch. The signature covers it. */
 export const TIMESTAMP_HEADER = 'x-halo-timestamp';
-/** `v1=` and hexadecimal digits, several of them between commas while a secret is changed. */
+/** `v1=` and hex digits. During secret rotation there are two, separated by a comma. */
 export const SIGNATURE_HEADER = 'x-halo-signature';
 
-/** Where it goes, and what it is signed with. */
 export interface WebhookTarget {
   /** `https:`, or `http:` where private addresses are allowed. */
   readonly url: string;
   readonly secret: string;
-  /** Signs beside the other one while receivers change over; null: none does. */
+  /** Adds a second signature while receivers switch to the new secret. */
   readonly previousSecret: string | null;
   readonly allowPrivate: boolean;
 }
 
-/** What is sent. */
 export interface WebhookMessage {
   readonly eventId: string;
   readonly contentType: string;
   readonly body: string;
 }
 
-/** What sending needs of its thread. */
 export interface WebhookEnvironment {
   readonly clock: Clock;
   readonly hosts: HostLookup;
 }
 
 const MS_PER_SECOND = 1_000;
-/** Longer waits are somebody's mistake; whoever calls has a bound of its own besides. */
+/** Caps an implausible `Retry-After`. Callers also apply their own limit. */
 const RETRY_AFTER_MAX_SECONDS = 86_400;
 
 /**
- * Resolves when the receiver has answered with a 2xx. Rejects with `CodedError`: as `HostLookup`,
- * `webhook_unreachable` (no answer), `webhook_refused` (another status; a redirect is one).
+ * Resolves on a 2xx response. Rejects with a `CodedError` of `HostLookup`, `webhook_unreachable`
+ * (no response) or `webhook_refused` (any other status, including a redirect).
  */
 export async function postWebhook(
   target: WebhookTarget,
@@ -68,17 +65,17 @@ export async function postWebhook(
     [SIGNATURE_HEADER]: signatures(target, timestamp, body),
   };
   const options = { method: 'POST', headers, signal };
-  const answer = await sendPinned(url, addresses, options, body).catch((cause: unknown) => {
+  const response = await sendPinned(url, addresses, options, body).catch((cause: unknown) => {
     const code = (cause as { code?: unknown } | undefined)?.code;
     const why = typeof code === 'string' ? ` (${code})` : '';
     throw new CodedError('webhook_unreachable', `the webhook is unreachable${why}`, { cause });
   });
-  // Its headers say all: what else it would say is not waited for.
-  answer.destroy();
-  judge(answer, clock.wallMs());
+  // Only the status and headers matter, so the body is not read.
+  response.destroy();
+  checkStatus(response, clock.wallMs());
 }
 
-/** The value of `SIGNATURE_HEADER`: HMAC-SHA256 over the timestamp, a full stop and the body. */
+/** The value of `SIGNATURE_HEADER`: HMAC-SHA256 of `<timestamp>.<body>`. */
 function signatures(
   { secret, previousSecret }: WebhookTarget,
   timestamp: string,
@@ -89,12 +86,12 @@ function signatures(
   return previousSecret === null ? sign(secret) : `${sign(secret)},${sign(previousSecret)}`;
 }
 
-function judge({ statusCode = 0, headers }: IncomingMessage, wallMs: number): void {
+function checkStatus({ statusCode = 0, headers }: IncomingMessage, wallMs: number): void {
   if (statusCode >= 200 && statusCode < 300) return;
-  const askedSeconds = Math.ceil(
+  const requestedSeconds = Math.ceil(
     (retryAfterMs(headers['retry-after'], wallMs) ?? 0) / MS_PER_SECOND,
   );
-  const retryAfterSeconds = Math.min(askedSeconds, RETRY_AFTER_MAX_SECONDS);
+  const retryAfterSeconds = Math.min(requestedSeconds, RETRY_AFTER_MAX_SECONDS);
   throw new CodedError(
     'webhook_refused',
     `the webhook returned status ${statusCode}`,

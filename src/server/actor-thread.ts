@@ -29,21 +29,19 @@ import { isActorWrite } from './contracts.js';
 import { followNotifications } from './notifications.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
 
-/** What the supervisor's process gives to an actor thread. */
 export interface ActorThreadData {
   readonly actors: readonly string[];
   readonly store: StoreSource;
-  /** Whether this thread deletes what has expired; one for each process. */
+  /** Whether this thread deletes expired data. True for one thread per process. */
   readonly sweeps: boolean;
   readonly logLevel: string;
   readonly evidence: ThreadEvidenceData;
-  /** The deadlines of the process's terms, in shared memory. */
+  /** The deadlines of the process's leadership terms, in shared memory. */
   readonly terms: TermBoardData;
-  /** Where the chain is forwarded to, with their secrets. */
+  /** Audit export destinations, including their secrets. */
   readonly auditSinks: readonly SinkSettings[];
   readonly forge?: ForgeSettings | undefined;
   readonly controller?: ControllerTiming | undefined;
-  /** `--policy-dir`; null: not given. */
   readonly policyDir: string | null;
 }
 
@@ -119,7 +117,7 @@ serveControl(
     {
       facts: () => ({
         ...store.facts(),
-        // The facts of all threads are added up, and this one is the same for each.
+        // The values of all threads are summed, but `fill` is global, so only one reports it.
         ...(data.sweeps ? {} : { fill: 0 }),
         dbOpenConnections: (store.facts()['dbOpenConnections'] ?? 0) + hints.open,
         hintsListening: hints.isListening ? 1 : 0,

@@ -23,7 +23,7 @@ import { budgetsActor } from '../actors/spending/budgets/actor.js';
 import type { ActorDefinition } from '../runtime/actors/actor.js';
 import { type ActorName, knownActor } from './contracts.js';
 
-/** By their names: one that is missing does not compile. */
+/** Keyed by actor name, so that a missing actor is a compile error. */
 const DEFINITIONS = {
   devices: devicesActor,
   directory: directoryActor,
@@ -43,10 +43,10 @@ const DEFINITIONS = {
   fleet: fleetActor,
 } satisfies Readonly<Record<ActorName, (given: never) => ActorDefinition>>;
 
-/** What any actor may be given: all that they ask for. */
-export type ActorEnvironment = GivenToAll<(typeof DEFINITIONS)[ActorName]>;
+/** The intersection of the environments of all actors. */
+export type ActorEnvironment = ParameterIntersection<(typeof DEFINITIONS)[ActorName]>;
 
-type GivenToAll<Make> = (
+type ParameterIntersection<Make> = (
   Make extends (given: infer Given) => unknown
     ? (given: Given) => void
     : never
@@ -54,7 +54,7 @@ type GivenToAll<Make> = (
   ? All
   : never;
 
-/** One actor, ready for a host. Throws a `RangeError` for a name that no actor has. */
+/** Throws a `RangeError` for an unknown actor. */
 export function actorDefinition(name: string, environment: ActorEnvironment): ActorDefinition {
   return DEFINITIONS[knownActor(name)](environment);
 }

@@ -1,7 +1,6 @@
 /** The banner that `halo-server serve --dev` prints once it is ready. */
 import { resolve } from 'node:path';
 
-/** What the banner shows. */
 export interface BannerFacts {
   readonly version: string;
   /** The server's own address, such as `http://127.0.0.1:8080`. */
@@ -11,7 +10,7 @@ export interface BannerFacts {
   readonly adminTokenFile: string;
 }
 
-/** What `halo` uses when it is given no options. */
+/** The defaults of `halo`. */
 const CLI_DEFAULT_URL = 'http://127.0.0.1:8080';
 const CLI_DEFAULT_TOKEN_FILE = '.halos/admin-token';
 

@@ -4,16 +4,16 @@ import type { ThreadCounts } from '../runtime/threads/placement.js';
 import { openFilesMax } from './open-files.js';
 import type { ServeOptions } from './options.js';
 
-/** Below it somebody should look: a few thousand clients that keep their connection are common. */
-const LOW = 4_096;
-/** Logs, keys, policies, exports, and whoever asks for metrics. */
+/** Warn below this limit: a few thousand clients with persistent connections are common. */
+const LOW_FILE_LIMIT = 4_096;
+/** Logs, keys, policies, exports and metrics connections. */
 const OWN_FILES = 48;
-/** Pipes and event queues of a thread: six, and some for what it opens for a moment. */
+/** Six for a thread's pipes and event queues, plus headroom for short-lived files. */
 const THREAD_FILES = 12;
-/** With fewer, nobody could be served, whatever the limit is. */
+/** The minimum needed to serve clients at all, however low the limit is. */
 const SHARE_MIN = 16;
 
-/** How many connections each front thread may have. Says in the log when those are few. */
+/** The connection limit of each HTTP thread. Logs a warning if the open file limit is low. */
 export function connectionShare(
   { backend }: Pick<ServeOptions, 'backend'>,
   { front, actors }: ThreadCounts,
@@ -23,7 +23,7 @@ export function connectionShare(
   const database = backend.kind === 'postgres' ? backend.connectionsMax : 0;
   const own = OWN_FILES + THREAD_FILES * (front + actors) + database;
   const share = Math.max(SHARE_MIN, Math.floor((openFiles - own) / front));
-  if (openFiles < LOW) {
+  if (openFiles < LOW_FILE_LIMIT) {
     log.warn(
       { openFilesMax: openFiles, connectionsMax: share * front },
       'The open file limit is low: raise it (LimitNOFILE, ulimit -n) to serve more clients.',

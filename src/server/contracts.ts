@@ -40,32 +40,30 @@ const ACTORS = [
   fleet,
 ] as const;
 
-/** The names of all actors. */
 export const ACTOR_NAMES: readonly string[] = ACTORS.map(({ name }) => name);
 
-/** The name of an actor that there is. */
 export type ActorName = (typeof ACTORS)[number]['name'];
 
 const BY_NAME = new Map<string, (typeof ACTORS)[number]>(ACTORS.map((one) => [one.name, one]));
 
-/** Throws a `RangeError` for a name that no actor has. */
+/** Throws a `RangeError` for an unknown actor. */
 export function knownActor(name: string): ActorName {
   const found = BY_NAME.get(name);
   if (found === undefined) throw new RangeError(`Unknown actor ${name}.`);
   return found.name;
 }
 
-/** Whether an ask of that kind changes something, which decides its deadline and its fate. */
+/** Whether a call changes state, which determines its deadline and how its failure is reported. */
 export function isActorWrite(actor: string, kind: string): boolean {
   const found = BY_NAME.get(actor);
   if (found === undefined) return false;
   return isWriteOf(found)(kind);
 }
 
-/** More threads than this would have nothing to do. */
+/** Additional threads would host no actor. */
 export const ACTOR_THREADS_MAX = Math.max(...ACTORS.map(({ facts }) => facts.place)) + 1;
 
-/** Which actors run on each of so many threads, as their contracts say. */
+/** Assigns actors to threads, by the placement in their contracts. */
 export function placeActors(threads: number): readonly (readonly string[])[] {
   const count = Math.max(1, Math.min(threads, ACTOR_THREADS_MAX));
   const places = Array.from({ length: count }, (): string[] => []);
@@ -73,7 +71,7 @@ export function placeActors(threads: number): readonly (readonly string[])[] {
   return places;
 }
 
-/** The stream of which that actor hears at once when another replica has changed it. */
+/** The stream whose LISTEN/NOTIFY notifications the actor receives, if any. */
 export function notifiedStreamOf(actor: string): string | undefined {
   const facts: ActorFacts | undefined = BY_NAME.get(actor)?.facts;
   return facts?.hints;

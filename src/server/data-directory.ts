@@ -8,8 +8,10 @@ import { isStorageFile } from '../storage/file/directory/layout.js';
 import { makeFolder } from '../storage/file/directory/make-folder.js';
 import { ADMIN_TOKEN_NAME, type ServeOptions } from './options.js';
 
-/** What may lie in a directory that no server has used; a new file system has `lost+found`. */
-const HARMLESS = [ADMIN_TOKEN_NAME, SIGNING_KEY_NAME, CHECKPOINTS_NAME, 'lost+found'];
+/**
+ * Files expected in a directory that no server has used yet. A new file system has `lost+found`.
+ */
+const EXPECTED_FILES = [ADMIN_TOKEN_NAME, SIGNING_KEY_NAME, CHECKPOINTS_NAME, 'lost+found'];
 
 const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'read or write permission denied',
@@ -21,8 +23,8 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Makes it if it is missing, and warns of one that holds other things than a server's and what the
- * options name: its path may be a slip. Throws `CodedError` `data_dir_unusable`.
+ * Creates the directory if it is missing. Warns if a new one contains unrelated files, which
+ * suggests a mistyped path. Throws `CodedError` `data_dir_unusable`.
  */
 export function openDataDirectory(options: ServeOptions, log: Log): void {
   const { backend } = options;
@@ -41,8 +43,8 @@ export function openDataDirectory(options: ServeOptions, log: Log): void {
   ]
     .filter((path) => path !== null)
     .map((path) => relative(backend.dataDir, path).split(sep)[0]);
-  const own = new Set([...HARMLESS, ...named]);
-  // With a dot in front it is an orchestrator's, or a draft of ours.
+  const own = new Set([...EXPECTED_FILES, ...named]);
+  // Dotfiles belong to an orchestrator, or are the server's own temporary files.
   const foreign = names.find((name) => !name.startsWith('.') && !own.has(name));
   if (foreign === undefined) return;
   const where = { dataDir: backend.dataDir, such: foreign };

@@ -7,25 +7,24 @@ import { proveFreePort } from '../runtime/threads/exclusive-port.js';
 import type { ServeOptions } from './options.js';
 import type { FrontOptions } from './services.js';
 
-/** Purpose of the key under which idempotent bodies are recognised (HKDF label). */
+/** HKDF label of the key that fingerprints the bodies of idempotent requests. */
 const IDEMPOTENCY_KEY_LABEL = 'halos/idempotency-body/v1';
 
-/** Where this server is, and what its front threads are given. */
 export interface FrontResources
   extends Pick<FrontOptions, 'port' | 'hmacKey' | 'signIn' | 'agents'> {
   readonly url: string;
 }
 
-/** Throws `CodedError`, as `proveFreePort` and `signInSettings` do. */
+/** Throws the `CodedError`s of `proveFreePort` and `signInSettings`. */
 export async function resolveFrontResources(
   {
-    listen: { host, port: asked },
+    listen: { host, port: requestedPort },
     signIn,
     agents,
   }: Pick<ServeOptions, 'listen' | 'signIn' | 'agents'>,
   keyring: Keyring,
 ): Promise<FrontResources> {
-  const port = await proveFreePort(host, asked);
+  const port = await proveFreePort(host, requestedPort);
   const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
   return {
     port,

@@ -64,26 +64,26 @@ import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import type { KnownTokens } from './token-files.js';
 
-/** What one front thread counts, its streams included. */
+/** The metrics of one HTTP thread, including its WebSocket connections. */
 export type ThreadSnapshot = FrontSnapshot & {
   readonly connections: ConnectionCounts;
   readonly push: PushSnapshot;
 };
 
-/** Whoever it lets in. */
+/** A `ForwardAuth` for any credential type. */
 type AnyForwardAuth = Pick<ForwardAuth<never, never>, 'register' | 'start' | 'stop' | 'hear'>;
 
 type State = 'new' | 'listening' | 'not-accepting' | 'closed';
 
-/** One per front thread. Order: `listen`, `stopAccepting`, `drain`, `close`. */
+/** One per HTTP thread. Call in this order: `listen`, `stopAccepting`, `drain`, `close`. */
 export class FrontServer {
   private readonly app: TemplatedApp;
   private readonly metrics = new FrontMetrics();
   private readonly host: ExchangeHost;
-  private readonly places: ConnectionLimit;
+  private readonly connectionLimit: ConnectionLimit;
   private isDraining = false;
   private readonly push: PushServer;
-  /** By the actors that let somebody in. */
+  /** Keyed by the name of the authenticating actor. */
   private readonly forwardAuths: ReadonlyMap<string, AnyForwardAuth>;
   private readonly agentTokens: AgentTokens;
   private state: State = 'new';
@@ -93,7 +93,7 @@ export class FrontServer {
   private directoryTokens: AdminTokens;
   private readiness: Readiness = { ready: false, reasons: ['starting'] };
 
-  /** Throws an Error when `trustedProxies` has something that is no address. */
+  /** Throws if `trustedProxies` contains an invalid address. */
   constructor(
     private readonly options: FrontOptions,
     private readonly services: FrontServices,
@@ -108,7 +108,7 @@ export class FrontServer {
     const sendAsks = (): void => services.sendAsks();
     const requestIds = new RequestIds(services.random);
     const { connectionsMax = Number.POSITIVE_INFINITY } = options;
-    const places = new ConnectionLimit(
+    const connectionLimit = new ConnectionLimit(
       {
         clock,
         log,
@@ -118,7 +118,7 @@ export class FrontServer {
       },
       connectionsMax,
     );
-    this.places = places;
+    this.connectionLimit = connectionLimit;
     const isDraining = (): boolean => this.isDraining;
     this.host = {
       metrics,
@@ -130,7 +130,7 @@ export class FrontServer {
       addresses: new ClientAddresses(options.trustedProxies),
       catalog: catalogOf([...routes, ...scimRoutes, ...AUTHENTICATIONS]),
       get draining() {
-        return isDraining() || places.isCrowded;
+        return isDraining() || connectionLimit.isCrowded;
       },
     };
     const { ask, random } = services;
@@ -162,7 +162,7 @@ export class FrontServer {
     ]);
   }
 
-  /** Resolves with the port; rejects when it cannot be had. Once only. */
+  /** Resolves with the port, or rejects if it cannot be bound. Call it only once. */
   listen(): Promise<{ port: number }> {
     if (this.state !== 'new') return Promise.reject(new Error('listen() was called before'));
     this.state = 'listening';
@@ -188,7 +188,7 @@ export class FrontServer {
     this.listenSocket = undefined;
   }
 
-  /** Listens again, after a pause, unless that is over for good. */
+  /** Listens again after a pause, unless shutdown has begun. */
   private resume(): Promise<boolean> {
     return new Promise((resolve) => {
       if (this.state !== 'listening') return resolve(false);
@@ -200,17 +200,17 @@ export class FrontServer {
     });
   }
 
-  /** No new connections. Those that exist are still served. Idempotent. */
+  /** Existing connections are still served. Idempotent. */
   stopAccepting(): void {
     if (this.state === 'listening') this.state = 'not-accepting';
-    this.places.close();
+    this.connectionLimit.close();
     this.stopListening();
   }
 
   /**
-   * Ends the streams, and from now on every answer closes its connection. Resolves when nothing is
-   * in flight any more and nobody uses the connections that are left (a request may be on its way
-   * that its client sent before it could know), or after `deadlineMs`, whichever is first.
+   * Closes the WebSocket connections, and makes every further response close its connection.
+   * Resolves after `deadlineMs`, or earlier once no request is in flight and the remaining
+   * connections are idle (a client may have sent a request before it learned of the shutdown).
    */
   async drain(deadlineMs: number): Promise<void> {
     this.isDraining = true;
@@ -218,7 +218,7 @@ export class FrontServer {
     await idle(this.metrics, this.services.clock, deadlineMs);
   }
 
-  /** Closes every connection at once. Idempotent, and safe before `listen`. */
+  /** Closes every connection immediately. Idempotent, and safe before `listen`. */
   close(): void {
     if (this.state === 'closed') return;
     this.stopAccepting();
@@ -237,31 +237,31 @@ export class FrontServer {
     this.directoryTokens = new AdminTokens(directoryTokens);
   }
 
-  /** Plain data, for whoever renders the metrics of all threads. */
+  /** Plain data for the main thread, which renders the metrics of all threads. */
   snapshot(): ThreadSnapshot {
-    const { pauses, max } = this.places;
+    const { pauses, max } = this.connectionLimit;
     const connections = { open: this.connections, max, pauses };
     return { ...this.metrics.snapshot(), connections, push: this.push.snapshot() };
   }
 
-  /** News of an actor, in order with its answers. */
+  /** Handles an actor's broadcast, which arrives in order with that actor's responses. */
   hear(actor: string, message: unknown): void {
     const forwardAuth = this.forwardAuths.get(actor);
     if (forwardAuth === undefined) this.push.hear(actor, message);
     else forwardAuth.hear(message as ForgetCredentials);
   }
 
-  /** Streams included. */
+  /** Includes WebSocket connections. */
   private get connections(): number {
     return this.metrics.connections + this.push.size;
   }
 
   private register(): void {
-    const counted = (_res: HttpResponse, change: number): void => {
+    const onConnectionChange = (_res: HttpResponse, change: number): void => {
       this.metrics.connectionsChanged(change);
-      if (change > 0) this.places.opened();
+      if (change > 0) this.connectionLimit.opened();
     };
-    this.app.filter(counted as Parameters<TemplatedApp['filter']>[0]);
+    this.app.filter(onConnectionChange as Parameters<TemplatedApp['filter']>[0]);
     const { services, options } = this;
     this.push.register(this.app);
     for (const forwardAuth of this.forwardAuths.values()) forwardAuth.register(this.app);

@@ -22,30 +22,29 @@ import { ROUTES } from './routes.js';
 import type { FrontOptions, StatusDocument } from './services.js';
 import type { KnownTokens } from './token-files.js';
 
-/** What the supervisor's process gives to a front thread. */
 export interface FrontThreadData {
   readonly options: FrontOptions;
   readonly logLevel: string;
 }
 
-/** What a front thread is told every half second, and whenever it changes. */
+/** Sent to each HTTP thread every half second, and on every change. */
 export interface FrontUpdate extends KnownTokens {
   readonly readiness: Readiness;
   readonly status: StatusDocument;
 }
 
-/** What the main thread tells a front thread, beside what the supervisor does. */
+/** The main thread's calls to an HTTP thread, in addition to the supervisor's. */
 export interface FrontControl extends FrontThreadControl {
   update(update: FrontUpdate): void;
   snapshot(): ThreadSnapshot;
   stopAccepting(): void;
-  /** Resolves when every request was answered, at the latest after that time. */
+  /** Resolves when all requests have completed, or after `withinMs`. */
   drain(withinMs: number): Promise<void>;
 }
 
-/** Without news for so long the main thread is stuck, and what was ready may not be any more. */
+/** Without an update for this long, the main thread is stuck and the readiness state is stale. */
 const UPDATE_AGE_MAX_MS = 3_000;
-/** Proofs are verified at the rate of enrolments: one worker, and only while there are any. */
+/** Proofs are verified only during enrollment, so one worker, started on demand, is enough. */
 const PROOF_WORKERS_MAX = 1;
 
 const { name, data } = threadStart<FrontThreadData>();
@@ -111,12 +110,12 @@ const control: FrontControl = {
     server.close();
     actors.close();
     await pool.close();
-    // After the answer to this call has left: the thread is never terminated from outside.
+    // The thread exits on its own once this call has returned. It is never terminated externally.
     systemClock.schedule(() => process.exit(0), EXIT_DELAY_MS);
   },
 };
 
-/** Enough for the answer of `close` to reach the supervisor. */
+/** Enough for the response to `close` to reach the supervisor. */
 const EXIT_DELAY_MS = 10;
 
 // An app that is still open when its thread ends would abort the whole process.

@@ -7,7 +7,6 @@ import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
 
-/** What leadership needs of its server. */
 export interface LeadershipOptions {
   readonly leases: readonly string[];
   readonly replica: string;
@@ -18,15 +17,15 @@ export interface LeadershipOptions {
   readonly log: Log;
 }
 
-/** What is told of terms; the supervisor. */
+/** Receives the start and end of each leadership term. The supervisor implements it. */
 export interface TermThreads {
   beginTerm(fence: Fence): void;
   endTerm(fence: Fence): Promise<void>;
 }
 
-/** Runs on the main thread, where no traffic is. `stop` is safe before `start`, and idempotent. */
+/** Runs on the main thread, away from traffic. `stop` is idempotent, and safe before `start`. */
 export class Leadership {
-  /** For every thread of actors. */
+  /** Shared with every actor thread. */
   readonly terms: TermBoardData;
   private readonly elector: Elector;
   private threads: TermThreads | undefined;
@@ -43,7 +42,7 @@ export class Leadership {
     });
   }
 
-  /** Campaigns from now on: whoever leads must be able to do the work. */
+  /** Starts campaigning. Call it only once the threads can do a leader's work. */
   start(threads: TermThreads): void {
     this.threads = threads;
     this.elector.start();
@@ -53,7 +52,7 @@ export class Leadership {
     return this.elector.stop();
   }
 
-  /** The terms that hold now. */
+  /** The leadership terms that this replica currently holds. */
   held(): readonly Fence[] {
     return this.elector.terms();
   }

@@ -21,35 +21,33 @@ import { notifiedStreamOf } from './contracts.js';
 /** Reaches every thread of this process, and no other process. */
 const CHANNEL = 'halos/hints';
 
-/** Makes the actor that is hinted at catch up. */
+/** Triggers an actor's catch-up read. */
 type CatchUp = () => Promise<unknown>;
 
-/** What a thread is given that matters here. */
 export interface NotifiedThread {
-  /** The actors that it hosts. */
   readonly actors: readonly string[];
   readonly store: StoreSource;
 }
 
-/** From now on hints reach the actors of this thread, until it is closed. */
+/** Delivers notifications to this thread's actors until the result is closed. */
 export async function followNotifications(
   host: ActorHost,
   { actors, store }: NotifiedThread,
   environment: StoreEnvironment,
 ): Promise<Hints> {
-  const hinted = hintedActors(host, actors);
-  const heed = (stream: string | undefined): void => {
-    for (const [of, catchUp] of hinted) {
+  const catchUps = catchUpsByStream(host, actors);
+  const deliver = (stream: string | undefined): void => {
+    for (const [of, catchUp] of catchUps) {
       if (stream === undefined || stream === of) catchUp().catch(() => undefined);
     }
   };
   const channel = new BroadcastChannel(CHANNEL);
   channel.unref();
-  channel.onmessage = (message) => heed((message as { data: string | undefined }).data);
+  channel.onmessage = (message) => deliver((message as { data: string | undefined }).data);
   const listens = actors.includes(killList.name);
   const listener = listens
     ? await openHints(store, environment, (stream) => {
-        heed(stream);
+        deliver(stream);
         channel.postMessage(stream);
       })
     : undefined;
@@ -67,14 +65,14 @@ export async function followNotifications(
   };
 }
 
-/** By stream: the actors of this thread that follow a stream which is hinted at. */
-function hintedActors(host: ActorHost, actors: readonly string[]): Map<string, CatchUp> {
+/** The catch-up function of each actor on this thread that receives notifications, by stream. */
+function catchUpsByStream(host: ActorHost, actors: readonly string[]): Map<string, CatchUp> {
   const found = new Map<string, CatchUp>();
   for (const actor of actors) {
-    const hint = notifiedStreamOf(actor);
-    if (hint === undefined) continue;
+    const stream = notifiedStreamOf(actor);
+    if (stream === undefined) continue;
     const ref = host.localRef(actor);
-    found.set(hint, () => askForValue(ref, CATCH_UP, undefined));
+    found.set(stream, () => askForValue(ref, CATCH_UP, undefined));
   }
   return found;
 }

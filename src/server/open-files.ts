@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 
 const LINUX_LIMITS = '/proc/self/limits';
 
-/** Infinity where there is no limit, or none that is known. Node has raised it as far as it may. */
+/** Infinity if there is no limit or it is unknown. Node has already raised it to the maximum. */
 export function openFilesMax(): number {
-  const limit = process.platform === 'linux' ? ofLinux() : undefined;
-  return limit ?? ofReport() ?? Number.POSITIVE_INFINITY;
+  const limit = process.platform === 'linux' ? limitFromProc() : undefined;
+  return limit ?? limitFromReport() ?? Number.POSITIVE_INFINITY;
 }
 
-function ofLinux(): number | undefined {
+function limitFromProc(): number | undefined {
   try {
     const line = /^Max open files +(\d+)/m.exec(readFileSync(LINUX_LIMITS, 'utf8'));
     return line === null ? undefined : Number(line[1]);
@@ -18,8 +18,8 @@ function ofLinux(): number | undefined {
   }
 }
 
-/** Windows has none in it. */
-function ofReport(): number | undefined {
+/** The report has no limit on Windows. */
+function limitFromReport(): number | undefined {
   const { userLimits } = process.report.getReport() as {
     readonly userLimits?: { readonly open_files?: { readonly soft: number | string } };
   };

@@ -77,7 +77,7 @@ function statusRoute(path: string, operationId: string): Route {
     path,
     callers: ['viewer'],
     answers: [{ status: 200, description: 'The replica’s status.', body: statusShape }],
-    // All else can look well while the store is away.
+    // Includes readiness, because everything else can look healthy during a storage outage.
     handle: async (_call, { readiness, status }) => {
       const { ready, reasons } = readiness();
       return { status: 200, body: { readiness: { ready, reasons }, ...(await status()) } };

@@ -41,66 +41,65 @@ import {
   readPath,
 } from '../service/backend-options.js';
 
-/** Everything that `serve` needs to know, complete and checked. */
 export interface ServeOptions {
-  /** Prints the welcome with commands to paste. */
+  /** Prints the welcome banner. */
   readonly dev: boolean;
   /** Set by `halo-server demo`; no option controls it. */
   readonly demo?: boolean;
   readonly listen: ListenAddress;
   readonly metricsListen: ListenAddress;
   readonly backend: BackendOptions;
-  /** Made with a fresh token if it does not exist. */
+  /** Created with a new token if it does not exist. */
   readonly adminTokenFile: string;
-  /** Made likewise; null: no directory service is let in. */
+  /** Also created if missing. If null, no SCIM client can authenticate. */
   readonly scimTokenFile: string | null;
   readonly signingKeyFile: string;
-  /** Whether a missing signing key may be made: only where no other replica needs the same one. */
+  /** Whether to generate a missing signing key. Never with replicas, which must share one. */
   readonly makeSigningKey: boolean;
-  /** Where this replica keeps the checkpoints of the evidence chain that it has given out. */
+  /** Where this replica stores the audit log checkpoints that it has published. */
   readonly checkpointFile: string;
   /** null: every decision is `deny`. */
   readonly policyDir: string | null;
-  /** Where the evidence chain is forwarded to; null: nowhere. */
+  /** Configures audit export. If null, nothing is exported. */
   readonly auditSinksFile: string | null;
   /** Null: proposed changes are only displayed. */
   readonly forgeFile: string | null;
   readonly controller: ControllerTiming;
   readonly signIn: SignInOptions;
   readonly agents: AgentOptions;
-  /** null: as the machine's cores suggest. */
+  /** If null, derived from the number of cores. */
   readonly frontThreads: number | null;
   readonly actorThreads: number | null;
   readonly front: FrontChoice;
-  /** Networks in CIDR form whose forwarded addresses are believed. */
+  /** CIDR networks whose forwarded client addresses are trusted. */
   readonly trustedProxies: readonly string[];
   /** How long a lease outlives its holder. */
   readonly leaseTtlMs: number;
   readonly shutdownGraceMs: number;
   readonly logLevel: LogLevel;
-  /** Written once `/readyz` is 200; null: not wanted. */
+  /** Written once `/readyz` returns 200. */
   readonly readyFile: string | null;
 }
 
 const DEV_DATA_DIR = './.halos';
 const DEFAULT_LISTEN = '127.0.0.1:8080';
-/** The port that Prometheus exporters of the OpenTelemetry family use. */
+/** The default port of OpenTelemetry's Prometheus exporters. */
 const DEFAULT_METRICS_LISTEN = '127.0.0.1:9464';
 const FREE_METRICS_LISTEN = '127.0.0.1:0';
-/** Names of what `serve` makes by itself inside a data directory. */
+/** The token file that `serve` generates in a data directory. */
 export const ADMIN_TOKEN_NAME = 'admin-token';
 
-/** Orchestrators kill after 30 s by default and 5 minutes at the most that anyone waits. */
+/** Orchestrators wait 30 s by default, and rarely more than 5 minutes. */
 const SHUTDOWN_GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
-/** The bounds of the elector itself (`leaseTiming`). */
+/** The bounds that `leaseTiming` enforces. */
 const LEASE_TTL_BOUNDS = { minMs: LEASE_TTL_MIN_MS, maxMs: LEASE_TTL_MAX_MS };
-/** More threads than any machine's cores would only switch. */
+/** More threads than cores would only add context switches. */
 const THREAD_BOUNDS = { min: 1, max: 64 };
 const LISTENING = 'Network:';
 const SECRETS = 'Secrets and policy:';
 const RUNNING = 'Runtime:';
 
-/** The table behind help, command line and environment. */
+/** Defines the help text, the flags and the environment variables. */
 export const SERVE_OPTIONS = [
   {
     name: 'dev',
@@ -217,12 +216,11 @@ export const SERVE_OPTIONS = [
   },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** The name of an option of `serve`. */
 export type ServeOptionName = (typeof SERVE_OPTIONS)[number]['name'];
 
 type Given = GivenOptions<ServeOptionName>;
 
-/** Reads and checks what was given. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export function readServeOptions(given: Given): ServeOptions {
   const asked = { origin: given.origin('dev'), dataDir: DEV_DATA_DIR };
   const trial = { hint: '--dev for a trial', ...(given.on('dev') ? { asked } : {}) };
@@ -327,8 +325,8 @@ function readNetworks(given: Given): readonly string[] {
 function readDuration(
   given: Given,
   name: ServeOptionName,
-  otherwise: string,
+  fallback: string,
   bounds: { readonly minMs: number; readonly maxMs: number },
 ): number {
-  return parseDurationMs(given.origin(name), given.text(name) ?? otherwise, bounds);
+  return parseDurationMs(given.origin(name), given.text(name) ?? fallback, bounds);
 }

@@ -54,7 +54,8 @@ export class StatusPublisher {
     // A replica that is still starting is not a problem to report.
     if (last === undefined && !status.ready && this.clock.wallMs() - status.startedAtMs < RENEW_MS)
       return;
-    if (last && atMs - last.atMs < RENEW_MS && essenceOf(last.status) === essenceOf(status)) return;
+    if (last && atMs - last.atMs < RENEW_MS && comparisonKey(last.status) === comparisonKey(status))
+      return;
     this.last = { status, atMs };
     this.writing = this.send({ status, ttlMs: TTL_MS }).finally(() => {
       this.writing = undefined;
@@ -75,6 +76,6 @@ export class StatusPublisher {
 }
 
 /** The backlog changes constantly, so it is published only with renewals. */
-function essenceOf(status: ReplicaStatus): string {
+function comparisonKey(status: ReplicaStatus): string {
   return JSON.stringify({ ...status, auditBacklog: 0 });
 }

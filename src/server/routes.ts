@@ -56,8 +56,8 @@ import { overviewRoutes } from './portal/overview-routes.js';
 import { searchRoutes } from './portal/search-routes.js';
 import { userListRoutes } from './portal/user-routes.js';
 
-/** Of each actor: one that is missing does not compile. */
-const OF_ACTORS: Readonly<Record<ActorName, readonly Route[]>> = {
+/** Keyed by actor name, so that a missing actor is a compile error. */
+const ACTOR_ROUTES: Readonly<Record<ActorName, readonly Route[]>> = {
   devices: [...enrollmentRoutes, ...deviceRoutes],
   directory: [
     ...directoryRoutes({
@@ -89,7 +89,7 @@ const OF_ACTORS: Readonly<Record<ActorName, readonly Route[]>> = {
 };
 
 export const ROUTES: readonly Route[] = [
-  ...Object.values(OF_ACTORS).flat(),
+  ...Object.values(ACTOR_ROUTES).flat(),
   ...signInRoutes,
   ...loginLinkRoutes,
   ...meRoutes,
@@ -97,21 +97,21 @@ export const ROUTES: readonly Route[] = [
   ...searchRoutes,
   ...userListRoutes,
   ...operationRoutes,
-].map((route) => withAgents(withPeople(route)));
+].map((route) => withAgentProblems(withSessionProblems(route)));
 
-function withAgents(route: Route): Route {
+function withAgentProblems(route: Route): Route {
   if (!route.callers.includes('agent')) return route;
   return { ...route, problems: [...route.problems, ...AGENT_CALLER_PROBLEMS] };
 }
 
-/** Whoever is signed in is refused as the sessions actor says, on every route that is theirs. */
-function withPeople(route: Route): Route {
+/** Adds the errors of session authentication to every route that accepts sessions. */
+function withSessionProblems(route: Route): Route {
   if (!acceptsSessions(route.callers)) return route;
   const { session_over, user_killed, roles_awaited } = sessionProblems;
   return { ...route, problems: [...route.problems, session_over, user_killed, roles_awaited] };
 }
 
-/** Served by the front threads themselves. */
+/** The forward-auth routes, which bypass the route pipeline. */
 export const AUTHENTICATIONS: readonly AuthenticationRoute[] = [
   deviceAuthentication,
   sessionAuthentication,
@@ -119,7 +119,7 @@ export const AUTHENTICATIONS: readonly AuthenticationRoute[] = [
   compliantDeviceAuthentication,
 ];
 
-/** All that callers can be refused with. */
+/** Every error that the API can return. */
 export function allProblems(): Catalog {
   return catalogOf([...ROUTES, ...scimRoutes, ...AUTHENTICATIONS]);
 }

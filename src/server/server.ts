@@ -67,13 +67,13 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private leadership: Leadership | undefined;
   private readonly tokens = new TokenFiles();
   private front: ChosenFront = { kind: 'native', why: '', sharesPort: true };
-  private tokenEvidence: AdminTokenEvidence | undefined;
+  private tokenAuditor: AdminTokenEvidence | undefined;
   private actors: readonly PlacedActor[] = [];
   private forge: ForgeSettings | undefined;
   private auditSinks: readonly SinkSettings[] = [];
   private hintsListening = false;
-  /** By thread: the digest of the policy directory whose settings it has. */
-  private settled: Readonly<Record<string, string>> = {};
+  /** For each thread, the digest of the policy directory whose settings it uses. */
+  private settingsDigests: Readonly<Record<string, string>> = {};
   private last: FrontUpdate;
   private readonly replica = `rep_${uuidV7(random, clock.wallMs())}`;
   private readonly version = packageVersion();
@@ -150,15 +150,16 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       log,
     });
     this.leadership = leadership;
-    const onTokens = (): void => void this.tellFronts({ ...this.last, ...this.tokens.known });
+    const onTokens = (): void =>
+      void this.updateHttpThreads({ ...this.last, ...this.tokens.known });
     await this.tokens.open(options, { clock, random, log, onTokens });
     const metricsUrl = await this.openMetrics(() =>
-      measured(this.supervisor, this.leadership?.inspect() ?? [], this.front, storage),
+      collectMetrics(this.supervisor, this.leadership?.inspect() ?? [], this.front, storage),
     );
     const found = await resolveFrontResources(options, evidence.keyring);
     const supervisor = this.makeSupervisor(storage, leadership, evidence.data, counts, found);
     this.supervisor = supervisor;
-    this.tokenEvidence = new AdminTokenEvidence(this.tokens.known.adminTokens, (change) =>
+    this.tokenAuditor = new AdminTokenEvidence(this.tokens.known.adminTokens, (change) =>
       supervisor.ask(auditChainer.name, 'noteTokens', change),
     );
     await supervisor.start();
@@ -217,23 +218,23 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       problems: async () => {
         const { actors, store, heard, problems } = await supervisor.inspect();
         this.actors = actors;
-        this.settled = heard;
+        this.settingsDigests = heard;
         this.hintsListening = (store['hintsListening'] ?? 0) > 0;
         return [...problems, ...policyProblems(actors), ...evidenceProblems(actors)];
       },
       publish: async (readiness) => {
         const { known } = this.tokens;
-        void this.tokenEvidence?.look(known.adminTokens);
+        void this.tokenAuditor?.look(known.adminTokens);
         const status = this.statusOf(this.actors);
         const isShared = this.options.backend.kind !== 'file';
         if (isShared) this.publisher.update(replicaStatusOf(status, readiness));
-        await this.tellFronts({ readiness, status, ...known });
+        await this.updateHttpThreads({ readiness, status, ...known });
       },
       onReady: (facts) => this.printBanner(facts),
     };
   }
 
-  private async tellFronts(update: FrontUpdate): Promise<void> {
+  private async updateHttpThreads(update: FrontUpdate): Promise<void> {
     this.last = update;
     await this.supervisor?.eachFront(async (front) => front.update(update));
   }
@@ -251,7 +252,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       push: this.hintsListening ? 'listen' : 'poll',
       ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
-      policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settled },
+      policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settingsDigests },
       actors: actors.map(({ name, thread, state, readDepth, writeDepth, restarts, facts }) => ({
         name,
         thread,
@@ -279,7 +280,7 @@ async function readSinks(
   log: Log,
 ): Promise<readonly SinkSettings[]> {
   if (auditSinksFile === null) return [];
-  // Loaded when needed, as it brings a parser and all that requests are checked with.
+  // Loaded lazily, because it imports the YAML parser and the schema validator.
   const { readAuditSinks } = await import('../actors/audit/export/sinks-file.js');
   return await readAuditSinks(auditSinksFile, log);
 }
@@ -290,7 +291,7 @@ async function readForge({ forgeFile }: ServeOptions): Promise<ForgeSettings | u
   return await readForgeFile(forgeFile);
 }
 
-async function measured(
+async function collectMetrics(
   supervisor: Supervisor<FrontControl> | undefined,
   leases: readonly LeaseView[],
   { kind }: ChosenFront,
@@ -302,19 +303,19 @@ async function measured(
   const connections = connectionFamilies(fronts.map((front) => front.connections));
   const machine = [clockFamily(storage.clockAheadMs()), ...logFamilies(droppedLogLines())];
   const own = [frontThreadFamily(kind, fronts.length), ...connections, ...machine];
-  const people = [
+  const identity = [
     ...limiterFamilies(actors),
     ...directoryFamilies(actors),
     ...fleetFamilies(actors),
   ];
-  const others = [...storeFamilies(store), ...people, ...pushFamilies(fronts)];
+  const others = [...storeFamilies(store), ...identity, ...pushFamilies(fronts)];
   const evidence = [...evidenceFamilies(actors), ...policyFamilies(actors)];
   const deliveries = deliveryFamilies(deliveriesOf(actors.map(({ facts }) => facts)));
-  const led = [
+  const leaderWork = [
     ...leaseFamilies(leases),
     ...auditExportFamilies(actors),
     ...deliveries,
     ...releaseFamilies(actors),
   ];
-  return { fronts, actors, others: [...others, ...evidence, ...led, ...own] };
+  return { fronts, actors, others: [...others, ...evidence, ...leaderWork, ...own] };
 }

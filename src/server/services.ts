@@ -11,12 +11,11 @@ import type { Clock } from '../runtime/time/clock.js';
 import type { AcceptedSettings } from '../writes/accepted-settings.js';
 import type { KnownTokens } from './token-files.js';
 
-/** What does not change while a front server runs. */
 export interface FrontOptions extends KnownTokens {
   readonly host: string;
-  /** Shared between front threads when it is not 0: whoever hosts them proves that it is free. */
+  /** If not 0, all HTTP threads share the port. The main thread first checks that it is free. */
   readonly port: number;
-  /** Addresses or CIDRs whose `Forwarded` and `X-Forwarded-For` are believed. */
+  /** Addresses or CIDRs whose `Forwarded` and `X-Forwarded-For` headers are trusted. */
   readonly trustedProxies: readonly string[];
   /** Key of the HMAC over idempotent bodies; the same on every replica. */
   readonly hmacKey: Uint8Array;
@@ -26,20 +25,19 @@ export interface FrontOptions extends KnownTokens {
   readonly version: string;
   readonly backend: string;
   readonly front: ChosenFront;
-  /** Streams included; see `ConnectionLimit`. Default: any number. */
+  /** Includes WebSocket connections; see `ConnectionLimit`. Default: unlimited. */
   readonly connectionsMax?: number;
-  /** Whether allowed authentications are logged, at debug: they cost a log line each. */
+  /** Whether to log successful authentications at debug level, which costs a line per request. */
   readonly logAllowed?: boolean;
 }
 
-/** What a front server asks of others; all that it cannot do itself. */
 export interface FrontServices {
-  /** Any actor by its contract, such as `ask(devices).revoke(…)`. */
+  /** Returns an actor's client, as in `ask(devices).revoke(…)`. */
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
   /** Ed25519 over the UTF-8 of `message`; key and signature in base64url. */
   verifyProof(publicKey: string, message: string, signature: string): Promise<boolean>;
-  /** Sends the asks of this turn to their actors now: the turn will be a long one. */
+  /** Sends queued actor calls now, instead of at the end of a long event-loop iteration. */
   sendAsks(): void;
   status(): Promise<StatusDocument>;
   readonly clock: Clock;
@@ -47,26 +45,26 @@ export interface FrontServices {
   readonly log: Log;
 }
 
-/** `GET /v1/status`; `docs/operations/monitoring.md` says what each field means. */
+/** `GET /v1/status`. The fields are described in `docs/operations/monitoring.md`. */
 export interface StatusDocument {
   readonly replica: string;
-  /** Of its own clock, when it last looked at itself; RFC 3339. */
+  /** When the status was collected, by the replica's own clock, in RFC 3339 format. */
   readonly time?: string;
   readonly backend: string;
-  /** Which HTTP library serves. */
+  /** The HTTP implementation in use. */
   readonly front?: ChosenFront['kind'];
   readonly epoch: string;
   /** Set by `halo-server demo`, whose data is all sample data. */
   readonly demo?: boolean;
   readonly version: string;
-  /** How changes by other replicas get here. */
+  /** How this replica learns of changes made by others. */
   readonly push?: 'listen' | 'poll';
-  /** The main lease; null before the elector is there. */
+  /** The main lease; null before the elector exists. */
   readonly leader?: LeaseStatus | null;
   readonly leases?: readonly LeaseStatus[];
-  /** Events that wait for their place in the evidence chain; null: not known at the moment. */
+  /** Events waiting to be appended to the audit log; null if currently unknown. */
   readonly chain_lag_records?: number | null;
-  /** Of the policy in force (null: there is none), and of whose settings each thread has. */
+  /** The digest of the active policy (null if none), and of the settings that each thread uses. */
   readonly policy?: {
     readonly digest: string | null;
     readonly threads?: Readonly<Record<string, string>>;
@@ -74,7 +72,6 @@ export interface StatusDocument {
   readonly actors: readonly ActorStatus[];
 }
 
-/** How one actor is, for `GET /v1/status`. */
 export interface ActorStatus {
   readonly name: string;
   readonly thread: string;

@@ -16,16 +16,16 @@ import type { KnownTokens } from './token-files.js';
 
 type ThreadOptions = Pick<ServeOptions, 'frontThreads' | 'actorThreads' | 'policyDir'>;
 
-/** So many share the default of `--database-max-conns`; more actors than that are hardly busy. */
+/** The default `--database-max-conns` supports this many threads. More would be mostly idle. */
 const ACTOR_THREADS_DEFAULT_MAX = 6;
 
-/** Cedar takes a third of a decision: whoever chains the evidence of it does better elsewhere. */
+/** Cedar takes a third of a decision's time, so audit logging gets a separate thread. */
 const ACTOR_THREADS_DECIDING_MIN = 2;
 
 /**
- * How many threads a server really has. Reckoned once, before the storage opens: whatever is
- * divided over threads is divided over those that there will be, not over those asked for. Where
- * threads cannot share a port, one of them serves.
+ * The effective thread counts. They are computed once, before storage opens, so that resources are
+ * divided by the actual count and not the requested one. If threads cannot share a port, there is
+ * one HTTP thread.
  */
 export function serverThreadCounts(
   { frontThreads, actorThreads, policyDir }: ThreadOptions,
@@ -33,35 +33,33 @@ export function serverThreadCounts(
   sharesPort = true,
 ): ThreadCounts {
   const fallback = defaultThreadCounts(cores);
-  const least = policyDir === null || cores === 1 ? 1 : ACTOR_THREADS_DECIDING_MIN;
+  const minimum = policyDir === null || cores === 1 ? 1 : ACTOR_THREADS_DECIDING_MIN;
   return {
     front: sharesPort ? (frontThreads ?? fallback.front) : 1,
     actors: Math.min(
-      actorThreads ?? Math.min(Math.max(fallback.actors, least), ACTOR_THREADS_DEFAULT_MAX),
+      actorThreads ?? Math.min(Math.max(fallback.actors, minimum), ACTOR_THREADS_DEFAULT_MAX),
       ACTOR_THREADS_MAX,
     ),
   };
 }
 
-/** What every thread is started with, beside what its kind needs. */
 export interface ThreadSettings {
   readonly logLevel: string;
   readonly heapMaxMib: number;
 }
 
-/** What threads of actors are started with. */
 export interface ActorThreadSettings
   extends ThreadSettings,
     Pick<ActorThreadData, 'forge' | 'controller'> {
   readonly policyDir?: string | null;
   readonly auditSinks?: readonly SinkSettings[];
-  /** The leases of the process; none, where nothing is led. */
+  /** The process's leases. Default: none. */
   readonly terms?: TermBoardData;
 }
 
 /**
- * At most `threads` threads that host all actors between them. The first one sweeps as well: more
- * sweepers in one process would only meet the same rows.
+ * Distributes all actors over at most `threads` threads. Only the first deletes expired data,
+ * because more sweepers in one process would contend for the same rows.
  */
 export function actorThreadSpecs(
   threads: number,
@@ -96,9 +94,7 @@ export function actorThreadSpecs(
   }));
 }
 
-/**
- * `tokens` is called at each start: a thread that starts again gets the tokens of that time.
- */
+/** `tokens` is called at each thread start, so that a restarted thread gets the current tokens. */
 export function frontThreadSpecs(
   threads: number,
   options: Omit<FrontOptions, keyof KnownTokens>,

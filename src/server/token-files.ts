@@ -6,28 +6,26 @@ import type { Clock } from '../runtime/time/clock.js';
 import { type AdminTokensWatch, watchAdminTokens } from '../service/admin-tokens.js';
 import type { ServeOptions } from './options.js';
 
-/** The tokens in force. */
+/** The active tokens. */
 export interface KnownTokens {
   readonly adminTokens: readonly AdminToken[];
-  /** Of directory services, whose file is read as the other one. */
+  /** SCIM client tokens, whose file has the same format. */
   readonly directoryTokens: readonly AdminToken[];
 }
 
-/** What reading them needs. */
 export interface TokenFilesEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** After every change, and while they are opened. */
+  /** Called after the initial load of each file, and after every change. */
   readonly onTokens: () => void;
 }
 
-/** Of one server. */
 export class TokenFiles {
   known: KnownTokens = { adminTokens: [], directoryTokens: [] };
   private readonly watches: AdminTokensWatch[] = [];
 
-  /** Makes files that are missing. Rejects with `CodedError` `admin_tokens_invalid`. */
+  /** Creates missing files. Rejects with `CodedError` `admin_tokens_invalid`. */
   async open(
     { adminTokenFile, scimTokenFile }: Pick<ServeOptions, 'adminTokenFile' | 'scimTokenFile'>,
     { onTokens, ...environment }: TokenFilesEnvironment,
@@ -37,11 +35,13 @@ export class TokenFiles {
       kind: 'admin' | 'scim',
       name: keyof KnownTokens,
     ): Promise<void> => {
-      const take = (tokens: readonly AdminToken[]): void => {
+      const setTokens = (tokens: readonly AdminToken[]): void => {
         this.known = { ...this.known, [name]: tokens };
         onTokens();
       };
-      this.watches.push(await watchAdminTokens({ path, kind, ...environment, onTokens: take }));
+      this.watches.push(
+        await watchAdminTokens({ path, kind, ...environment, onTokens: setTokens }),
+      );
     };
     await watch(adminTokenFile, 'admin', 'adminTokens');
     if (scimTokenFile !== null) await watch(scimTokenFile, 'scim', 'directoryTokens');

@@ -22,17 +22,16 @@ export const ADMIN_TOKENS_POLL_MS = 1_000;
 /** 32 characters of base62 carry 190 bits; anything shorter invites a chosen password. */
 const TOKEN_LENGTH_MIN = 32;
 const NAME_LENGTH_MAX = 256;
-/** Every request of an administrator is compared with each of them, in constant time. */
+/** Every admin request is compared with each token, in constant time. */
 export const ADMIN_TOKENS_MAX = 256;
-/** What orchestrators hide and editors keep of what stood there: a token that was taken away. */
-const LEFT_BEHIND = /^[.#]|~$|\.(bak|orig|save|sw[a-p]|tmp)$/i;
+/** Hidden files of orchestrators and editor backups, which may hold a removed token. */
+const IGNORED_FILE = /^[.#]|~$|\.(bak|orig|save|sw[a-p]|tmp)$/i;
 
 /**
- * Reads tokens from text: one per line, each at least 32 visible ASCII characters without a colon,
- * optionally `name:token` or, for one that may not do everything, `name:role:token`; `#` begins a
- * comment. A token without a name is called `defaultName`, from the second one on with the number
- * of its line. Throws `CodedError` `admin_tokens_invalid`, which names the line and never its
- * content.
+ * Parses one token per line, as `token`, `name:token` or `name:role:token`; `#` starts a comment. A
+ * token has at least 32 visible ASCII characters and no colon. Unnamed tokens get `defaultName`,
+ * with the line number appended from the second one on. Throws `CodedError` `admin_tokens_invalid`,
+ * which names the line but never quotes it.
  */
 export function parseAdminTokens(text: string, defaultName = 'admin'): AdminToken[] {
   const tokens: FoundToken[] = [];
@@ -41,28 +40,28 @@ export function parseAdminTokens(text: string, defaultName = 'admin'): AdminToke
     for (const { line, name: given, role, token } of parseTokens(text)) {
       if (given === undefined) unnamed += 1;
       const name = given ?? (unnamed > 1 ? `${defaultName}-${line}` : defaultName);
-      const digest = digestOf(soundToken(token, line));
-      if (!isSoundName(name)) throw new TextError(line, 'has an invalid name');
-      tokens.push({ name, digest, ...roleOf(role, line), where: `line ${line}` });
+      const digest = digestOf(validateToken(token, line));
+      if (!isValidName(name)) throw new TextError(line, 'has an invalid name');
+      tokens.push({ name, digest, ...parseRole(role, line), where: `line ${line}` });
     }
   } catch (error) {
-    refuse(error);
+    rethrowAsInvalid(error);
   }
   return distinct(tokens);
 }
 
-/** A token, and where it stands. */
+/** A token and its location, for error messages. */
 type FoundToken = AdminToken & { readonly where: string };
 
-/** What is no role may be a part of a token, and is not repeated. Without one it is `admin`. */
-function roleOf(given: string | undefined, line: number): Pick<AdminToken, 'role'> {
+/** Defaults to `admin`. An unknown role is not quoted, because it may be part of a token. */
+function parseRole(given: string | undefined, line: number): Pick<AdminToken, 'role'> {
   if (given === undefined || given === 'admin') return {};
   const role = ROLES.find((one) => one === given);
   if (role !== undefined) return { role };
   throw new TextError(line, `has an unknown role: use one of ${ROLES.join(', ')}`);
 }
 
-function soundToken(token: string, line: number): string {
+function validateToken(token: string, line: number): string {
   if (token.length < TOKEN_LENGTH_MIN) {
     throw new TextError(line, `has a token shorter than ${TOKEN_LENGTH_MIN} characters`);
   }
@@ -72,11 +71,13 @@ function soundToken(token: string, line: number): string {
   return token;
 }
 
-function isSoundName(name: string): boolean {
+function isValidName(name: string): boolean {
   return name.length <= NAME_LENGTH_MAX && /^[\x21-\x7e]+$/.test(name) && !/["'`{}]/.test(name);
 }
 
-/** Each token once. One token under two names or roles would leave open who acted, and as what. */
+/**
+ * Removes duplicates. A token with two names or roles is an error: its caller would be ambiguous.
+ */
 function distinct(found: readonly FoundToken[]): AdminToken[] {
   const byDigest = new Map<string, AdminToken>();
   for (const { where, ...token } of found) {
@@ -96,45 +97,43 @@ function invalid(why: string): CodedError {
   return new CodedError('admin_tokens_invalid', `the token file cannot be used: ${why}`);
 }
 
-function refuse(error: unknown): never {
+function rethrowAsInvalid(error: unknown): never {
   throw error instanceof TextError ? invalid(error.message) : error;
 }
 
-/** What `watchAdminTokens` needs. */
 export interface AdminTokensOptions {
   readonly path: string;
-  /** What a missing file is made with; default: the token of an administrator. */
+  /** The kind of token to generate for a missing file. Default: `admin`. */
   readonly kind?: SecretKind;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Called with the tokens in force, at start and after every change. */
+  /** Called with the active tokens, at startup and after every change. */
   readonly onTokens: (tokens: readonly AdminToken[]) => void;
 }
 
-/** A watch that is under way. */
 export interface AdminTokensWatch {
-  /** Idempotent; no call of `onTokens` follows. */
+  /** Idempotent. `onTokens` is not called afterward. */
   close(): void;
 }
 
 /**
- * Makes the file if it is missing, hands over its tokens and goes on doing so. A file that turns
- * unreadable or wrong leaves the last good tokens in force, and the log says so once. Rejects with
- * `CodedError` `admin_tokens_invalid` if it is wrong at start.
+ * Creates the file if it is missing, then polls it. If it becomes unreadable or invalid, the last
+ * valid tokens stay active and one warning is logged. Rejects with `CodedError`
+ * `admin_tokens_invalid` if it is invalid at startup.
  */
 export async function watchAdminTokens(options: AdminTokensOptions): Promise<AdminTokensWatch> {
   const { path, kind = 'admin', clock, random, log, onTokens } = options;
   await makeIfMissing(path, kind, random);
   let seen = await readTokens(path);
   onTokens(seen.tokens);
-  let complaint = '';
+  let lastWarning = '';
   let closed = false;
-  const look = async (): Promise<void> => {
-    const now = await readTokens(path).catch((error: unknown) => complain(error));
+  const poll = async (): Promise<void> => {
+    const now = await readTokens(path).catch((error: unknown) => warnOnce(error));
     if (closed) return;
     if (now !== undefined) {
-      complaint = '';
+      lastWarning = '';
       if (now.fingerprint !== seen.fingerprint) {
         seen = now;
         log.info({ names: now.tokens.map((token) => token.name) }, 'Tokens reloaded.');
@@ -142,14 +141,14 @@ export async function watchAdminTokens(options: AdminTokensOptions): Promise<Adm
       }
     }
   };
-  const complain = (error: unknown): undefined => {
+  const warnOnce = (error: unknown): undefined => {
     const reason = error instanceof Error ? error.message : 'unknown';
-    if (reason !== complaint && !closed) {
+    if (reason !== lastWarning && !closed) {
       log.warn({ path, reason }, 'Failed to reload tokens; keeping the last valid set.');
     }
-    complaint = reason;
+    lastWarning = reason;
   };
-  const timer = repeat(clock, ADMIN_TOKENS_POLL_MS, look);
+  const timer = repeat(clock, ADMIN_TOKENS_POLL_MS, poll);
   return {
     close: () => {
       closed = true;
@@ -182,20 +181,20 @@ async function readTokens(path: string): Promise<ReadTokens> {
 
 async function readOne(path: string, name?: string): Promise<AdminToken[]> {
   try {
-    return parseAdminTokens(await readText(path).catch(refuse), name);
+    return parseAdminTokens(await readText(path).catch(rethrowAsInvalid), name);
   } catch (error) {
-    throw naming(path, error);
+    throw withPath(path, error);
   }
 }
 
-function naming(path: string, error: unknown): unknown {
+function withPath(path: string, error: unknown): unknown {
   if (!(error instanceof CodedError)) return error;
   return new CodedError(error.code, `${path}: ${error.message}`);
 }
 
 /** One token per file, named by the file. */
 async function readFolder(path: string): Promise<AdminToken[]> {
-  const names = (await readdir(path)).filter((name) => !LEFT_BEHIND.test(name)).sort();
+  const names = (await readdir(path)).filter((name) => !IGNORED_FILE.test(name)).sort();
   const found: FoundToken[] = [];
   for (const name of names) {
     const file = join(path, name);
@@ -206,6 +205,6 @@ async function readFolder(path: string): Promise<AdminToken[]> {
   try {
     return distinct(found);
   } catch (error) {
-    throw naming(path, error);
+    throw withPath(path, error);
   }
 }

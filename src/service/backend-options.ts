@@ -6,9 +6,8 @@ import { UsageError } from '../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import { parsePath, parseWholeNumber } from '../command-line/option-values.js';
 
-/** As pino names them; `silent` for tests. */
+/** The levels of pino. `silent` is for tests. */
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
-/** One of `LOG_LEVELS`. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** The embedded default: one process owns a directory. */
@@ -17,34 +16,32 @@ export interface FileBackendOptions {
   readonly dataDir: string;
 }
 
-/** Any number of replicas on one database. The URLs stand in the files, never in an option. */
+/** Any number of replicas on one database. URLs come from files, never from options. */
 export interface PostgresBackendOptions {
   readonly kind: 'postgres';
   readonly urlFile: string;
-  /** A connection past the pooler, for LISTEN; null: poll. */
+  /** A URL that bypasses the pooler, for LISTEN. If null, a pooled replica polls. */
   readonly directUrlFile: string | null;
   /** Behind a transaction pooler: no named prepared statements. */
   readonly pooled: boolean;
-  /** The whole process's, the elector's and the listener's included. */
+  /** For the whole process, including the elector and the listener. */
   readonly connectionsMax: number;
-  /** Lets a URL to a host that is not loopback do without `sslmode=verify-full`. */
+  /** Allows a non-loopback host without `sslmode=verify-full`. */
   readonly insecureTls: boolean;
-  /** Migrates at start instead of refusing a database that is behind. */
+  /** Migrates an outdated database at startup instead of failing. */
   readonly autoMigrate: boolean;
 }
 
-/** Where the data of a process lives. */
 export type BackendOptions = FileBackendOptions | PostgresBackendOptions;
 
 /**
- * A first look only: a replica needs 5 or 6 at the least, and more with each actor thread, which
- * `divideConnections` checks. Above the maximum, a database has better uses.
+ * A coarse check. A replica needs at least 5 or 6 connections, and more for each actor thread,
+ * which `divideConnections` enforces.
  */
 const CONNECTION_BOUNDS = { min: 4, max: 1_000 };
 
 const DATA = 'Storage:';
 
-/** Those that say where the data is. */
 export const BACKEND_OPTIONS = [
   {
     name: 'data-dir',
@@ -87,14 +84,13 @@ export const BACKEND_OPTIONS = [
   },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** The name of one of them. */
 export type BackendOptionName = (typeof BACKEND_OPTIONS)[number]['name'];
 
-/** How a program is tried without saying where its data lives. */
+/** How to try out a program without specifying its storage. */
 export interface DevModeDefaults {
-  /** Ends the sentence that says what may be given. */
+  /** Completes the error message that lists the storage options. */
   readonly hint: string;
-  /** The option that asks for it and where the data then lives; absent: it was not asked for. */
+  /** The option that enabled development mode, and its data directory. Absent if not enabled. */
   readonly asked?: { readonly origin: string; readonly dataDir: string };
 }
 
@@ -106,7 +102,7 @@ const DATABASE_ONLY = [
   'database-insecure-tls',
 ] as const satisfies readonly BackendOptionName[];
 
-/** Throws `UsageError` for no place, for two, and for what fits only a database. */
+/** Throws `UsageError` for no backend, two backends, or database options without a database. */
 export function readBackend(
   given: GivenOptions<BackendOptionName>,
   { hint, asked }: DevModeDefaults,
@@ -144,7 +140,6 @@ export function readBackend(
   };
 }
 
-/** A path that was given, or undefined. */
 export function readPath<Name extends string>(
   given: GivenOptions<Name>,
   name: Name,

@@ -4,13 +4,13 @@ import { startStorageThread } from '../storage/file/client/storage-thread.js';
 import type { BackendOptions, FileBackendOptions } from './backend-options.js';
 import type { ServerStorage, ServerStorageEnvironment } from './storage.js';
 
-/** Throws a `CodedError` whose message says what to do. */
+/** Throws a `CodedError` with an actionable message. */
 export async function openServerStorage(
   options: BackendOptions,
   environment: ServerStorageEnvironment,
 ): Promise<ServerStorage> {
   if (options.kind === 'file') return openFiles(options, environment);
-  // Loaded when needed: a server on files starts without the client of a database.
+  // Loaded lazily, so that the file backend does not load the PostgreSQL client.
   const { openPostgres } = await import('./postgres.js');
   return openPostgres(options, environment);
 }

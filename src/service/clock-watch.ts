@@ -7,12 +7,11 @@ import { FaultSeries } from '../runtime/log/fault-series.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Clock } from '../runtime/time/clock.js';
 
-/** A clock that is kept by NTP is right to some ms; whoever reads logs side by side sees this. */
+/** NTP keeps clocks within milliseconds. A skew this large is noticeable when comparing logs. */
 const AHEAD_MAX_MS = 5_000;
 
-/** Of one replica. */
 export class ClockWatch {
-  /** Below 0: it is behind. */
+  /** How far the system clock is ahead of the database's. Negative if it is behind. */
   aheadMs = 0;
   private readonly faults: FaultSeries;
 
@@ -23,10 +22,10 @@ export class ClockWatch {
     this.faults = new FaultSeries(log, clock);
   }
 
-  /** The store's clock, as it was at some moment between `askedAtMs` of this one and now. */
-  compare(askedAtMs: number, storeMs: number): void {
+  /** `storeMs` was read from the database between `sentAtMs`, on the system clock, and now. */
+  compare(sentAtMs: number, storeMs: number): void {
     const nowMs = this.clock.wallMs();
-    this.aheadMs = Math.max(0, askedAtMs - storeMs) + Math.min(0, nowMs - storeMs);
+    this.aheadMs = Math.max(0, sentAtMs - storeMs) + Math.min(0, nowMs - storeMs);
     const aheadSeconds = Math.round(this.aheadMs / 1_000);
     if (Math.abs(this.aheadMs) <= AHEAD_MAX_MS) this.faults.succeeded();
     else this.faults.failed({ aheadSeconds }, 'The system clock differs from the database clock.');

@@ -5,9 +5,8 @@ import { CodedError } from '../runtime/failure.js';
 const ACTOR_THREAD_MIN = 2;
 
 /**
- * How many connections each actor thread may open, one for its read lanes and the rest for writes;
- * `reserved` are the main thread's own. Throws a `CodedError` `usage` when the total cannot serve
- * that many threads.
+ * Returns the connections per actor thread: one for its read queues, and the rest for writes.
+ * `reserved` is the main thread's share. Throws `CodedError` `usage` if the total is too small.
  */
 export function divideConnections(total: number, actorThreads: number, reserved: number): number {
   const perActorThread = Math.floor((total - reserved) / actorThreads);

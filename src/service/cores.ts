@@ -8,7 +8,6 @@ import { usableMemoryBytes } from './heap.js';
 const MEMORY_BYTES_PER_CORE = 256 * 1_048_576;
 const CGROUPS = '/sys/fs/cgroup';
 
-/** What the process can observe of its machine. */
 export interface Machine {
   readonly cores: number;
   readonly memoryBytes: number;

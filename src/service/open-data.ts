@@ -12,18 +12,19 @@ import { openStore, type StoreEvidence } from '../storage/open-store.js';
 import { check } from '../storage/postgres/migration/migrate.js';
 import type { Store } from '../storage/store.js';
 
-/** Reads, writes and a drain: as few as a store works with. */
+/** The minimum that a store needs for reads, writes and draining the audit outbox. */
 const CONNECTIONS = 4;
 
-/** With what a command records, and chains what it recorded. */
+/** Lets a command record audit events and append them to the audit log. */
 export interface OneShotEvidence {
   readonly signingKeyPem: string;
   readonly store: StoreEvidence;
 }
 
 /**
- * Without evidence the store can only be read. Throws `directory_held` beside a server, and
- * `data_missing` where there is none: a new store would know of no kill, and let everybody in.
+ * Without `evidence` the store is read-only. Throws `directory_held` if a server is using the
+ * directory, and `data_missing` if it has no data: an empty store would have no kills and so would
+ * allow everything.
  */
 export async function openData(
   where: DataLocation,

@@ -12,7 +12,7 @@ import { ClockWatch } from './clock-watch.js';
 import { divideConnections } from './connection-budget.js';
 import type { ServerStorage, ServerStorageEnvironment } from './storage.js';
 
-/** The probe's connections and the elector's; then the listener's. */
+/** Connections for the probe, plus one for the elector. */
 const CONNECTIONS_RESERVED = PROBE_CONNECTIONS_MAX + 1;
 const CONNECTIONS_LISTENING = 1;
 
@@ -23,7 +23,7 @@ async function readAccess({ urlFile, directUrlFile, insecureTls }: PostgresBacke
   return { access: { url, insecureTls, urlFiles }, direct };
 }
 
-/** Checks the database, or migrates it if asked. Throws a `CodedError` that says what to do. */
+/** Checks the database, and migrates it if configured. Throws an actionable `CodedError`. */
 export async function openPostgres(
   options: PostgresBackendOptions,
   { replica, actorThreads, clock, random, log }: ServerStorageEnvironment,
@@ -47,7 +47,7 @@ export async function openPostgres(
   }
   const common = { currentServer: new CurrentServer().memory, clock };
   const probe = new PostgresProbe({ ...common, ...access, pooled, directUrl: direct, replica });
-  // Said at start rather than at the first catch-up: a wrong direct URL is a mistake to mend.
+  // Reports a wrong direct URL at startup, not at the first catch-up read.
   if (direct !== undefined) {
     await check({ url: direct, insecureTls });
     await probe.compare();
@@ -71,8 +71,8 @@ export async function openPostgres(
     storeSource: () => ({ source, transferList: [] }),
     leases,
     probe: async () => {
-      const askedAtMs = clock.wallMs();
-      clockWatch.compare(askedAtMs, await probe.ping());
+      const sentAtMs = clock.wallMs();
+      clockWatch.compare(sentAtMs, await probe.ping());
     },
     clockAheadMs: () => clockWatch.aheadMs,
     close: () =>

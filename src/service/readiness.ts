@@ -9,38 +9,34 @@ import { FaultSeries } from '../runtime/log/fault-series.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Clock } from '../runtime/time/clock.js';
 
-/** What readiness is made of, and who is told. */
 export interface ReadinessSources {
-  /** Proves that the store can be written, within its own bound of 2 s. */
+  /** Checks that storage is writable, with its own 2 s timeout. */
   readonly probe: () => Promise<void>;
-  /** What else is wrong, as short phrases; empty when nothing is. */
+  /** Other reasons for not being ready, as short phrases. */
   readonly problems: () => Promise<readonly string[]>;
   readonly log: Log;
-  /** Where it listens, for whoever reads why nothing answers there. */
+  /** The listening address, which is logged with readiness failures. */
   readonly url: string;
-  /** Told after every look, whether or not anything changed. */
+  /** Called after every check, even if nothing changed. */
   readonly onLook: (readiness: Readiness) => Promise<void>;
 }
 
-/** With the probe's own 2 s, a store that cannot be written is said within 3 s. */
-const LOOK_PERIOD_MS = 500;
-/** A replica that starts is looked at more often, so that it serves as soon as it can. */
+/** With the probe's 2 s timeout, unwritable storage is reported within 3 s. */
+const POLL_PERIOD_MS = 500;
+/** Checks are more frequent during startup, so that the replica serves as soon as it can. */
 const STARTING_PERIOD_MS = 25;
-/** A start that takes longer says why. */
+/** After this long, the reasons for not being ready yet are logged. */
 const START_MAX_MS = 5_000;
 
-/**
- * Looks again and again from `start` to `stop`. Not ready before the store was written once, and
- * never again after `drain`.
- */
+/** Polls from `start` to `stop`. Not ready before the first successful write, or after `drain`. */
 export class ReadinessWatch {
   private storeProblem: string | undefined = 'the first storage write check has not completed';
   private draining = false;
   private stopped = false;
   private seenReady = false;
   private sinceMs = 0;
-  /** One telling after another: an older look must not overtake a newer one. */
-  private telling: Promise<void> = Promise.resolve();
+  /** Serializes reports, so that an older result cannot overtake a newer one. */
+  private reporting: Promise<void> = Promise.resolve();
 
   private readonly faults: FaultSeries;
 
@@ -54,13 +50,13 @@ export class ReadinessWatch {
   start(): void {
     this.sinceMs = this.clock.monotonicMs();
     this.repeat(() => this.probe());
-    this.repeat(() => this.tell());
+    this.repeat(() => this.report());
   }
 
-  /** From now on never ready again. Resolves when everyone was told. */
+  /** Reports unready permanently. Resolves once that has been published. */
   async drain(): Promise<void> {
     this.draining = true;
-    await this.tell();
+    await this.report();
   }
 
   stop(): void {
@@ -70,7 +66,7 @@ export class ReadinessWatch {
   private repeat(work: () => Promise<void>): void {
     if (this.stopped) return;
     void work().finally(() => {
-      const pauseMs = this.seenReady ? LOOK_PERIOD_MS : STARTING_PERIOD_MS;
+      const pauseMs = this.seenReady ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
       this.clock.schedule(() => this.repeat(work), pauseMs);
     });
   }
@@ -81,24 +77,24 @@ export class ReadinessWatch {
       () => undefined,
       (error: unknown) => `storage is not writable: ${toFailure(error).detail ?? 'a fault'}`,
     );
-    if (this.storeProblem !== before) await this.tell();
+    if (this.storeProblem !== before) await this.report();
   }
 
-  private tell(): Promise<void> {
-    this.telling = this.telling.then(() => this.tellOnce()).catch(() => undefined);
-    return this.telling;
+  private report(): Promise<void> {
+    this.reporting = this.reporting.then(() => this.reportOnce()).catch(() => undefined);
+    return this.reporting;
   }
 
-  private async tellOnce(): Promise<void> {
+  private async reportOnce(): Promise<void> {
     const reasons = this.draining ? ['the server is shutting down'] : await this.reasons();
     const readiness = { ready: reasons.length === 0, reasons };
     const isStarting = !this.seenReady && this.clock.monotonicMs() - this.sinceMs < START_MAX_MS;
-    if (!isStarting && !this.draining) this.note(readiness);
+    if (!isStarting && !this.draining) this.logReadiness(readiness);
     this.seenReady ||= readiness.ready;
     await this.sources.onLook(readiness);
   }
 
-  private note({ ready, reasons }: Readiness): void {
+  private logReadiness({ ready, reasons }: Readiness): void {
     if (ready) this.faults.succeeded();
     else this.faults.failed({ reasons }, 'Not ready.');
   }

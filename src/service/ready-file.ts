@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import { removeReplaced, replaceFile } from '../storage/file/directory/atomic-file.js';
 
-/** What `--ready-file` holds. */
+/** The contents of `--ready-file`. */
 export interface ReadyFacts {
   readonly pid: number;
   readonly url: string;
@@ -11,7 +11,7 @@ export interface ReadyFacts {
   readonly backend?: 'file' | 'postgres';
 }
 
-/** Whoever waits for the file never reads half of it; a pipe that nobody reads holds up nothing. */
+/** Readers never see a partial file, and a FIFO without a reader does not block. */
 export async function writeReadyFile(path: string, facts: ReadyFacts): Promise<void> {
   const file = await replaceFile(path, 0o666, constants.O_NONBLOCK);
   await file.write(`${JSON.stringify(facts)}\n`);

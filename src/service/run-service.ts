@@ -10,26 +10,25 @@ import { openLog } from '../runtime/log/pino-log.js';
 import { WATCHDOG_BOUNDS, Watchdog } from '../runtime/threads/watchdog.js';
 import { clockOffsetMs, delay, systemClock } from '../runtime/time/clock.js';
 
-/** Part of the grace that is left for stopping threads after mailboxes have drained. */
+/** The part of the grace period reserved for stopping threads after mailboxes have drained. */
 export const STOP_RESERVE_MS = 1_000;
-/** A thread that does not end by itself keeps the process no longer than this. */
+/** How long a thread that fails to stop can keep the process alive. */
 const EXIT_RESERVE_MS = 2_000;
-/** What an orderly end may take over the grace, and a second more; then the process is killed. */
+/** The longest that an orderly shutdown overruns the grace period, plus 1 s. Then it is killed. */
 const KILL_RESERVE_MS = STOP_RESERVE_MS + EXIT_RESERVE_MS + 1_000;
 
-/** What is run: threads, storage and ports, in the hands of the main thread. */
+/** A program's threads, storage and ports, owned by the main thread. */
 export interface Service {
   /** Resolves with the reason when the process must end. */
   readonly fatal: Promise<string>;
-  /** Whether a thread is left that an exit of the process would end, which would abort it. */
+  /** Whether an HTTP thread is still running, in which case `process.exit` would abort. */
   readonly endless: boolean;
-  /** Resolves when it listens. Throws `CodedError`. */
+  /** Resolves once the service is listening. Throws `CodedError`. */
   start(): Promise<void>;
-  /** Within the grace, in order. */
+  /** Shuts down in order, within the grace period. */
   stop(): Promise<void>;
 }
 
-/** What every program that serves is told. */
 export interface RunOptions {
   readonly logLevel: string;
   readonly shutdownGraceMs: number;
@@ -40,7 +39,7 @@ export async function runService(
   options: RunOptions,
   make: (log: Log) => Service,
 ): Promise<number> {
-  // Whatever is made from here on is for its owner only; threads inherit it.
+  // Files created from now on are private to their owner, in all threads.
   process.umask(0o077);
   const log = openLog('main', options.logLevel);
   if (Number.isNaN(clockOffsetMs)) {
@@ -50,17 +49,18 @@ export async function runService(
   }
   if (clockOffsetMs !== 0) log.warn({ clockOffsetMs }, 'A test clock offset is active.');
   const watchdog = new Watchdog(systemClock, options.logLevel, WATCHDOG_BOUNDS, log);
-  const boundEnd = (): void => watchdog.endWithin(options.shutdownGraceMs + KILL_RESERVE_MS);
-  const told = signalled(log, boundEnd);
+  const setShutdownDeadline = (): void =>
+    watchdog.endWithin(options.shutdownGraceMs + KILL_RESERVE_MS);
+  const signaled = waitForSignal(log, setShutdownDeadline);
   const server = make(log);
   const started = server.start();
   try {
-    await Promise.race([started, told]);
+    await Promise.race([started, signaled]);
   } catch (error) {
     return startFailed(error, log);
   }
-  const fault = await Promise.race([told, started.then(() => server.fatal)]);
-  boundEnd();
+  const fault = await Promise.race([signaled, started.then(() => server.fatal)]);
+  setShutdownDeadline();
   const stopped = started.then(
     async () => {
       await server.stop();
@@ -68,18 +68,18 @@ export async function runService(
     },
     () => undefined,
   );
-  // Told to stop while it starts, it may not get there, as when a migration waits.
+  // A signal can arrive during a startup that never finishes, such as a blocked migration.
   await Promise.race([stopped, delay(systemClock, options.shutdownGraceMs + STOP_RESERVE_MS)]);
-  if (fault === undefined) return ending(EXIT_DONE, server, log);
+  if (fault === undefined) return scheduleExit(EXIT_DONE, server, log);
   log.error(
     { reason: fault },
     'Exiting after a fatal error; the orchestrator should restart the server.',
   );
-  return ending(EXIT_FAILED, server, log);
+  return scheduleExit(EXIT_FAILED, server, log);
 }
 
-/** The process ends by itself; if a thread keeps it, it is made to. */
-function ending(exitCode: number, server: Service, log: Log): number {
+/** Forces an exit if a thread still keeps the process alive after `EXIT_RESERVE_MS`. */
+function scheduleExit(exitCode: number, server: Service, log: Log): number {
   systemClock.schedule(() => {
     if (server.endless) kill(log, 'An HTTP thread did not stop.');
     else process.exit(exitCode);
@@ -87,32 +87,32 @@ function ending(exitCode: number, server: Service, log: Log): number {
   return exitCode;
 }
 
-const ENDING_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+const SHUTDOWN_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const STANDARD_STREAMS = [0, 1, 2];
-/** What began as one signal arrives within this: npm passes on what its terminal sent to all. */
-const ONE_SIGNAL_MS = 1_000;
+/** Signals this close together count as one: npm forwards what the terminal already sent to all. */
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 /**
- * Resolves at the first signal; a second one kills the process. The end is bounded before anything
- * else is done, as the log could be what holds it.
+ * Resolves at the first signal; a second one kills the process. The shutdown deadline is set before
+ * anything is logged, because logging could block.
  */
-function signalled(log: Log, boundEnd: () => void): Promise<undefined> {
+function waitForSignal(log: Log, setShutdownDeadline: () => void): Promise<undefined> {
   return new Promise((resolve) => {
     let firstMs: number | undefined;
     const onSignal = (signal: NodeJS.Signals): void => {
       const nowMs = systemClock.monotonicMs();
       if (firstMs !== undefined) {
-        if (nowMs - firstMs > ONE_SIGNAL_MS) kill(log, 'Received a second signal.');
+        if (nowMs - firstMs > DUPLICATE_SIGNAL_MS) kill(log, 'Received a second signal.');
         return;
       }
       firstMs = nowMs;
-      boundEnd();
+      setShutdownDeadline();
       log.info({ signal }, 'Shutting down.');
       resolve(undefined);
     };
-    for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
-    // What a terminal that closes sends. Without one, as behind `nohup`, it is nobody's wish to end
-    // the server; Node forgets that `nohup` had the signal ignored.
+    for (const signal of SHUTDOWN_SIGNALS) process.on(signal, onSignal);
+    // A closing terminal sends SIGHUP. Without a terminal, as under `nohup`, it must not stop the
+    // server, and Node resets the ignored disposition that `nohup` set.
     if (STANDARD_STREAMS.some((descriptor) => isatty(descriptor))) process.on('SIGHUP', onSignal);
     else
       process.on('SIGHUP', () =>
@@ -121,13 +121,13 @@ function signalled(log: Log, boundEnd: () => void): Promise<undefined> {
   });
 }
 
-/** An exit that ends a front thread aborts the process, with a dump of its memory and secrets. */
+/** Uses SIGKILL, because exiting with a live HTTP thread aborts with a core dump of secrets. */
 function kill(log: Log, reason: string): void {
   log.warn({ reason }, 'Killing the process.');
   process.kill(process.pid, 'SIGKILL');
 }
 
-/** What a person can do about a start that failed, where the message does not say it, or ''. */
+/** A hint for startup errors whose message has none, or ''. */
 function startAdvice(code: string): string {
   switch (code) {
     case 'port_taken':
@@ -142,7 +142,7 @@ function startAdvice(code: string): string {
 function startFailed(error: unknown, log: Log): number {
   if (!(error instanceof CodedError)) {
     const { code, path, message } = error as NodeJS.ErrnoException;
-    // A file that cannot be had is no bug, whichever it is.
+    // A file error is not a bug, so it is logged without a stack trace.
     const isFile = path !== undefined;
     log.error({ error: isFile ? message : describe(error) }, 'The server cannot start.');
     const why = isFile ? `${path}: ${code}` : 'unexpected error; see the log';
@@ -154,7 +154,7 @@ function startFailed(error: unknown, log: Log): number {
   return exitCodeOf(error);
 }
 
-/** What was foreseen needs no places in the code, which would hide the sentence that helps. */
+/** Expected errors are logged without stack traces, which would bury the useful message. */
 function messagesOf({ message, cause }: Error): string {
   return cause instanceof Error ? `${message} Cause: ${messagesOf(cause)}` : message;
 }

@@ -8,27 +8,28 @@ import type { StoreSource } from '../storage/open-store.js';
 
 /** Held by the main thread; the other threads open their own stores from `storeSource`. */
 export interface ServerStorage {
-  /** For one thread; called again each time that thread starts. */
+  /** Called each time a thread starts. */
   storeSource(): { source: StoreSource; transferList: readonly TransferListItem[] };
-  /** For the elector: on PostgreSQL it has a connection of its own. */
+  /** For the elector. On PostgreSQL it has its own connection. */
   readonly leases: LeaseStore;
-  /** Resolves when the store was written, rejects within its own bound when it cannot be. */
+  /** Resolves after a successful write. Rejects within its own timeout. */
   probe(): Promise<void>;
-  /** By how much the machine's clock is ahead of the store's, which decides; 0 where it is that. */
+  /**
+   * How far the system clock is ahead of the authoritative storage clock. 0 for the file backend.
+   */
   clockAheadMs(): number;
-  /** After every thread's store was closed. */
+  /** Call this after every thread has closed its store. */
   close(): Promise<void>;
 }
 
-/** What the storage is told about its server. */
 export interface ServerStorageEnvironment {
   readonly replica: string;
   readonly actorThreads: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** The text of the file of signing keys, with which files chain; absent: no evidence is taken. */
+  /** The signing key file's text, for the file backend's audit log. If absent, none is written. */
   readonly signingKeyPem?: string;
-  /** The storage cannot be had back in this process. */
+  /** Storage has failed, and cannot recover without a process restart. */
   readonly onDeath: (reason: string) => void;
 }

@@ -21,7 +21,6 @@ import type { ServerStorage } from './storage.js';
 /** Even with no grace period left, each step gets the time that a healthy thread needs. */
 const STEP_WITHIN_MS = 100;
 
-/** The options that every serving program has. */
 export interface ServiceOptions extends RunOptions {
   readonly listen: ListenAddress;
   readonly metricsListen: ListenAddress;

@@ -16,7 +16,6 @@ import { systemClock } from '../runtime/time/clock.js';
 import { openStore, type StoreSource } from '../storage/open-store.js';
 import { sweepRegularly } from '../storage/sweeper.js';
 
-/** What the main thread gives to it. */
 export interface ShadowActorData {
   readonly store: StoreSource;
   readonly scope: string;
@@ -42,7 +41,7 @@ const host = new ActorHost(
   },
 );
 const sweeper = sweepRegularly(store, environment);
-// Nobody leads: every worker does the same.
+// No leases: all workers are equal.
 const board = new TermBoard(termBoardData([]), systemClock);
 const terms = new ThreadTerms({ ...environment, board, onFenced: () => undefined });
 

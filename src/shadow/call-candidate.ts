@@ -18,8 +18,8 @@ import {
 
 const ERROR_BYTES_MAX = 64 * 1024;
 /** An intermediary gave up waiting, so the provider may have finished and billed the call. */
-const GAVE_UP = new Set([502, 504, 524]);
-/** Of a connection that was never there. */
+const GATEWAY_TIMEOUTS = new Set([502, 504, 524]);
+/** No connection was established, so nothing was sent. */
 const UNREACHABLE = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -29,22 +29,21 @@ const UNREACHABLE = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
   'ERR_SSL_WRONG_VERSION_NUMBER',
 ]);
-/** How OpenSSL and Node call a certificate that is not trusted: nothing is sent then. */
+/** OpenSSL and Node codes for an untrusted certificate. Nothing was sent in that case either. */
 const UNTRUSTED = /^(CERT_|UNABLE_TO_|DEPTH_ZERO_|SELF_SIGNED_|ERR_TLS_CERT_)/;
 
-/** The result of a call. */
 export interface CallResult {
   readonly latencyMs: number;
   /** Present with a failure too, if the response was filtered or empty. */
   readonly completion?: Completion;
   readonly failure?: FailureReason;
-  /** The status of a rejection. */
+  /** The HTTP status of an error response. */
   readonly status?: number;
   readonly providerError?: ProviderError;
   readonly retryAfterMs?: number | undefined;
   /** The code of a connection failure. */
   readonly error?: string;
-  /** Whether it cannot have been billed. */
+  /** True if the provider cannot have billed the call. */
   readonly isFree: boolean;
 }
 
@@ -52,12 +51,12 @@ export interface CallResult {
 export async function callCandidate(
   candidate: Candidate,
   { body }: CandidateRequest,
-  aborting: AbortController,
+  controller: AbortController,
   clock: Clock,
 ): Promise<CallResult> {
   const startedMs = clock.monotonicMs();
-  const timer = clock.schedule(() => aborting.abort('timeout'), candidate.timeoutMs);
-  const took = (): number => Math.round(clock.monotonicMs() - startedMs);
+  const timer = clock.schedule(() => controller.abort('timeout'), candidate.timeoutMs);
+  const elapsedMs = (): number => Math.round(clock.monotonicMs() - startedMs);
   const { key, keyHeader } = candidate;
   const url = new URL(candidate.url);
   url.pathname = `${url.pathname.replace(/\/+$/, '')}/chat/completions`;
@@ -74,21 +73,22 @@ export async function callCandidate(
       body,
       // Prompts go only to the configured host.
       redirect: 'manual',
-      signal: aborting.signal,
+      signal: controller.signal,
     });
-    if (!response.ok) return { latencyMs: took(), ...(await rejectionOf(response, key, clock)) };
+    if (!response.ok)
+      return { latencyMs: elapsedMs(), ...(await rejectionOf(response, key, clock)) };
     const completion = await readCompletion(response);
     const failure = failureOf(completion);
     return {
-      latencyMs: took(),
+      latencyMs: elapsedMs(),
       completion,
       ...(failure === undefined ? {} : { failure }),
       isFree: false,
     };
   } catch (error) {
-    const said = error instanceof CallFailure ? error.providerError : undefined;
-    const reason = said === undefined ? {} : { providerError: providerError(said, key) };
-    return { latencyMs: took(), ...reasonOf(error, aborting.signal), ...reason };
+    const reported = error instanceof CallFailure ? error.providerError : undefined;
+    const reason = reported === undefined ? {} : { providerError: providerError(reported, key) };
+    return { latencyMs: elapsedMs(), ...reasonOf(error, controller.signal), ...reason };
   } finally {
     timer.cancel();
   }
@@ -107,7 +107,7 @@ async function rejectionOf(
     status,
     ...(body === '' ? {} : { providerError: errorInBody(body, key) }),
     retryAfterMs: retryAfterMs(headers, clock.wallMs()),
-    isFree: !GAVE_UP.has(status),
+    isFree: !GATEWAY_TIMEOUTS.has(status),
   };
 }
 
@@ -116,20 +116,20 @@ async function readCompletion(response: Response): Promise<Completion> {
     return readPlain(await readText(response, RESPONSE_SIZE_MAX));
   }
   const streamed = new StreamedResponse();
-  for await (const piece of piecesOf(response)) streamed.feed(piece);
+  for await (const part of textChunks(response)) streamed.feed(part);
   return streamed.end();
 }
 
 async function readText(response: Response, sizeMax: number): Promise<string> {
   let text = '';
-  for await (const piece of piecesOf(response)) {
-    text += piece;
+  for await (const part of textChunks(response)) {
+    text += part;
     if (text.length > sizeMax) throw new CallFailure('too_long');
   }
   return text;
 }
 
-async function* piecesOf({ body }: Response): AsyncGenerator<string> {
+async function* textChunks({ body }: Response): AsyncGenerator<string> {
   const decoder = new TextDecoder();
   for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
     yield decoder.decode(chunk, { stream: true });

@@ -7,7 +7,6 @@ import type { CallBounds } from '../pricing/price.js';
 import { isRecord } from '../runtime/is-record.js';
 import type { Candidate } from './config.js';
 
-/** Any JSON object. */
 export type Json = Readonly<Record<string, unknown>>;
 
 /** A call that may be made once its cost is reserved. */

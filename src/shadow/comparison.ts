@@ -3,17 +3,16 @@ import { type Column, tableText } from '../command-line/console.js';
 import type { Side } from './pair.js';
 import type { FoundPair } from './stored-pairs.js';
 
-/** How one side did. Null: it is not known of any pair. */
+/** The statistics of one side. A figure is null if no pair has it. */
 export interface Measured {
-  /** Microusd, the mean of a call. */
+  /** Mean cost per call, in microusd. */
   readonly cost: number | null;
-  /** The median, and what 95 % stay below. */
   readonly latencyMs: { readonly p50: number; readonly p95: number } | null;
-  /** Of an answer, the mean. */
+  /** Mean response length. */
   readonly characters: number | null;
 }
 
-/** One candidate beside production. */
+/** One candidate compared with production. */
 export interface Compared {
   readonly candidate: string;
   /** Null for pairs that earlier releases stored. */
@@ -30,7 +29,7 @@ export interface Compared {
   readonly production: Measured;
 }
 
-/** Counts pairs one by one, so that there may be any number. */
+/** Aggregates pairs one at a time, without retaining them. */
 export class Comparison {
   private readonly rows = new Map<string, Tally>();
 
@@ -106,7 +105,7 @@ function mean(values: readonly number[]): number | null {
 const THOUSAND_CALLS = 1_000;
 const MICROUSD = 1_000_000;
 
-/** A column for each side. */
+/** One column for the candidate and one for production. */
 function both(heading: string, show: (side: Measured) => string): Column<Compared>[] {
   return [
     { heading, value: ({ answers }) => show(answers) },

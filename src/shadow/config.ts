@@ -24,16 +24,16 @@ import { type PriceEntry, readPriceFile } from '../pricing/price-file.js';
 import { CodedError } from '../runtime/failure.js';
 import { onlySecret } from '../runtime/text/secret-lines.js';
 
-/** Each job may be asked of all of them: more is no comparison any more. */
+/** Each job may be sent to every candidate. */
 const CANDIDATES_MAX = 16;
-/** A thousand dollars for a million tokens; what a call may cost stays an exact number. */
+/** $1,000 per million tokens, which keeps a call's cost a safe integer. */
 const PRICE_MAX = 1_000_000_000;
-/** A tenth of a cent: no model costs less for a million tokens, unless it costs nothing. */
-const AMOUNT_LEAST = 1_000;
+/** A tenth of a cent. No paid model costs less per million tokens. */
+const AMOUNT_MIN = 1_000;
 const MICROUSD_PER_DOLLAR = 1_000_000;
 const OUTPUT_TOKENS_MAX = 1_000_000;
 const LIMIT_MAX = 999_999_999_999_999;
-/** Less than a reservation lasts; Node itself waits no longer for an answer to begin. */
+/** Shorter than a reservation's lifetime, and within Node's own timeout for response headers. */
 const TIMEOUT_BOUNDS = { minMs: 1_000, maxMs: 300_000 };
 const RETENTION_BOUNDS = { minMs: 60_000, maxMs: 90 * 86_400_000 };
 
@@ -52,12 +52,12 @@ const address = define<string>('a URL', (one) => {
   );
 });
 
-/** Refuses what can only be dollars: taken for microusd, the limit would hold nothing back. */
-const microusd = (most: number): Struct<number, null> =>
+/** Rejects amounts that must be dollars. Read as microusd, such prices would disable the limit. */
+const microusd = (max: number): Struct<number, null> =>
   define<number>('an amount', (one) => {
-    const isAmount = Number.isSafeInteger(one) && Number(one) <= most;
-    if (isAmount && (one === 0 || Number(one) >= AMOUNT_LEAST)) return true;
-    const range = `0, or ${AMOUNT_LEAST} to ${most}`;
+    const isAmount = Number.isSafeInteger(one) && Number(one) <= max;
+    if (isAmount && (one === 0 || Number(one) >= AMOUNT_MIN)) return true;
+    const range = `0, or ${AMOUNT_MIN} to ${max}`;
     return `must be an integer in microusd, ${range} (one dollar is 1000000)`;
   });
 
@@ -77,19 +77,19 @@ const prices = {
 const inlinePrices = object(prices);
 const candidate = object({
   name,
-  /** `/chat/completions` is below it. */
+  /** The base URL, to which `/chat/completions` is appended. */
   url: address,
   model: name,
-  /** Holds the API key; absent: none is sent. */
+  /** The API key's file. If absent, no key is sent. */
   keyFile: optional(name),
   keyHeader: defaulted(headerName, 'authorization'),
   sample: defaulted(fraction, 1),
   ...prices,
   maxOutputTokens: wholeNumber(1, OUTPUT_TOKENS_MAX),
-  /** How the candidate is told of it. */
+  /** The request field that carries `maxOutputTokens`. */
   outputLimit: defaulted(word('max_tokens', 'max_completion_tokens'), 'max_tokens'),
   timeout: defaulted(duration('60s'), '60s'),
-  /** What it can take beside text. */
+  /** The input types that the candidate supports in addition to text. */
   takes: defaulted(array(word('tools', 'images')), []),
   /** Request fields that it rejects, and that the comparison can do without. */
   omit: defaulted(array(name), []),
@@ -98,25 +98,23 @@ const configFile = object({
   candidates: array(candidate),
   limit: coerce(microusd(LIMIT_MAX), string(), (text) => parseDollars(text) ?? text),
   retention: defaulted(duration('30d'), '30d'),
-  /** What production pays, to be compared with. */
+  /** Production's prices, for comparison. */
   production: optional(inlinePrices),
   pricesFile: optional(name),
 });
 
 type InlinePrices = Infer<typeof inlinePrices>;
 
-/** One model to be tried. */
 export interface Candidate
   extends Omit<Infer<typeof candidate>, 'timeout' | 'keyFile' | keyof InlinePrices> {
   readonly price: PriceEntry;
   readonly timeoutMs: number;
   /** A secret. */
   readonly key: string | null;
-  /** Where the key was read, as an absolute path. */
+  /** An absolute path. */
   readonly keyFile?: string;
 }
 
-/** What is tried, and within which bounds. */
 export interface ShadowConfig {
   readonly candidates: readonly Candidate[];
   /** Microusd, for all workers and all candidates together. */
@@ -127,10 +125,10 @@ export interface ShadowConfig {
   readonly prices: ReadonlyMap<string, PriceEntry>;
 }
 
-/** Tells of a file that is used although something is amiss; never of a key in it. */
+/** Reports a nonfatal problem with a file. The message never contains a key. */
 export type Warn = (file: string, message: string) => void;
 
-/** Reads it with the keys that it names. Throws `CodedError` `shadow_config_invalid`. */
+/** Also reads the referenced key files. Throws `CodedError` `shadow_config_invalid`. */
 export async function readShadowConfig(path: string, warn: Warn): Promise<ShadowConfig> {
   const text = await readText(path).catch((error: unknown) => {
     throw invalid(path, `it cannot be read (${whyUnreadable(error)})`);
@@ -138,9 +136,9 @@ export async function readShadowConfig(path: string, warn: Warn): Promise<Shadow
   const issues: PolicyIssue[] = [];
   const reader = new YamlReader({ name: path, text }, issues);
   const read = reader.read(configFile);
-  for (const [index, { name: called }] of (read?.candidates ?? []).entries()) {
-    const isTwice = read?.candidates.findIndex((one) => one.name === called) !== index;
-    if (isTwice) reader.atPath(['candidates', index, 'name'], 'duplicate candidate name');
+  for (const [index, { name: candidateName }] of (read?.candidates ?? []).entries()) {
+    const isDuplicate = read?.candidates.findIndex((one) => one.name === candidateName) !== index;
+    if (isDuplicate) reader.atPath(['candidates', index, 'name'], 'duplicate candidate name');
   }
   const issue = issues.find(({ severity }) => severity === 'error');
   if (issue !== undefined) throw invalid(path, `line ${issue.line}: ${issue.message}`);

@@ -2,14 +2,13 @@
 import type { MetricFamily } from '../http/metrics/families.js';
 import type { CallResult } from './call-candidate.js';
 
-/** Of one candidate and one outcome. */
 export interface ShadowCount {
   readonly candidate: string;
   readonly outcome: string;
   readonly count: number;
 }
 
-/** Everything that was counted since the start. */
+/** Totals since startup. */
 export interface ShadowSnapshot {
   readonly decided: readonly ShadowCount[];
   readonly called: readonly ShadowCount[];
@@ -17,18 +16,17 @@ export interface ShadowSnapshot {
   readonly inFlight: number;
 }
 
-/** Counts for one worker. */
 export class ShadowCounts {
   private readonly decisions = new Map<string, ShadowCount>();
   private readonly calls = new Map<string, ShadowCount>();
   private readonly spent = new Map<string, ShadowCount>();
 
-  /** `reason`: why the candidate is not asked. */
+  /** `reason`: why the candidate is skipped, if it is. */
   decided(candidate: string, reason: string | undefined): void {
     add(this.decisions, candidate, reason ?? 'taken', 1);
   }
 
-  /** A call that is over, and what it has cost. */
+  /** Counts a finished call and its cost. */
   called(candidate: string, { failure }: CallResult, charged: number): void {
     add(this.calls, candidate, failure ?? 'answered', 1);
     add(this.spent, candidate, '', charged);
@@ -51,7 +49,6 @@ function add(
   counts.set(key, { candidate, outcome, count: (counts.get(key)?.count ?? 0) + more });
 }
 
-/** What `/metrics` says of candidates. */
 export function shadowFamilies(snapshots: readonly ShadowSnapshot[]): MetricFamily[] {
   const samples = (of: 'decided' | 'called', label: string) =>
     snapshots.flatMap((one) =>

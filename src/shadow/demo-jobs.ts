@@ -3,13 +3,13 @@
 import type { MockModel } from './mock-provider.js';
 import type { Job } from './pair.js';
 
-/** The candidates' models at the stand-in. */
+/** The candidate models of the mock provider. */
 export const DEMO_MODELS: readonly MockModel[] = [
   { name: 'stand-in-small', latencyMs: 120, words: 24 },
   { name: 'stand-in-tiny', latencyMs: 40, words: 9 },
 ];
 
-/** A configuration for them; prices are those of nobody. */
+/** The prices are fictitious. */
 export const DEMO_CONFIG = (url: string): object => ({
   limit: 1_000_000,
   production: { inputPrice: 2_500_000, outputPrice: 10_000_000 },
@@ -37,7 +37,7 @@ const ANSWER =
   'one may take over once it has run out, and a token that only grows keeps late writes out.';
 const JOBS = 20;
 
-/** Every other one is a stream. */
+/** Every second job requests a streamed response. */
 export function demoJobs(): Job[] {
   return Array.from({ length: JOBS }, (_, index) => ({
     id: `demo-${index}`,

@@ -24,10 +24,9 @@ import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
 
-/** As of a server: what was ready may not be any more. */
+/** Without an update for this long, the main thread is stuck and the readiness state is stale. */
 const UPDATE_AGE_MAX_MS = 3_000;
 
-/** What a front is made of. */
 export interface ShadowFrontOptions {
   readonly host: string;
   readonly port: number;
@@ -39,7 +38,7 @@ export interface ShadowFrontOptions {
   readonly log: Log;
 }
 
-/** Order: `listen`, `drain`, `close`. */
+/** Call in this order: `listen`, `drain`, `close`. */
 export class ShadowFront {
   private readonly app: TemplatedApp;
   private readonly metrics = new FrontMetrics();
@@ -68,7 +67,7 @@ export class ShadowFront {
     this.register();
   }
 
-  /** Rejects when the port cannot be had. */
+  /** Rejects if the port cannot be bound. */
   listen(): Promise<void> {
     const { host, port } = this.options;
     return new Promise((resolve, reject) => {
@@ -80,7 +79,9 @@ export class ShadowFront {
     });
   }
 
-  /** No new connections; resolves when what was asked is answered, or after that time. */
+  /**
+   * Stops accepting connections. Resolves when all requests have completed, or after `withinMs`.
+   */
   async drain(withinMs: number): Promise<void> {
     if (this.socket !== undefined) this.options.library.stopListening(this.socket);
     this.socket = undefined;
@@ -88,7 +89,7 @@ export class ShadowFront {
     await idle(this.metrics, this.options.clock, withinMs);
   }
 
-  /** Closes every connection at once. Idempotent. */
+  /** Closes every connection immediately. Idempotent. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -105,7 +106,7 @@ export class ShadowFront {
     return this.metrics.snapshot();
   }
 
-  private known(): Readiness {
+  private currentReadiness(): Readiness {
     const ageMs = this.options.clock.monotonicMs() - this.updatedAtMs;
     if (ageMs <= UPDATE_AGE_MAX_MS) return this.readiness;
     return { ready: false, reasons: ['the main thread is not responding'] };
@@ -113,18 +114,24 @@ export class ShadowFront {
 
   private register(): void {
     const { actors, clock, random, log } = this.options;
-    const counted = (_res: HttpResponse, change: number): void => {
+    const onConnectionChange = (_res: HttpResponse, change: number): void => {
       this.metrics.connectionsChanged(change);
     };
-    this.app.filter(counted as Parameters<TemplatedApp['filter']>[0]);
-    const context = { ask: actors.ask, clock, random, log, readiness: () => this.known() };
+    this.app.filter(onConnectionChange as Parameters<TemplatedApp['filter']>[0]);
+    const context = {
+      ask: actors.ask,
+      clock,
+      random,
+      log,
+      readiness: () => this.currentReadiness(),
+    };
     const server = new RouteServer({
       routes: this.routes,
       host: this.host,
-      // What routes of a control plane need beside, no route of this table asks for.
+      // These routes use none of the control plane's other context members.
       context: context as unknown as RouteContext,
       bearers: { admin: adminAuthenticator(() => this.tokens) },
-      // No route of the table takes an `Idempotency-Key`: a job has its id.
+      // Unused: jobs are deduplicated by their ID, not by `Idempotency-Key`.
       hmacKey: Buffer.from(random.bytes(32)),
       failures: actors.ask(limiter),
     });

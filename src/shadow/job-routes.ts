@@ -14,7 +14,7 @@ import type { Killed } from './killed.js';
 import { storedPairs } from './stored-pairs.js';
 import type { Worker } from './worker.js';
 
-/** The longest request that models take, with its answer. */
+/** Fits the longest request that models accept, plus its response. */
 const JOB_BYTES_MAX = 4 * 1024 * 1024;
 const DAY_MS = 86_400_000;
 
@@ -25,7 +25,6 @@ const jobPair = fields({
   reason: optional(enums([...NOT_TAKEN])),
 });
 
-/** The routes of one worker. */
 export function jobRoutes(worker: Pick<Worker, 'take'>, killed: Pick<Killed, 'isKnown'>): Route[] {
   const pairs = fields({ pairs: array(jobPair) });
   return [
@@ -131,5 +130,4 @@ const comparisonRoute = defineRoute({
   },
 });
 
-/** Why nothing is called yet, for people. */
 export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';

@@ -5,16 +5,16 @@ import type { Log } from '../runtime/log/log.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type { Candidate } from './config.js';
 
-/** Asked before each call, and told of by whoever knows. */
+/** Checked before each candidate call. */
 export interface Killed {
   has(candidate: Pick<Candidate, 'name' | 'model'>): boolean;
-  /** Whether it is known what is killed: before that nothing is called. */
+  /** False until the first kill list arrives. No candidate is called before that. */
   readonly isKnown: boolean;
   onChange(changed: () => void): void;
   close(): void;
 }
 
-/** Where no server is followed. */
+/** Used when no Halos server is configured. */
 export const NOTHING_KILLED: Killed = {
   has: () => false,
   isKnown: true,
@@ -35,7 +35,8 @@ export function followKilled(
     token,
     onEvent: (event) => {
       if (event.type === 'connected') faults.succeeded();
-      if (event.type === 'list' || event.type === 'change') for (const told of listeners) told();
+      if (event.type === 'list' || event.type === 'change')
+        for (const listener of listeners) listener();
       if (event.type === 'refused') faults.failed({}, 'The gateway token was rejected.');
       if (event.type === 'disconnected') {
         const { reason } = event;

@@ -7,60 +7,58 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { type Clock, delay } from '../runtime/time/clock.js';
 
-/** How a model of the stand-in behaves. */
 export interface MockModel {
   readonly name: string;
   readonly latencyMs: number;
-  /** Words of an answer. */
+  /** The response length. */
   readonly words: number;
 }
 
-/** A stand-in that listens. */
 export interface MockProvider {
-  /** What a candidate's `url` is. */
+  /** The value for a candidate's `url`. */
   readonly url: string;
   close(): Promise<void>;
 }
 
-const ANSWER =
+const RESPONSE_TEXT =
   'A lease ends by itself when its holder stops renewing it, so that another replica can take ' +
   'over without asking anybody; a fencing token then keeps the old holder from writing late.';
-/** Roughly what tokenizers make of English. */
+/** A rough average for English text. */
 const CHARACTERS_PER_TOKEN = 4;
 
-/** Listens on a free port of loopback. */
+/** Listens on a free loopback port. */
 export async function openMockProvider(
   models: readonly MockModel[],
   clock: Clock,
 ): Promise<MockProvider> {
   const server = createServer((request, response) => {
-    answer(models, clock, request, response).catch(() => response.destroy());
+    respond(models, clock, request, response).catch(() => response.destroy());
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   return { url: `http://127.0.0.1:${port}/v1`, close: () => closed(server) };
 }
 
-async function answer(
+async function respond(
   models: readonly MockModel[],
   clock: Clock,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const asked = (await json(request)) as Readonly<Record<string, unknown>>;
-  const model = models.find(({ name }) => name === asked['model']);
+  const body = (await json(request)) as Readonly<Record<string, unknown>>;
+  const model = models.find(({ name }) => name === body['model']);
   if (request.url !== '/v1/chat/completions' || model === undefined) {
     response.writeHead(404, { 'content-type': 'application/json' });
     response.end('{"error":{"message":"no such model"}}');
     return;
   }
   await delay(clock, model.latencyMs);
-  const text = ANSWER.split(' ').slice(0, model.words).join(' ');
+  const text = RESPONSE_TEXT.split(' ').slice(0, model.words).join(' ');
   const usage = {
-    prompt_tokens: Math.ceil(JSON.stringify(asked['messages']).length / CHARACTERS_PER_TOKEN),
+    prompt_tokens: Math.ceil(JSON.stringify(body['messages']).length / CHARACTERS_PER_TOKEN),
     completion_tokens: Math.ceil(text.length / CHARACTERS_PER_TOKEN),
   };
-  if (asked['stream'] !== true) {
+  if (body['stream'] !== true) {
     const message = { role: 'assistant', content: text };
     response.writeHead(200, { 'content-type': 'application/json' });
     response.end(JSON.stringify({ choices: [{ message, finish_reason: 'stop' }], usage }));

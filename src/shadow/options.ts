@@ -18,13 +18,12 @@ import {
   readPath,
 } from '../service/backend-options.js';
 
-/** Everything that a worker needs to know. */
 export interface ShadowOptions {
   readonly configFile: string;
   readonly backend: BackendOptions;
-  /** Made with a fresh token if it does not exist. */
+  /** Created with a new token if it does not exist. */
   readonly jobTokenFile: string;
-  /** null: pairs are stored as they are. */
+  /** If null, pairs are stored unencrypted. */
   readonly pairKeyFile: string | null;
   readonly scope: string;
   readonly follows: { readonly url: string; readonly tokenFile: string } | null;
@@ -36,39 +35,37 @@ export interface ShadowOptions {
   readonly logLevel: LogLevel;
 }
 
-/** Where a worker listens unless it is told otherwise. */
 export const SHADOW_LISTEN_DEFAULT = '127.0.0.1:8090';
 const DEFAULT_METRICS_LISTEN = '127.0.0.1:9465';
 const FREE_METRICS_LISTEN = '127.0.0.1:0';
 const DEFAULT_SCOPE = 'halo-shadow';
 const GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
 
-const WHAT = 'Shadow traffic:';
+const SHADOW_TRAFFIC = 'Shadow traffic:';
 const LISTENING = 'Network:';
 const RUNNING = 'Runtime:';
 
-/** The name of the budget; also of commands that look at it. */
+/** Shared with the commands that read the budget. */
 export const SCOPE_OPTION = {
   name: 'budget-scope',
   value: 'NAME',
-  group: WHAT,
+  group: SHADOW_TRAFFIC,
   help: `Budget name; a new name starts a fresh budget (default ${DEFAULT_SCOPE})`,
 } as const satisfies OptionSpec<string>;
-/** Which candidates there are, and the limit. */
 export const CONFIG_OPTION = {
   name: 'config-file',
   value: 'FILE',
-  group: WHAT,
+  group: SHADOW_TRAFFIC,
   help: 'YAML or JSON file with the candidates, their prices and the limit (required)',
 } as const satisfies OptionSpec<string>;
 
-/** The table behind help, command line and environment. */
+/** Defines the help text, the flags and the environment variables. */
 export const SHADOW_OPTIONS = [
   CONFIG_OPTION,
   {
     name: 'job-token-file',
     value: 'FILE',
-    group: WHAT,
+    group: SHADOW_TRAFFIC,
     help:
       'Tokens allowed to submit jobs, one token or name:token per line; created if missing ' +
       '(required)',
@@ -76,20 +73,20 @@ export const SHADOW_OPTIONS = [
   {
     name: 'pair-key-file',
     value: 'FILE',
-    group: WHAT,
+    group: SHADOW_TRAFFIC,
     help: 'Keys that encrypt pairs: one 32-byte base64 or hex key per line, newest first',
   },
   SCOPE_OPTION,
   {
     name: 'server-url',
     value: 'URL',
-    group: WHAT,
+    group: SHADOW_TRAFFIC,
     help: 'URL of the Halos server whose kill list to follow',
   },
   {
     name: 'gateway-token-file',
     value: 'FILE',
-    group: WHAT,
+    group: SHADOW_TRAFFIC,
     help: 'File with a gateway token for that server',
   },
   ...BACKEND_OPTIONS,
@@ -135,7 +132,7 @@ export const SHADOW_OPTIONS = [
 
 type Given = GivenOptions<(typeof SHADOW_OPTIONS)[number]['name']>;
 
-/** Reads and checks what was given. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export function readShadowOptions(given: Given): ShadowOptions {
   const listen = parseListenAddress(
     given.origin('listen'),
@@ -169,14 +166,14 @@ export function readShadowOptions(given: Given): ShadowOptions {
   };
 }
 
-/** Throws `UsageError` where there is none. */
+/** Throws `UsageError` if the option is missing. */
 export function readConfigFile(given: GivenOptions<'config-file'>): string {
   const path = readPath(given, 'config-file');
   if (path !== undefined) return path;
   throw new UsageError('specify --config-file FILE, which defines the candidates and the limit');
 }
 
-/** Throws `UsageError` for what is no name. */
+/** Throws `UsageError` for an invalid name. */
 export function readScope(given: GivenOptions<'budget-scope'>): string {
   const scope = given.text('budget-scope') ?? DEFAULT_SCOPE;
   if (/^[\x21-\x7e]{1,100}$/.test(scope)) return scope;

@@ -12,26 +12,25 @@ import { parseTokens } from '../runtime/text/secret-lines.js';
 
 const CIPHER = 'aes-256-gcm';
 const KEY_BYTES = 32;
-/** As NIST SP 800-38D wants it; random, which is sound for four thousand million pairs of a key. */
+/** 96 random bits, which NIST SP 800-38D allows for up to 2^32 pairs per key. */
 const NONCE_BYTES = 12;
-/** All of it: a shorter tag is easier to guess, and Node would take one of 4. */
+/** The full length is enforced: Node would accept a 4-byte tag, which is easier to forge. */
 const TAG_BYTES = 16;
 const KEY_ID_LENGTH = 8;
 
-/** A key, and what it is known by. */
 export interface PairKey {
   readonly id: string;
   readonly key: Uint8Array;
 }
 
-/** What is stored of a pair's text: sealed, or as it is where there is no key. */
+/** A pair's stored text: encrypted, or plain if there is no key. */
 export type Sealed =
   | { readonly v: 1; readonly keyId: string; readonly sealed: string }
   | { readonly v: 1; readonly plain: string };
 
 /**
- * Keys from text: a line each, 32 bytes in base64 or hex, the one that seals first; a name may
- * stand before it. Throws `TextError` at a slip and `RangeError` for what is no key.
+ * Parses one 32-byte base64 or hex key per line, optionally preceded by a name. The first key
+ * encrypts. Throws `TextError` for malformed text, and `RangeError` for an invalid key.
  */
 export function parsePairKeys(text: string): PairKey[] {
   const keys = [...parseTokens(text)].map(({ line, token }) => {
@@ -43,7 +42,7 @@ export function parsePairKeys(text: string): PairKey[] {
   return keys;
 }
 
-/** Throws `CodedError` `pair_key_invalid`, which repeats nothing of the file. */
+/** Throws `CodedError` `pair_key_invalid`, which never quotes the file. */
 export async function readPairKeys(path: string): Promise<PairKey[]> {
   try {
     return parsePairKeys(await readText(path));
@@ -54,19 +53,19 @@ export async function readPairKeys(path: string): Promise<PairKey[]> {
   }
 }
 
-/** Without a key the text stays readable. */
+/** Without a key, the text is stored unencrypted. */
 export function seal(key: PairKey | undefined, id: string, text: string, random: Random): Sealed {
   if (key === undefined) return { v: 1, plain: text };
   const nonce = random.bytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key.key, nonce, { authTagLength: TAG_BYTES });
   cipher.setAAD(Buffer.from(id));
-  const hidden = Buffer.concat([cipher.update(gzipSync(text)), cipher.final()]);
-  const parts = [nonce, hidden, cipher.getAuthTag()];
+  const ciphertext = Buffer.concat([cipher.update(gzipSync(text)), cipher.final()]);
+  const parts = [nonce, ciphertext, cipher.getAuthTag()];
   const sealed = parts.map((part) => Buffer.from(part).toString('base64url')).join('.');
   return { v: 1, keyId: key.id, sealed };
 }
 
-/** Throws `CodedError` `pair_key_missing`, and `pair_not_authentic` for what was changed. */
+/** Throws `CodedError` `pair_key_missing`, or `pair_not_authentic` if the pair was modified. */
 export function unseal(keys: readonly PairKey[], id: string, pair: Sealed): string {
   if ('plain' in pair) return pair.plain;
   const key = keys.find((one) => one.id === pair.keyId);
@@ -77,12 +76,12 @@ export function unseal(keys: readonly PairKey[], id: string, pair: Sealed): stri
     );
   }
   const parts = pair.sealed.split('.').map((part) => Buffer.from(part, 'base64url'));
-  const [nonce = Buffer.alloc(0), hidden = Buffer.alloc(0), tag = Buffer.alloc(0)] = parts;
+  const [nonce = Buffer.alloc(0), ciphertext = Buffer.alloc(0), tag = Buffer.alloc(0)] = parts;
   try {
     const decipher = createDecipheriv(CIPHER, key.key, nonce, { authTagLength: TAG_BYTES });
     decipher.setAAD(Buffer.from(id));
     decipher.setAuthTag(tag);
-    return gunzipSync(Buffer.concat([decipher.update(hidden), decipher.final()])).toString();
+    return gunzipSync(Buffer.concat([decipher.update(ciphertext), decipher.final()])).toString();
   } catch (cause) {
     const message = `pair ${id} does not match what was encrypted under that ID`;
     throw new CodedError('pair_not_authentic', message, { cause });

@@ -11,10 +11,10 @@ import type { Candidate } from './config.js';
 import { type PairKey, seal } from './pair-keys.js';
 import { type Completion, messageText } from './response.js';
 
-/** A request that production has answered. */
+/** A production request and its response. */
 export interface Job {
   readonly id: string;
-  /** The body of a chat completion's request. */
+  /** The body of a chat completion request. */
   readonly request: Json;
   readonly production: {
     /** The chat completion, or its text alone. */
@@ -24,29 +24,27 @@ export interface Job {
   };
 }
 
-/** What is compared: nothing of what anybody wrote, so that it needs no key. */
+/** The compared figures. They include no content, so reading them needs no key. */
 export interface Side {
-  /** Microusd; null: not known. */
+  /** In microusd; null if unknown. */
   readonly cost: number | null;
   readonly latencyMs: number;
-  /** Of the answer's text; null: there is none. */
+  /** The length of the response text; null if there is none. */
   readonly characters: number | null;
 }
 
-/** What is compared of a pair. */
 export interface PairSummary {
   readonly candidate: string;
   /** Absent in pairs that earlier releases stored. */
   readonly model?: string;
   readonly production: Side;
   readonly answer: Side;
-  /** Why there is no answer. */
+  /** Why there is no usable response. */
   readonly failure?: string;
   /** The status and the provider's error code, such as `400 unsupported_value temperature`. */
   readonly cause?: string;
 }
 
-/** What a pair is made of, once its call is over. */
 export interface FinishedCall {
   readonly id: string;
   readonly job: Job;

@@ -1,4 +1,4 @@
-/** What a provider says when it rejects a call: why, and when to try again. */
+/** Parses a provider's error response: the reason, and when to retry. */
 import { isRecord } from '../runtime/is-record.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;

@@ -6,7 +6,7 @@ import { isRecord } from '../runtime/is-record.js';
 import { isAbsent, type Json } from './candidate-request.js';
 import { StreamedToolCalls } from './streamed-tool-calls.js';
 
-/** More than the longest response of any model. A stream's framing does not count. */
+/** Exceeds the longest response of any model. SSE framing does not count. */
 export const RESPONSE_SIZE_MAX = 4 * 1024 * 1024;
 
 /** A response that was read to its end. It may still be a failure: see `failureOf`. */
@@ -49,7 +49,7 @@ export class CallFailure extends Error {
 const FILTERED = /^(content_filter|refusal|safety|recitation|sensitive|prohibited_content)/i;
 const FAILED = /^(error|abort|insufficient_system_resource|malformed_function_call)/i;
 
-/** Undefined if the response counts as one in the comparison. */
+/** Undefined if the response is usable for the comparison. */
 export function failureOf({
   text,
   toolCalls,
@@ -67,7 +67,7 @@ export function messageText(value: unknown): string | undefined {
   return isRecord(message) ? textOf(message['content']) : undefined;
 }
 
-/** Content is a string or a list of parts, of which thinking is not part of the response. */
+/** Content is a string or a list of parts. Thinking parts are left out. */
 function textOf(content: unknown): string {
   if (!Array.isArray(content)) return typeof content === 'string' ? content : '';
   const texts = (content as readonly unknown[]).map((part) =>
@@ -76,7 +76,7 @@ function textOf(content: unknown): string {
   return texts.filter((text) => typeof text === 'string').join('');
 }
 
-/** Parses a response that is not a stream. Throws `CallFailure`. */
+/** Parses a non-streamed response. Throws `CallFailure`. */
 export function readPlain(body: string): Completion {
   const value = parsed(body);
   const choice = firstChoice(value);
@@ -91,7 +91,7 @@ export function readPlain(body: string): Completion {
   });
 }
 
-/** Reassembles a stream from chunks that may end anywhere. */
+/** Reassembles a streamed response from chunks that may be split anywhere. */
 export class StreamedResponse {
   private text = '';
   private refusal = '';
@@ -112,7 +112,7 @@ export class StreamedResponse {
     this.parser.feed(text);
   }
 
-  /** Call at the end of the stream. Throws `CallFailure` `broken_off` if it was cut short. */
+  /** Call this after the last chunk. Throws `CallFailure` `broken_off` if it was cut short. */
   end(): Completion {
     try {
       // Some providers omit the empty line after the last event.

@@ -25,43 +25,41 @@ import { followKilled, type Killed, NOTHING_KILLED } from './killed.js';
 import type { PairKey } from './pair-keys.js';
 import type { Worker, WorkerOptions } from './worker.js';
 
-/** What the main thread gives to it. */
 export interface ShadowFrontData {
   readonly host: string;
   readonly port: number;
   readonly front: ChosenFront;
   readonly config: ShadowConfig;
-  /** Seals pairs; null: they stay readable. */
+  /** Encrypts pairs. If null, they are stored unencrypted. */
   readonly pairKey: PairKey | null;
-  /** Whose kill list is followed; null: nobody's. */
+  /** The server whose kill list is followed, if any. */
   readonly follows: { readonly url: string; readonly tokenFile: string } | null;
   readonly logLevel: string;
 }
 
-/** What a front thread is told every half second. */
+/** Sent to the HTTP thread every half second. */
 export interface ShadowUpdate {
   readonly readiness: Readiness;
   readonly tokens: readonly AdminToken[];
 }
 
-/** What the thread counted. */
 export interface ShadowThreadSnapshot extends FrontSnapshot {
   readonly shadow: ShadowSnapshot;
   readonly isKillListKnown: boolean;
 }
 
-/** What the main thread tells it, beside what the supervisor does. */
+/** The main thread's calls to the HTTP thread, in addition to the supervisor's. */
 export interface ShadowFrontControl extends FrontThreadControl {
   update(update: ShadowUpdate): void;
   snapshot(): ShadowThreadSnapshot;
-  /** Resolves when requests are answered and calls are settled, or soon after that time. */
+  /** Resolves when requests have completed and calls are settled, or shortly after `withinMs`. */
   drain(withinMs: number): Promise<void>;
 }
 
-/** Enough for the answer of `close` to reach the supervisor. */
+/** Enough for the response to `close` to reach the supervisor. */
 const EXIT_DELAY_MS = 10;
 
-/** Serves this thread, with a worker that is made here. */
+/** Runs the HTTP thread, with the worker that `make` returns. */
 export async function serveShadowFront(make: (options: WorkerOptions) => Worker): Promise<void> {
   const { name, data } = threadStart<ShadowFrontData>();
   const log = openLog(name, data.logLevel);
@@ -116,7 +114,7 @@ function controlOf({ front, worker, actors, killed }: Parts): ShadowFrontControl
       killed.close();
       front.close();
       actors.close();
-      // After the answer to this call has left: the thread is never terminated from outside.
+      // The thread exits on its own once this call has returned. It is never terminated externally.
       clock.schedule(() => process.exit(0), EXIT_DELAY_MS);
     },
   };

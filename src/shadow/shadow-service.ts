@@ -27,7 +27,7 @@ import type { ShadowOptions } from './options.js';
 import { type PairKey, readPairKeys } from './pair-keys.js';
 import type { ShadowFrontControl, ShadowFrontData } from './serve-front.js';
 
-/** One for actors, and one for the front end with its calls: more workers are more processes. */
+/** One actor thread, and one HTTP thread that also calls candidates. Scale by adding processes. */
 const COUNTS = { actors: 1, front: 1 } as const;
 
 /** For the main thread only. */
@@ -42,7 +42,7 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
   constructor(
     options: ShadowOptions,
     log: Log,
-    /** What the front thread runs. */
+    /** The HTTP thread's entry point. */
     private readonly frontEntry = programFile('shadow/front-thread.js'),
   ) {
     super(options, log);
@@ -73,11 +73,11 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
       ...{ clock, random, log },
       onTokens: (tokens) => {
         this.tokens = tokens;
-        void this.tellFront();
+        void this.updateHttpThread();
       },
     });
     const { listen } = options;
-    const metricsUrl = await this.openMetrics(() => this.measured());
+    const metricsUrl = await this.openMetrics(() => this.collectMetrics());
     const port = await proveFreePort(listen.host, listen.port);
     const supervisor = this.makeSupervisor(storage, config, pairKey, port);
     this.supervisor = supervisor;
@@ -143,7 +143,7 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
       },
       publish: async (readiness) => {
         this.readiness = readiness;
-        await this.tellFront();
+        await this.updateHttpThread();
       },
       onReady: (facts) => this.reportReady(facts),
     };
@@ -153,11 +153,11 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
     return { readiness: this.readiness, tokens: this.tokens };
   }
 
-  private async tellFront(): Promise<void> {
+  private async updateHttpThread(): Promise<void> {
     await this.supervisor?.eachFront(async (front) => front.update(this.update));
   }
 
-  private async measured(): Promise<MetricsSnapshot> {
+  private async collectMetrics(): Promise<MetricsSnapshot> {
     const { supervisor } = this;
     if (supervisor === undefined) return { fronts: [], actors: [], others: [] };
     const { actors, store } = await supervisor.inspect();

@@ -8,52 +8,50 @@ import type { Store } from '../storage/store.js';
 import type { PairSummary } from './pair.js';
 import { type PairKey, type Sealed, unseal } from './pair-keys.js';
 
-/** A summary has some hundred bytes. */
-const PAGE = 1_000;
-/** A text may have megabytes. */
-const TEXTS = 16;
+/** Summaries per page. Each is a few hundred bytes. */
+const SUMMARIES_PER_PAGE = 1_000;
+/** Pair texts per read. Each can be megabytes. */
+const TEXTS_PER_READ = 16;
 
-/** Reads a page of them, those after that place. */
+/** Reads the page of pairs that follows the position `after`. */
 export type ListPairs = (after: string, limit: number) => Promise<readonly ListedPair[]>;
 
-/** As a store has them. */
 export function pairsIn(store: Store): ListPairs {
   return (after, limit) => listPairs(store, after, limit);
 }
 
-/** Where to read on from a pair. Throws `CodedError` `pair_unknown`. */
+/** The position from which to continue after a pair. Throws `CodedError` `pair_unknown`. */
 export async function positionAfter(store: Store, pair: string): Promise<string> {
   const place = (await pairsOf(store, [pair])).get(pair)?.place;
   if (place !== undefined) return place;
   throw new CodedError('pair_unknown', 'no pair with this ID exists; it may have expired');
 }
 
-/** Which pairs are wanted. */
 export interface WantedPairs {
   readonly candidate?: string;
-  /** Those after this place. */
+  /** Only pairs after this position. */
   readonly after?: string;
 }
 
-/** One of them, without its text. */
+/** A pair without its text. */
 export interface FoundPair {
   readonly id: string;
   readonly summary: PairSummary;
 }
 
-/** All that there are, oldest first. */
+/** Yields all matching pairs, oldest first. */
 export async function* storedPairs(
   list: ListPairs,
   { candidate, after = '' }: WantedPairs = {},
 ): AsyncGenerator<FoundPair> {
   for (let last = after; ; ) {
-    const page = await list(last, PAGE);
+    const page = await list(last, SUMMARIES_PER_PAGE);
     for (const { id, place, summary: text } of page) {
       last = place;
       const summary = JSON.parse(text) as PairSummary;
       if (candidate === undefined || summary.candidate === candidate) yield { id, summary };
     }
-    if (page.length < PAGE) return;
+    if (page.length < SUMMARIES_PER_PAGE) return;
   }
 }
 
@@ -69,19 +67,19 @@ export async function* exportedLines(store: Store, wanted?: WantedPairs): AsyncG
   let ids: string[] = [];
   for await (const { id } of storedPairs(pairsIn(store), wanted)) {
     ids.push(id);
-    if (ids.length < TEXTS) continue;
+    if (ids.length < TEXTS_PER_READ) continue;
     yield* await linesOf(ids);
     ids = [];
   }
   yield* await linesOf(ids);
 }
 
-/** What is sealed, and what is needed to open it. */
+/** An export line: the encrypted pair, with the ID that is needed to decrypt it. */
 export function lineOf(id: string, pair: Sealed): string {
   return `${JSON.stringify({ id, ...pair })}\n`;
 }
 
-/** The text that was sealed. Throws `CodedError`, which names the line and nothing of it. */
+/** Decrypts an export line. Throws `CodedError`, which gives the line number but no content. */
 export function openedLine(line: string, number: number, keys: readonly PairKey[]): string {
   const { id, ...pair } = parsedLine(line, number);
   try {

@@ -1,4 +1,4 @@
-/** Reassembles tool calls from the pieces in a chat stream. */
+/** Reassembles tool calls from the fragments in a streamed chat response. */
 import { isRecord } from '../runtime/is-record.js';
 import { isAbsent, type Json } from './candidate-request.js';
 
@@ -7,7 +7,6 @@ type Call = Record<string, unknown>;
 /** The fields that arrive in pieces, for function tools and for custom tools. */
 const STREAMED = { function: 'arguments', custom: 'input' };
 
-/** The tool calls of one response. */
 export class StreamedToolCalls {
   /** Approximate size in characters, so that the caller can bound it. */
   size = 0;

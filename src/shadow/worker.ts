@@ -33,27 +33,26 @@ import { chargeOf, type Job, keptPair } from './pair.js';
 import type { PairKey } from './pair-keys.js';
 import type { FailureReason } from './response.js';
 
-/** Each holds a request, an answer and a socket; candidates rarely take as many at once. */
+/** Each call holds a request, a response and a socket. Providers rarely allow more in parallel. */
 const CALLS_MAX = 256;
 /** A finished call briefly needs several times its job's size on the heap, to encrypt its pair. */
 const QUEUED_BYTES_MAX = Math.min(getHeapStatistics().heap_size_limit / 12, 256 * 1024 * 1024);
-/** A store that is away is tried again less and less often, until nobody expects the call. */
+/** While storage is unavailable, settlement is retried for up to `SETTLE_WITHIN_MS`. */
 const SETTLE_BACKOFF = { backoffMinMs: 200, backoffMaxMs: 15_000 };
 const SETTLE_WITHIN_MS = 600_000;
-/** What is ended is settled at once, unless the store is away. */
-const ENDED_WITHIN_MS = 500;
-const STOP_LOOK_MS = 20;
-const TOLD_EVERY_MS = 60_000;
-/** Of a hash, as many as a number holds exactly. */
+/** An aborted call settles immediately, unless storage is unavailable. */
+const ABORT_SETTLE_MS = 500;
+const STOP_POLL_MS = 20;
+const LOG_INTERVAL_MS = 60_000;
+/** 13 hex digits are 52 bits, which a number holds exactly. */
 const SAMPLE_DIGITS = 13;
 
 const REPEATABLE = new Set<NotTaken>(['not_sampled', 'not_shadowable']);
 
-/** What a worker works with. */
 export interface WorkerOptions extends Pick<ShadowConfig, 'candidates' | 'production' | 'prices'> {
   /** For the jobs and requests of all unsettled calls. Default: a share of the heap. */
   readonly queuedBytesMax?: number;
-  /** Seals pairs; undefined: they stay readable. */
+  /** Encrypts pairs. If undefined, they are stored unencrypted. */
   readonly key: PairKey | undefined;
   readonly budget: Pick<Client<typeof shadowBudget>, 'reserve' | 'settle'>;
   readonly killed: Killed;
@@ -62,7 +61,7 @@ export interface WorkerOptions extends Pick<ShadowConfig, 'candidates' | 'produc
   readonly log: Log;
 }
 
-/** A call that may be made. */
+/** A candidate call whose cost is reserved. */
 export interface Call {
   readonly pair: string;
   /** As JSON outside the heap: parsed, it can take many times its size. */
@@ -73,14 +72,13 @@ export interface Call {
   readonly aborting: AbortController;
 }
 
-/** One for each process. */
 export class Worker {
   readonly counts = new ShadowCounts();
   private readonly calls = new Map<string, Call>();
-  /** By kind of failure and candidate. */
+  /** When each kind of failure may next be logged, per candidate. */
   private readonly quietUntilMs = new Map<string, number>();
   private readonly states: readonly CandidateState[];
-  private booking = 0;
+  private reserving = 0;
   private queuedBytes = 0;
   private isStopping = false;
 
@@ -89,27 +87,29 @@ export class Worker {
     options.killed.onChange(() => this.abortKilled());
   }
 
-  /** Calls that are not settled. */
+  /** Calls that are not yet settled. */
   get inFlight(): number {
     return this.calls.size;
   }
 
-  /** Rejects with a `CodedError` or `HttpProblem` when it cannot be booked: nothing is called. */
+  /**
+   * If the cost cannot be reserved, calls nothing and rejects with `CodedError` or `HttpProblem`.
+   */
   async take(job: Job): Promise<readonly JobPair[]> {
-    const wanted = this.states.map((state) => this.want(job, state));
-    const calls = wanted.map(({ call }) => call);
+    const planned = this.states.map((state) => this.planCall(job, state));
+    const calls = planned.map(({ call }) => call);
     // These follow from the job alone, so a repeated job gets the same response without a record.
     const skipped = calls.filter((call) => 'reason' in call && REPEATABLE.has(call.reason));
     if (skipped.length === calls.length) return this.counted(skipped as readonly JobPair[]);
     const held = Buffer.from(JSON.stringify(job));
-    const requests = wanted.flatMap(({ request }) => request ?? []);
+    const requests = planned.flatMap(({ request }) => request ?? []);
     const bytes = requests.reduce((sum, request) => sum + sizeOf({ job: held, request }), 0);
-    if (!this.hasRoom(requests.length, bytes)) throw new HttpProblem(httpProblems.overloaded);
-    this.booking += requests.length;
+    if (!this.hasCapacity(requests.length, bytes)) throw new HttpProblem(httpProblems.overloaded);
+    this.reserving += requests.length;
     this.queuedBytes += bytes;
     try {
-      const pairs = await this.book({ job: job.id, calls });
-      for (const { state, call, request } of wanted) {
+      const pairs = await this.reserve({ job: job.id, calls });
+      for (const { state, call, request } of planned) {
         // A repeated job has the pairs of its first submission.
         if (!('pair' in call && request && pairs.some(({ pair }) => pair === call.pair))) continue;
         const aborting = new AbortController();
@@ -117,57 +117,57 @@ export class Worker {
       }
       return this.counted(pairs);
     } finally {
-      this.booking -= requests.length;
+      this.reserving -= requests.length;
       this.queuedBytes -= bytes;
     }
   }
 
   /** An idle worker accepts any job, so that none is rejected forever. */
-  private hasRoom(calls: number, bytes: number): boolean {
-    if (this.isStopping || this.calls.size + this.booking + calls > CALLS_MAX) return false;
+  private hasCapacity(calls: number, bytes: number): boolean {
+    if (this.isStopping || this.calls.size + this.reserving + calls > CALLS_MAX) return false;
     const { queuedBytesMax = QUEUED_BYTES_MAX } = this.options;
     return this.queuedBytes === 0 || this.queuedBytes + bytes <= queuedBytesMax;
   }
 
-  /** Resolves when all calls are settled; what is in flight after that time is ended first. */
+  /** Resolves when all calls are settled. Calls still in flight after `withinMs` are aborted. */
   async stop(withinMs: number): Promise<void> {
     this.isStopping = true;
     await this.settledWithin(withinMs);
     for (const { aborting } of this.calls.values()) {
       aborting.abort('stopped' satisfies FailureReason);
     }
-    await this.settledWithin(ENDED_WITHIN_MS);
+    await this.settledWithin(ABORT_SETTLE_MS);
   }
 
   private async settledWithin(withinMs: number): Promise<void> {
     const { clock } = this.options;
     const endMs = clock.monotonicMs() + withinMs;
-    while (this.calls.size > 0 && clock.monotonicMs() < endMs) await delay(clock, STOP_LOOK_MS);
+    while (this.calls.size > 0 && clock.monotonicMs() < endMs) await delay(clock, STOP_POLL_MS);
   }
 
-  /** Once more where nobody knows whether it was booked: the same pairs are booked once. */
-  private async book(asked: Reserve): Promise<readonly JobPair[]> {
+  /** Retries once after an unknown outcome. Reserving the same pairs is idempotent. */
+  private async reserve(reservation: Reserve): Promise<readonly JobPair[]> {
     const { budget } = this.options;
     try {
-      return await budget.reserve(asked);
+      return await budget.reserve(reservation);
     } catch (error) {
       if (toFailure(error).failure !== 'outcome_unknown') throw error;
-      // That the second attempt did nothing says nothing of the first.
-      return budget.reserve(asked).catch(() => Promise.reject(error));
+      // If the retry fails too, the outcome of the first attempt is still unknown.
+      return budget.reserve(reservation).catch(() => Promise.reject(error));
     }
   }
 
-  private want(job: Job, state: CandidateState): Wanted {
+  private planCall(job: Job, state: CandidateState): PlannedCall {
     const { candidate } = state;
-    const not = (reason: NotTaken): Wanted => ({
+    const skip = (reason: NotTaken): PlannedCall => ({
       state,
       call: { candidate: candidate.name, reason },
     });
-    if (!isSampled(job.id, candidate)) return not('not_sampled');
+    if (!isSampled(job.id, candidate)) return skip('not_sampled');
     const request = candidateRequest(job.request, candidate);
-    if (request === undefined) return not('not_shadowable');
-    if (this.options.killed.has(candidate)) return not('killed');
-    if (state.isPaused) return not('rate_limited');
+    if (request === undefined) return skip('not_shadowable');
+    if (this.options.killed.has(candidate)) return skip('killed');
+    if (state.isPaused) return skip('rate_limited');
     const { clock, random } = this.options;
     const pair = uuidV7(random, clock.wallMs());
     return {
@@ -201,13 +201,13 @@ export class Worker {
     await state.renewKey();
     const { candidate } = state;
     const { clock, random, killed, key } = this.options;
-    // Killed since it was booked: nothing was sent.
+    // Killed after the reservation, before anything was sent.
     if (killed.has(candidate)) {
       await this.settle({ pair: id, charged: 0 });
       return;
     }
     const called = await callCandidate(candidate, request, aborting, clock);
-    this.tell(candidate, called);
+    this.logFailure(candidate, called);
     state.learn(request, called);
     const charged = chargeOf(state.price, called, reserved);
     this.counts.called(candidate.name, called, charged);
@@ -229,12 +229,12 @@ export class Worker {
   }
 
   /** Logs each kind of failure once a minute, because a wrong key fails for every job. */
-  private tell({ name }: Candidate, called: CallResult): void {
+  private logFailure({ name }: Candidate, called: CallResult): void {
     const { failure: reason, status, error = called.providerError?.cause } = called;
     if (reason === undefined || reason === 'killed' || reason === 'stopped') return;
     const [kind, nowMs] = [`${reason} ${name}`, this.options.clock.monotonicMs()];
     if (nowMs < (this.quietUntilMs.get(kind) ?? nowMs)) return;
-    this.quietUntilMs.set(kind, nowMs + TOLD_EVERY_MS);
+    this.quietUntilMs.set(kind, nowMs + LOG_INTERVAL_MS);
     const why = {
       ...(status === undefined ? {} : { status }),
       ...(error === undefined ? {} : { error }),
@@ -242,7 +242,7 @@ export class Worker {
     this.options.log.warn({ candidate: name, reason, ...why }, 'A candidate call failed.');
   }
 
-  /** Again and again: settled twice it counts once. */
+  /** Retries on failure, which is safe because settling is idempotent. */
   private async settle({ pair, charged, kept: made }: Settle): Promise<void> {
     const { budget, clock } = this.options;
     let kept = made;
@@ -253,7 +253,7 @@ export class Worker {
         return;
       } catch (error) {
         if (this.isStopping || clock.monotonicMs() > endMs) throw error;
-        // The store cannot hold the pair; what it has cost counts all the same.
+        // If storage rejects the pair, its cost is still recorded without it.
         if (kept !== undefined && toFailure(error).failure === WRITE_REFUSED) kept = undefined;
         else await delay(clock, backoffMs(attempt, SETTLE_BACKOFF));
       }
@@ -277,13 +277,13 @@ function sizeOf({ job, request }: Pick<Call, 'job' | 'request'>): number {
   return job.length + request.body.length;
 }
 
-interface Wanted {
+interface PlannedCall {
   readonly state: CandidateState;
   readonly call: WantedCall;
   readonly request?: CandidateRequest;
 }
 
-/** The same for the same job on every worker. */
+/** Deterministic, so that all workers agree on a job. */
 function isSampled(job: string, { name, sample }: Candidate): boolean {
   const digits = hash('sha256', JSON.stringify([name, job]), 'hex').slice(0, SAMPLE_DIGITS);
   return Number.parseInt(digits, 16) < sample * 16 ** SAMPLE_DIGITS;

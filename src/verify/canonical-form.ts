@@ -3,24 +3,22 @@
  * and `test/audit-format/canonical.test.ts` compares both with a library.
  */
 
-/** A value that has a canonical form. */
 export type JsonValue = null | boolean | number | string | JsonValue[] | JsonMembers;
 
-/** An object as it was parsed. */
 export interface JsonMembers {
   [name: string]: JsonValue;
 }
 
 /**
- * The canonical text of a parsed value, or undefined when it has none: a number that is not finite,
- * a lone surrogate, or containers nested more than `depthMax` deep.
+ * Undefined if the value has no canonical form: a non-finite number, a lone surrogate, or nesting
+ * deeper than `depthMax`.
  */
 export function canonicalForm(value: JsonValue, depthMax: number): string | undefined {
   switch (typeof value) {
     case 'string':
       return value.isWellFormed() ? JSON.stringify(value) : undefined;
     case 'number':
-      // ECMAScript's own form of a double is the one of RFC 8785 §3.2.2.3; −0 is 0.
+      // RFC 8785 §3.2.2.3 prescribes ECMAScript's number format, in which −0 is 0.
       return Number.isFinite(value) ? String(value) : undefined;
     case 'boolean':
       return String(value);
@@ -44,7 +42,7 @@ function formOfArray(items: readonly JsonValue[], depthMax: number): string | un
 
 function formOfObject(members: JsonMembers, depthMax: number): string | undefined {
   let text = '{';
-  // The default order compares UTF-16 code units, as RFC 8785 §3.2.3 wants.
+  // The default sort compares UTF-16 code units, as RFC 8785 §3.2.3 requires.
   for (const name of Object.keys(members).sort()) {
     const form = canonicalForm(members[name] ?? null, depthMax - 1);
     const label = canonicalForm(name, 1);

@@ -6,29 +6,27 @@ import { join } from 'node:path';
 import { RECORD_BYTES_MAX, SEGMENT_NAME_PATTERN } from '../audit-format/format.js';
 import type { LineChunk } from './verify-lines.js';
 
-/** One file of a chain. */
 export interface ChainFile {
   readonly path: string;
-  /** Of a segment: the number in its name. */
+  /** For a segment, the sequence number in its file name. */
   readonly segmentSeq?: number;
 }
 
-/** What a path holds. */
 export interface ChainFiles {
-  /** In the order of the chain. */
+  /** In log order. */
   readonly files: readonly ChainFile[];
   readonly bytes: number;
-  /** Segments of a live chain end at its head; an export ends with a checkpoint. */
+  /** True for a live log's segments, which end at its head. An export ends with a checkpoint. */
   readonly endsAtHead: boolean;
 }
 
-/** Few reads, little memory: some thousand records at once. */
+/** A few thousand records per read. */
 const READ_BYTES = 1_048_576;
 const LINE_END = 0x0a;
 
 /**
- * Finds the files of a chain. Rejects when there are none or when they cannot be read. An empty
- * segment, which a server leaves that stopped as it began one, counts as not there.
+ * Rejects if there are no log files or they cannot be read. Ignores empty segments, which a server
+ * leaves if it stops just after creating one.
  */
 export async function findChainFiles(path: string): Promise<ChainFiles> {
   const found = await stat(path);
@@ -47,12 +45,12 @@ export async function findChainFiles(path: string): Promise<ChainFiles> {
 }
 
 /**
- * The lines of files, one after another. A line that is cut between two files is no text. Where
- * somebody is still writing, a line without its end is one that has just begun: it does not count.
+ * Yields the lines of the files in order. A line that spans two files is invalid. With
+ * `isBeingWritten`, an unterminated last line is a write in progress and is ignored.
  */
 export async function* readLines(
   files: readonly ChainFile[],
-  isWritten = false,
+  isBeingWritten = false,
 ): AsyncGenerator<LineChunk> {
   let bytesRead = 0;
   for (const [index, { path, segmentSeq }] of files.entries()) {
@@ -63,7 +61,7 @@ export async function* readLines(
       bytesRead += read.length;
       const split = splitLines(rest.length === 0 ? read : Buffer.concat([rest, read]));
       rest = split.rest;
-      // What is too long is not read to its end: it may have none, and is no record either way.
+      // An overlong line is invalid and may never end, so reading stops here.
       const isTooLong = rest.length > RECORD_BYTES_MAX;
       const lines = isTooLong ? [...split.lines, undefined] : split.lines;
       yield { lines, bytesRead, isTorn: false, ...beginning };
@@ -72,7 +70,7 @@ export async function* readLines(
     }
     if (rest.length === 0) continue;
     const isLast = index === files.length - 1;
-    yield { lines: isLast ? [] : [undefined], bytesRead, isTorn: isLast && !isWritten };
+    yield { lines: isLast ? [] : [undefined], bytesRead, isTorn: isLast && !isBeingWritten };
   }
 }
 

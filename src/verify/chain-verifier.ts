@@ -20,15 +20,14 @@ import {
   statementFault,
 } from './statement-rules.js';
 
-/** What the auditor knows from elsewhere than the chain. */
+/** Trust anchors that the auditor obtained outside the log. */
 export interface Pins {
-  /** A key that must have signed the chain from its beginning, or have been introduced in it. */
+  /** A key that must be the log's first signing key, or be introduced by a rotation. */
   readonly key?: IntroducedKey;
-  /** A checkpoint that was published. */
   readonly checkpoint?: PinnedCheckpoint;
 }
 
-/** A signature that has to be checked: by `publicKey`, over the 32 bytes of `hash`. */
+/** A signature to verify: by `publicKey`, over the 32 bytes of `hash`. */
 export interface SignatureClaim {
   readonly seq: number;
   readonly publicKey: string;
@@ -36,17 +35,16 @@ export interface SignatureClaim {
   readonly signature: string;
 }
 
-/** How the input ended. */
 export interface InputEnd {
-  /** After the last line end there was more: a line that was cut. */
+  /** The input ends with a truncated line. */
   readonly isTorn: boolean;
-  /** A live chain, whose head is its end; an export ends with a checkpoint instead. */
+  /** True for a live log, which ends at its head. An export must end with a checkpoint. */
   readonly endsAtHead: boolean;
-  /** Of a database: what it says of its newest record. */
+  /** For a database, its stored head. */
   readonly head?: { readonly seq: number; readonly hash: string };
 }
 
-/** What a table says of a record, beside the record itself. */
+/** The table columns that are stored alongside a record. */
 export interface RecordColumns {
   readonly seq: number;
   readonly ref: string;
@@ -54,14 +52,14 @@ export interface RecordColumns {
   readonly hash: string;
 }
 
-/** See the head of this file. After a finding it must not be fed again. */
+/** Do not call `accept` again after it has returned a finding. */
 export class ChainVerifier {
   private firstSeq: number | undefined;
   private last: ReadRecord | undefined;
   private records = 0;
   private chain: string | undefined;
   private keyId: string | undefined;
-  /** Undefined while the beginning, and with it the key, is missing. */
+  /** Undefined if the key is unknown because the log's beginning is missing. */
   private publicKey: string | undefined;
   private isKeySeen = false;
   private isCheckpointSeen = false;
@@ -76,10 +74,9 @@ export class ChainVerifier {
   }
 
   /**
-   * Takes the next line, without its line end; undefined for one that is no text. Returns the claim
-   * that remains to be checked, if the key is known, or the finding that ends the verification.
-   * Columns, where there are any, must repeat what the record says, and so must the number in the
-   * name of a segment that begins with it.
+   * Consumes one line without its line ending, or undefined for an undecodable one. Returns a
+   * finding, which ends the verification, or else the signature to verify if the key is known.
+   * `columns` and `segmentSeq`, if given, must match the record.
    */
   accept(
     line: string | undefined,
@@ -87,21 +84,22 @@ export class ChainVerifier {
     segmentSeq?: number,
   ): SignatureClaim | Finding | undefined {
     const read = readRecordLine(line);
-    if (isFault(read)) return this.find(this.nextSeq(), read);
+    if (isFault(read)) return this.recordFinding(this.nextSeq(), read);
     const fault =
       this.linkFault(read) ??
       this.kindFault(read) ??
       this.keyFault(read) ??
-      this.stated(read) ??
+      this.statementRuleFault(read) ??
       (columns && columnFault(read, columns)) ??
       segmentFault(read, segmentSeq);
-    if (fault !== undefined) return this.find(this.last ? this.nextSeq() : read.seq, fault);
+    if (fault !== undefined)
+      return this.recordFinding(this.last ? this.nextSeq() : read.seq, fault);
     const { publicKey } = this;
     const isRestore = read.kind === KIND_RESTORE_ACCEPTED;
     if (isRestore) this.witness?.acceptRestore(read.seq, read.data);
     const pinned = this.pinFault(read);
     this.firstSeq ??= read.seq;
-    if (pinned !== undefined) return this.find(read.seq, pinned);
+    if (pinned !== undefined) return this.recordFinding(read.seq, pinned);
     this.last = read;
     this.records += 1;
     if (isRestore) this.restores += 1;
@@ -114,8 +112,8 @@ export class ChainVerifier {
   }
 
   /**
-   * The result, once every claim was checked. `badSignatureSeq` is the least number whose signature
-   * was wrong; what was found after it no longer matters.
+   * Call this once all signatures are checked. `badSignatureSeq` is the lowest sequence number with
+   * an invalid signature, which supersedes any later finding.
    */
   finish(end: InputEnd, badSignatureSeq?: number): VerificationResult {
     const finding = this.lastFinding(end, badSignatureSeq);
@@ -194,7 +192,7 @@ export class ChainVerifier {
     return from === undefined || to === undefined ? undefined : { from, to };
   }
 
-  /** Of a checkpoint that the chain contradicts, or ends before. */
+  /** Details about a pinned checkpoint that the log contradicts or does not reach. */
   private unmetCheckpoint(finding: Finding | undefined): VerificationResult['unmetCheckpoint'] {
     const { checkpoint } = this.pins;
     if (checkpoint === undefined || finding === undefined) return undefined;
@@ -208,8 +206,8 @@ export class ChainVerifier {
     if (key === undefined && checkpoint === undefined) return false;
     if (key !== undefined && !this.isKeySeen) return false;
     if (checkpoint !== undefined && !this.isCheckpointSeen) return false;
-    // Anybody could have written what is unchecked, and with it named the keys of what follows,
-    // unless its hashes lead to the pinned checkpoint.
+    // Unchecked records could be forged, including the keys that they introduce, unless their
+    // hashes lead to the pinned checkpoint.
     return this.uncheckedTo === undefined || this.uncheckedTo <= (checkpoint?.seq ?? -1);
   }
 
@@ -217,7 +215,7 @@ export class ChainVerifier {
     return this.last === undefined ? 0 : this.last.seq + 1;
   }
 
-  private find(seq: number, fault: StatementFault): Finding {
+  private recordFinding(seq: number, fault: StatementFault): Finding {
     this.finding = { status: 'tampered', ...fault, seq };
     return this.finding;
   }
@@ -240,7 +238,7 @@ export class ChainVerifier {
     return isKnownKind(read.kind) ? undefined : faultOf('kind', 'a known kind', read.kind);
   }
 
-  /** Learns the first key, from the genesis or from the pin, and holds every record to the key. */
+  /** Takes the first key from the genesis or the pin, and checks each record's key ID. */
   private keyFault(read: ReadRecord): StatementFault | undefined {
     const genesis = readGenesis(read);
     if (genesis.fault !== undefined) return genesis.fault;
@@ -263,7 +261,7 @@ export class ChainVerifier {
     if (publicKey === this.pins.key?.publicKey) this.isKeySeen = true;
   }
 
-  private stated(read: ReadRecord): StatementFault | undefined {
+  private statementRuleFault(read: ReadRecord): StatementFault | undefined {
     const fault = statementFault(read, this.chain);
     if (fault === undefined && read.kind === KIND_CHECKPOINT) {
       this.chain ??= String(read.data['chain']);
@@ -278,7 +276,7 @@ export class ChainVerifier {
       return faultOf('pinned_checkpoint', `the chain ${checkpoint.chain}`, this.chain);
     }
     if (read.seq === checkpoint.seq + 1 && read.prevHash !== checkpoint.hash) {
-      // Only in a first line: any other was compared with the record itself.
+      // Reached only for the first line. Otherwise the checkpoint record itself was compared.
       return faultOf('pinned_checkpoint', `after ${checkpoint.hash}`, `after ${read.prevHash}`);
     }
     if (read.seq !== checkpoint.seq) return undefined;

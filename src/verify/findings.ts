@@ -4,8 +4,8 @@ import { canonicalForm, type JsonValue } from './canonical-form.js';
 import type { UnmetCheckpoint } from './pinned-checkpoint.js';
 
 /**
- * What was checked when something was found. The order is that in which one record is checked;
- * `docs/reference/audit-format.md` says what each of them compares.
+ * The checks that a finding can name, in the order in which they run on a record. They are
+ * described in `docs/reference/audit-format.md`.
  */
 export const CHECKS = [
   'line',
@@ -31,60 +31,57 @@ export const CHECKS = [
   'head',
   'end',
 ] as const;
-/** One of them. */
 export type Check = (typeof CHECKS)[number];
 
 /**
- * How a verification ended. `tampered`: something is not as the chain's own rules or the pins say.
- * `incomplete`: what is there is right, a beginning or an end is missing. `unreadable`: a newer
- * version, which this verifier cannot judge.
+ * - `tampered`: the log violates its own rules or a pin.
+ * - `incomplete`: the records are valid, but the beginning or end is missing.
+ * - `unreadable`: the format is newer than this verifier.
  */
 export type Status = 'verified' | 'tampered' | 'incomplete' | 'unreadable';
 
-/** What is wrong first, and where. */
+/** The first problem found. */
 export interface Finding {
   readonly status: Exclude<Status, 'verified'>;
-  /** The number that the record has, or should have. */
+  /** The record's actual or expected sequence number. */
   readonly seq: number;
   readonly check: Check;
   readonly expected: string;
   readonly found: string;
 }
 
-/** The end of a verification. */
 export interface VerificationResult {
   readonly status: Status;
   /**
-   * Whether a pin was given, all pins were met, and every signature was checked or is covered by
-   * the pinned checkpoint; otherwise the chain only vouches for itself.
+   * True if there are pins, all are satisfied, and every signature was checked or is covered by the
+   * pinned checkpoint. Otherwise the log is only known to be self-consistent.
    */
   readonly isPinned: boolean;
-  /** How many records stand before the finding, or in all. */
+  /** The number of records before the finding, or the total if there is none. */
   readonly records: number;
-  /** The chain's id, where its beginning or a checkpoint says it. */
+  /** The log's ID, if its genesis or a checkpoint provides it. */
   readonly chain?: string;
   /** The last record that was verified. */
   readonly head?: { readonly seq: number; readonly hash: string };
-  /** Of a database: how many events wait for their place, about which nothing is said. */
+  /** For a database, the events still in the outbox, whose authenticity is not verified. */
   readonly pending?: number;
   readonly finding?: Finding;
-  /** Where the beginning is missing: that the end is, too. */
+  /** Set if the end is missing as well as the beginning. */
   readonly endFinding?: Finding;
   /**
-   * The first and last record whose signatures could not be checked, since the beginning, and with
-   * it their key, is missing. Of what follows the keys are those that these records name.
+   * The range of records whose signatures could not be checked, because their key is in the missing
+   * beginning. Later records are checked with the keys that these records introduce.
    */
   readonly unchecked?: { readonly from: number; readonly to: number };
-  /** How many accepted restores are in it: each lost records that had been published. */
+  /** The number of accepted restores, each of which lost published records. */
   readonly restores: number;
-  /** Where a pinned checkpoint is not met: what is known of it. */
   readonly unmetCheckpoint?: UnmetCheckpoint;
 }
 
-/** A found value is shown for people: so much is enough, and it may be anything. */
+/** Limits the length of an untrusted value in a finding. */
 const SHOWN_CHARACTERS_MAX = 80;
 
-/** A value as a finding shows it, however deep it nests. */
+/** Safe for values of any size or depth. */
 export function displayValue(value: unknown): string {
   const text = typeof value === 'string' ? value : formOf(value);
   if (text.length <= SHOWN_CHARACTERS_MAX) return text;

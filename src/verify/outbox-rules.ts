@@ -6,7 +6,6 @@
 import { REF_PATTERN } from '../audit-format/format.js';
 import { displayValue, type Finding } from './findings.js';
 
-/** A row of the outbox. */
 export interface QueuedRow {
   readonly id: number;
   readonly ref: string;
@@ -14,15 +13,15 @@ export interface QueuedRow {
   readonly writer: string;
   /** Each writer numbers its rows from 1. */
   readonly count: number;
-  /** The last number of the writer that was chained; 0: none was. */
+  /** The writer's last number that was appended to the log; 0 if none. */
   readonly chainedCount: number;
-  /** Its ref is in the chain too. */
+  /** Whether the log already contains this ref. */
   readonly isChained: boolean;
 }
 
-/** Takes the rows of an outbox, in the order of their writers and numbers. */
+/** Expects the outbox rows sorted by writer and number. */
 export class OutboxVerifier {
-  /** How many rows there are. */
+  /** The number of rows seen. */
   pending = 0;
   private fault: Omit<Finding, 'seq'> | undefined;
   private last: QueuedRow | undefined;
@@ -31,24 +30,24 @@ export class OutboxVerifier {
     this.pending += 1;
     const { last } = this;
     const before = last?.writer === row.writer ? last.count : row.chainedCount;
-    const isOwn = refIn(row.record) === row.ref && REF_PATTERN.test(row.ref);
+    const hasMatchingRef = refIn(row.record) === row.ref && REF_PATTERN.test(row.ref);
     if (row.count !== before + 1) {
       const place = `number ${before + 1} from writer ${row.writer}`;
-      this.find(place, `number ${row.count}, in row ${row.id}`);
+      this.recordFault(place, `number ${row.count}, in row ${row.id}`);
     } else if (row.isChained) {
-      this.find('a ref that is not in the audit log', `${row.ref}, in row ${row.id}`);
-    } else if (!isOwn) {
-      this.find(`an event with the ref ${row.ref}`, `${row.record}, in row ${row.id}`);
+      this.recordFault('a ref that is not in the audit log', `${row.ref}, in row ${row.id}`);
+    } else if (!hasMatchingRef) {
+      this.recordFault(`an event with the ref ${row.ref}`, `${row.record}, in row ${row.id}`);
     }
     this.last = row;
   }
 
-  /** What is wrong first; `nextSeq` is the place that the next event would get. */
+  /** The first problem, if any. `nextSeq` is the sequence number that the next event would get. */
   finding(nextSeq: number): Finding | undefined {
     return this.fault === undefined ? undefined : { ...this.fault, seq: nextSeq };
   }
 
-  private find(expected: string, found: string): void {
+  private recordFault(expected: string, found: string): void {
     this.fault ??= {
       status: 'tampered',
       check: 'outbox',

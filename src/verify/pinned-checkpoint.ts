@@ -2,7 +2,7 @@
 import type { JsonMembers } from './canonical-form.js';
 import { firstBadSignature } from './signatures.js';
 
-/** A checkpoint record as it was published. */
+/** A published checkpoint record. */
 export interface PinnedCheckpoint {
   readonly seq: number;
   readonly hash: string;
@@ -11,34 +11,35 @@ export interface PinnedCheckpoint {
   readonly signature: string;
 }
 
-/** What is known of a pinned checkpoint that is not met: for people, no part of the verdict. */
+/**
+ * Diagnostics for a pinned checkpoint that the log does not match. They do not affect the status.
+ */
 export interface UnmetCheckpoint {
-  /** Whether a key that the chain names so far signed it; undefined where not all are known. */
+  /** Whether a key seen in the log signed it; undefined if not all keys are known. */
   readonly isSigned?: boolean;
-  /** The number of the accepted restore that lost it. */
+  /** The sequence number of the accepted restore that lost it. */
   readonly restoreSeq?: number;
 }
 
-/** Keeps of a chain what concerns one pinned checkpoint. */
+/** Collects the parts of a log that concern one pinned checkpoint. */
 export class CheckpointWitness {
   private publicKey: string | undefined;
   private restoreSeq: number | undefined;
 
   constructor(private readonly pin: PinnedCheckpoint) {}
 
-  /** Takes a key that the chain names. */
+  /** Called for each key that the log introduces. */
   nameKey(id: string, publicKey: string): void {
     if (id === this.pin.keyId) this.publicKey = publicKey;
   }
 
-  /** Takes the data of an accepted restore. */
   acceptRestore(seq: number, { lost_from: from, lost_to: to, lost_hash: hash }: JsonMembers): void {
     const { pin } = this;
     const isLost = pin.seq === to ? pin.hash === hash : pin.seq < Number(to);
     if (isLost && pin.seq >= Number(from)) this.restoreSeq = seq;
   }
 
-  /** `areKeysKnown`: the chain was read from its first key on. */
+  /** `areKeysKnown`: the log was read from its first key on. */
   speak(areKeysKnown: boolean): UnmetCheckpoint {
     const { restoreSeq } = this;
     const isSigned = this.publicKey === undefined ? undefined : this.isSignedBy(this.publicKey);

@@ -4,10 +4,10 @@
  */
 import { PUBLIC_KEY_PATTERN } from '../audit-format/format.js';
 
-/** The field of edwards25519 (RFC 8032 §5.1): an encoding has a y below it, then the sign of x. */
+/** The field of edwards25519 (RFC 8032 §5.1). An encoding is a smaller y, then the sign of x. */
 const FIELD_ORDER = 2n ** 255n - 19n;
 const SIGN_BIT = 0x80;
-/** The d of its equation, −x² + y² = 1 + d·x²·y². */
+/** The d in the curve equation −x² + y² = 1 + d·x²·y². */
 const CURVE_D = 37095705934669439343138083508754565189542113879843219016388785533085940283555n;
 
 /** The encodings of the eight points whose order divides the cofactor, without the sign of x. */
@@ -20,8 +20,8 @@ const SMALL_ORDER: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether a text (hexadecimal) may stand for a key: canonical, and not of small order. One that is
- * no point of the curve passes; no signature fits it.
+ * Whether hex text is a canonical encoding that is not of small order. A point that is not on the
+ * curve passes, but no signature verifies under it.
  */
 export function isPublicKey(text: string): boolean {
   if (!PUBLIC_KEY_PATTERN.test(text)) return false;
@@ -30,13 +30,13 @@ export function isPublicKey(text: string): boolean {
 }
 
 /**
- * Whether a public key is a point of the curve, which the library does not tell: whether
- * (y² − 1) / (d·y² + 1), its x², is a square. It is one where their product is.
+ * Node does not check this. A key is on the curve if x² = (y² − 1) / (d·y² + 1) is a square, which
+ * holds exactly when the product of numerator and denominator is a square.
  */
 export function isOnCurve(publicKey: string): boolean {
   const ySquared = numberOf(withoutSign(publicKey)) ** 2n;
   let factor = ((ySquared - 1n) * (CURVE_D * ySquared + 1n)) % FIELD_ORDER;
-  // Euler's criterion: the power of (p − 1) / 2 is 1 for squares.
+  // Euler's criterion: a square raised to (p − 1) / 2 is 1.
   let power = 1n;
   for (let exponent = (FIELD_ORDER - 1n) / 2n; exponent > 0n; exponent >>= 1n) {
     if ((exponent & 1n) === 1n) power = (power * factor) % FIELD_ORDER;

@@ -16,7 +16,6 @@ import {
 import { canonicalForm, type JsonMembers, type JsonValue } from './canonical-form.js';
 import { type Check, displayValue, type Status } from './findings.js';
 
-/** What the verifier looks at in a record, and what its bytes hash to. */
 export interface ReadRecord {
   readonly seq: number;
   readonly ref: string;
@@ -26,13 +25,13 @@ export interface ReadRecord {
   readonly keyId: string;
   readonly signature: string;
   readonly data: JsonMembers;
-  /** All that the line says. */
+  /** The whole parsed line. */
   readonly fields: JsonMembers;
   /** What `hash` should be. */
   readonly computedHash: string;
 }
 
-/** Why a line is no record. */
+/** Why a line is not a valid record. */
 export interface LineFault {
   readonly status: Exclude<Status, 'verified'>;
   readonly check: Check;
@@ -40,7 +39,7 @@ export interface LineFault {
   readonly found: string;
 }
 
-/** Reads one line without its line end; undefined stands for one that is no text or too long. */
+/** `line` has no line ending, and is undefined if it was not UTF-8 or was too long. */
 export function readRecordLine(line: string | undefined): ReadRecord | LineFault {
   const value = line === undefined ? undefined : parse(line);
   if (line === undefined || value === undefined) {
@@ -75,7 +74,6 @@ function foundIn(line: string | undefined): string {
   return line === '' ? 'an empty line' : (line ?? 'too long or not UTF-8');
 }
 
-/** Whether it is a fault. */
 export function isFault(read: ReadRecord | LineFault): read is LineFault {
   return 'check' in read;
 }
@@ -98,7 +96,7 @@ function parse(line: string): JsonMembers | undefined {
   }
 }
 
-/** A few characters before the first difference of two texts, so that people find the place. */
+/** Characters to show before the first difference between two texts. */
 const CONTEXT_CHARACTERS = 16;
 
 function differences(form: string, line: string): [expected: string, found: string] {
@@ -138,7 +136,7 @@ const FIELD_TESTS: Readonly<Record<(typeof RECORD_FIELDS)[number], FieldTest>> =
   v: (value) => value === EVIDENCE_VERSION,
 };
 
-/** The first field, in canonical order, that is missing or wrong; or one that is not known. */
+/** The first missing or invalid field in canonical order, or else an unknown field. */
 function firstBadField(value: JsonMembers): string | undefined {
   for (const name of RECORD_FIELDS) {
     const field = Object.hasOwn(value, name) ? value[name] : undefined;

@@ -1,13 +1,13 @@
 /** Ed25519 (RFC 8032) for the verifier: one signature, or many of one key on a worker thread. */
 import { createPublicKey, hash, type KeyObject, verify } from 'node:crypto';
 
-/** Bytes of a hash, which is what is signed, and of a signature. */
+/** The signed message is the record's hash. */
 const HASH_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 /** Bytes of one claim in a batch: a hash, then its signature. */
 export const CLAIM_BYTES = HASH_BYTES + SIGNATURE_BYTES;
 
-/** Signatures of one key, as a worker gets them. */
+/** Signatures by one key, packed for a worker thread. */
 export interface SignatureBatch {
   /** Hexadecimal. */
   readonly publicKey: string;
@@ -16,7 +16,7 @@ export interface SignatureBatch {
   readonly count: number;
 }
 
-/** The index of the first claim whose signature is not by that key, or −1. A pool's task. */
+/** Returns the index of the first invalid signature, or −1. Runs on a CPU pool. */
 export function firstBadSignature({ publicKey, claims, count }: SignatureBatch): number {
   const key = publicKeyObject(publicKey);
   for (let index = 0; index < count; index += 1) {
@@ -28,13 +28,13 @@ export function firstBadSignature({ publicKey, claims, count }: SignatureBatch):
   return -1;
 }
 
-/** Whether one signature (hexadecimal) over a text is by that key. */
+/** Verifies one hex signature over a text. */
 export function isSignature(publicKey: string, message: string, signature: string): boolean {
   const bytes = Buffer.from(signature, 'hex');
   return verify(null, Buffer.from(message), publicKeyObject(publicKey), bytes);
 }
 
-/** The id of a key: what records name it by. */
+/** The ID by which records refer to a key. */
 export function keyIdOf(publicKey: string, characters: number): string {
   return hash('sha256', Buffer.from(publicKey, 'hex'), 'hex').slice(0, characters);
 }

@@ -19,14 +19,13 @@ import { isPublicKey } from './public-key.js';
 import type { ReadRecord } from './record-line.js';
 import { isSignature, keyIdOf } from './signatures.js';
 
-/** What is wrong with a record. */
 export interface StatementFault {
   readonly check: Check;
   readonly expected: string;
   readonly found: string;
 }
 
-/** A key as a chain introduces it. */
+/** A key from a genesis or key rotation record. */
 export interface IntroducedKey {
   readonly id: string;
   /** Hexadecimal. */
@@ -40,12 +39,12 @@ const CHAIN_KINDS = new Set([
   KIND_RESTORE_ACCEPTED,
 ]);
 
-/** Deciders may name their kinds as they like, except below `chain.`, which a version fixes. */
+/** Any kind is allowed, except under `chain.`, where the format version fixes the set. */
 export function isKnownKind(kind: string): boolean {
   return !kind.startsWith(CHAIN_KIND_PREFIX) || CHAIN_KINDS.has(kind);
 }
 
-/** The first key, if the record is a genesis in its place; a fault for one of them alone. */
+/** Returns the first key if this is the genesis. Record 0, and no other, must be the genesis. */
 export function readGenesis(read: ReadRecord): {
   readonly key?: IntroducedKey;
   readonly fault?: StatementFault;
@@ -68,7 +67,7 @@ export function readGenesis(read: ReadRecord): {
   return { key: { id: keyIdOf(publicKey, KEY_ID_CHARACTERS), publicKey } };
 }
 
-/** What is wrong with a statement other than the genesis. `chain` is undefined while not known. */
+/** Validates `chain.*` records other than the genesis. `chain` is undefined until it is known. */
 export function statementFault(
   read: ReadRecord,
   chain: string | undefined,
@@ -85,7 +84,7 @@ export function statementFault(
   }
 }
 
-/** The next key, if the record introduces one; only for a record without a fault. */
+/** The key that a rotation record introduces. Call this only for a validated record. */
 export function readRotation({ kind, data }: ReadRecord): IntroducedKey | undefined {
   if (kind !== KIND_KEY_ROTATED) return undefined;
   return { id: String(data['next_key_id']), publicKey: String(data['next_public_key']) };
@@ -113,8 +112,8 @@ function rotationFault({ keyId, data, fields }: ReadRecord): StatementFault | un
   const nextId = textOf(data, 'next_key_id', KEY_ID_PATTERN);
   const publicKey = publicKeyIn(data, 'next_public_key');
   const proof = textOf(data, 'proof', SIGNATURE_PATTERN);
-  const isWhole = hasNames(data, ['next_key_id', 'next_public_key', 'proof']);
-  if (!isWhole || nextId === undefined || publicKey === undefined || proof === undefined) {
+  const isComplete = hasNames(data, ['next_key_id', 'next_public_key', 'proof']);
+  if (!isComplete || nextId === undefined || publicKey === undefined || proof === undefined) {
     return faultOf('key_rotated', 'a next key that is not of small order, and its proof', data);
   }
   const computedId = keyIdOf(publicKey, KEY_ID_CHARACTERS);
@@ -125,7 +124,7 @@ function rotationFault({ keyId, data, fields }: ReadRecord): StatementFault | un
   return faultOf('key_rotated', 'a proof of this record by the next key', proof);
 }
 
-/** What the next key signs: all that is hashed, but the proof. */
+/** The text that the next key signs: all hashed fields except the proof. */
 function unprovenForm({ hash: _hash, sig: _sig, data, ...rest }: JsonMembers): string {
   const { proof: _proof, ...unproven } = data as JsonMembers;
   return canonicalForm({ ...rest, data: unproven }, DEPTH_MAX) ?? '';
@@ -134,10 +133,10 @@ function unprovenForm({ hash: _hash, sig: _sig, data, ...rest }: JsonMembers): s
 function restoreFault({ seq, data }: ReadRecord): StatementFault | undefined {
   const from = numberOf(data, 'lost_from');
   const to = numberOf(data, 'lost_to');
-  const isWhole =
+  const isComplete =
     hasNames(data, ['lost_from', 'lost_hash', 'lost_to']) &&
     textOf(data, 'lost_hash', HASH_PATTERN) !== undefined;
-  if (!isWhole || from === undefined || to === undefined) {
+  if (!isComplete || from === undefined || to === undefined) {
     return faultOf('restore_accepted', 'the lost range', data);
   }
   if (from >= 1 && from <= to && from <= seq) return undefined;

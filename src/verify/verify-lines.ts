@@ -12,29 +12,27 @@ import {
 import type { VerificationResult } from './findings.js';
 import { CLAIM_BYTES, type SignatureBatch } from './signatures.js';
 
-/** Lines as they are read. */
 export interface LineChunk {
-  /** Without their line ends; undefined for one that is not UTF-8 or too long. */
+  /** Without line endings; undefined for a line that is not UTF-8 or is too long. */
   readonly lines: ReadonlyArray<string | undefined>;
-  /** Of a table: what stands beside each of the lines. */
+  /** For a database, the columns stored with each line. */
   readonly columns?: readonly RecordColumns[];
-  /** Where a segment begins with the first of the lines: the number in its name. */
+  /** If the first line starts a segment, the sequence number in that segment's name. */
   readonly segmentSeq?: number;
-  /** How much of the input has been read with it. */
+  /** Total bytes read so far, including this chunk. */
   readonly bytesRead: number;
-  /** Only in the last one: after the last line end there was more. */
+  /** The input ends with a truncated line. Only the last chunk can set this. */
   readonly isTorn: boolean;
 }
 
-/** How to verify. */
 export interface VerifyOptions {
   readonly pins: Pins;
   /** See `InputEnd`. */
   readonly endsAtHead: boolean;
   readonly head?: InputEnd['head'];
-  /** The index of the first bad signature of a batch, or −1. Several are asked at once. */
+  /** Returns the index of the batch's first invalid signature, or −1. Called concurrently. */
   readonly checkSignatures: (batch: SignatureBatch) => Promise<number>;
-  /** How many batches may be asked at once. */
+  /** The maximum number of batches in flight. */
   readonly batchesMax: number;
   /** Called after each chunk. */
   readonly onProgress?: (progress: {
@@ -43,10 +41,10 @@ export interface VerifyOptions {
   }) => void;
 }
 
-/** Some 50 ms of a worker: the hand-over costs nothing beside it, and progress stays lively. */
+/** About 50 ms of work: enough to amortize the handoff, yet short enough for smooth progress. */
 export const BATCH_CLAIMS = 512;
 
-/** Verifies a chain. Rejects with what reading or checking rejects with. */
+/** Rejects if reading or signature checking fails. */
 export async function verifyLines(
   chunks: AsyncIterable<LineChunk>,
   options: VerifyOptions,
@@ -69,7 +67,7 @@ export async function verifyLines(
   return verifier.finish(end, claims.badSeq);
 }
 
-/** Whether all of these lines were accepted. */
+/** Returns false at the first finding. */
 async function acceptAll(
   verifier: ChainVerifier,
   claims: ClaimBatches,
@@ -79,14 +77,14 @@ async function acceptAll(
     const step = verifier.accept(line, columns?.[index], index === 0 ? segmentSeq : undefined);
     if (step === undefined) continue;
     if ('status' in step) return false;
-    if (claims.add(step)) await claims.room();
+    if (claims.add(step)) await claims.waitForCapacity();
   }
   return true;
 }
 
-/** Claims on their way to the workers. Claims of one batch follow each other and have one key. */
+/** Batches claims for the workers. The claims of a batch are consecutive and share one key. */
 class ClaimBatches {
-  /** The least number whose signature was wrong. */
+  /** The lowest sequence number with an invalid signature. */
   badSeq: number | undefined;
   private readonly inFlight = new Set<Promise<void>>();
   private failure: { readonly error: unknown } | undefined;
@@ -100,7 +98,7 @@ class ClaimBatches {
     private readonly batchesMax: number,
   ) {}
 
-  /** Returns whether there may be no room for more: then wait for `room`. */
+  /** Returns true if a batch was sent. The caller must then await `waitForCapacity`. */
   add({ seq, publicKey, hash, signature }: SignatureClaim): boolean {
     const hasOtherKey = this.count > 0 && publicKey !== this.publicKey;
     if (hasOtherKey) this.send();
@@ -117,13 +115,13 @@ class ClaimBatches {
     return hasOtherKey || this.count === 0;
   }
 
-  /** Waits until another batch may be sent. Rejects with what a check rejected with. */
-  async room(): Promise<void> {
+  /** Rethrows the error of a failed check. */
+  async waitForCapacity(): Promise<void> {
     while (this.inFlight.size >= this.batchesMax) await Promise.race(this.inFlight);
     if (this.failure !== undefined) throw this.failure.error;
   }
 
-  /** Sends the rest and waits for everything. */
+  /** Sends the last batch and waits for all results. */
   async settle(): Promise<void> {
     if (this.count > 0) this.send();
     await Promise.all(this.inFlight);

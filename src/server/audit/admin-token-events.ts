@@ -5,33 +5,33 @@
 import type { TokensChange } from '../../actors/audit/chain/contract.js';
 import type { AdminToken } from '../../http/callers/authorization.js';
 
-/** Told now and then which tokens are in force; one replica has one. */
+/** One per replica. Compares the active tokens with the last audited set. */
 export class AdminTokenEvidence {
   private isRecording = false;
 
   constructor(
-    /** Those whose being in force needs no record any more: at first what the start has read. */
+    /** The tokens that need no further audit event: initially those read at startup. */
     private known: readonly AdminToken[],
-    /** Rejects when it was not recorded. */
+    /** Rejects if the event was not recorded. */
     private readonly record: (change: TokensChange) => Promise<unknown>,
   ) {}
 
-  /** Records what has changed since the last time that this was possible. Never rejects. */
-  async look(inForce: readonly AdminToken[]): Promise<void> {
-    if (this.isRecording || inForce === this.known) return;
+  /** Records the changes since the last successful call. Never rejects. */
+  async look(active: readonly AdminToken[]): Promise<void> {
+    if (this.isRecording || active === this.known) return;
     this.isRecording = true;
     try {
-      await this.record(changeOf(this.known, inForce));
-      this.known = inForce;
+      await this.record(diffTokens(this.known, active));
+      this.known = active;
     } catch {
-      // The next look tries again; why nothing can be recorded is the audit chainer's to say.
+      // The next call retries. The audit chainer reports why recording fails.
     } finally {
       this.isRecording = false;
     }
   }
 }
 
-function changeOf(before: readonly AdminToken[], after: readonly AdminToken[]): TokensChange {
+function diffTokens(before: readonly AdminToken[], after: readonly AdminToken[]): TokensChange {
   const [old, now] = [digestsByName(before), digestsByName(after)];
   return {
     added: [...now.keys()].filter((name) => !old.has(name)),
@@ -40,9 +40,7 @@ function changeOf(before: readonly AdminToken[], after: readonly AdminToken[]): 
   };
 }
 
-/**
- * A name may have several tokens while one replaces another. With another role it is another token.
- */
+/** A name can have several tokens during rotation. A role change counts as a replacement. */
 function digestsByName(tokens: readonly AdminToken[]): Map<string, string> {
   const found = new Map<string, string>();
   const sorted = [...tokens].sort((one, other) => (one.digest < other.digest ? -1 : 1));

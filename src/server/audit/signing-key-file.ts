@@ -7,8 +7,8 @@ import type { Random } from '../../runtime/random.js';
 import { TextError } from '../../runtime/text/decode-text.js';
 
 /**
- * Reads the keys; makes a file with a new one where it is missing and `makeIfMissing`. Throws
- * `CodedError` `signing_key_invalid` or `signing_key_missing`.
+ * Generates a key if the file is missing and `makeIfMissing` is set. Throws `CodedError`
+ * `signing_key_invalid` or `signing_key_missing`.
  */
 export async function openSigningKeyFile(
   path: string,

@@ -11,13 +11,13 @@ import type { ServeOptions } from '../options.js';
 import { openSigningKeyFile } from './signing-key-file.js';
 import type { ThreadEvidenceData } from './thread-recorder.js';
 
-/** Held by the main thread; `data` is what each actor thread gets. */
+/** Held by the main thread, which passes `data` to each actor thread. */
 export interface ServerEvidence {
   readonly keyring: Keyring;
   readonly data: ThreadEvidenceData;
 }
 
-/** Throws `CodedError`: as `openSigningKeyFile`, or `checkpoint_file_unwritable`. */
+/** Throws the errors of `openSigningKeyFile`, or `CodedError` `checkpoint_file_unwritable`. */
 export async function openServerEvidence(
   options: Pick<ServeOptions, 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'>,
   replica: ThreadEvidenceData['replica'],
@@ -30,7 +30,7 @@ export async function openServerEvidence(
   return { keyring, data: { signingKeyPem: pem, checkpointFile, shared, replica } };
 }
 
-/** What was published binds only if it is remembered: refused at the start, not at the first. */
+/** Published checkpoints must be stored, so this fails at startup, not at the first checkpoint. */
 async function requireWritable(path: string): Promise<void> {
   try {
     makeFolder(dirname(path));

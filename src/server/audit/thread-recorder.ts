@@ -23,22 +23,23 @@ import { StoreError } from '../../storage/store-error.js';
 import { ALLOWED, ENQUEUED } from '../../writes/audit-counters.js';
 import { type EvidenceRecorder, evidenceRecorder } from '../../writes/audit-recorder.js';
 
-/** What the supervisor's process gives to each actor thread: plain data. */
+/** Plain data, which the main thread passes to each actor thread. */
 export interface ThreadEvidenceData {
   /** The text of `--signing-key-file`. */
   readonly signingKeyPem: string;
   readonly checkpointFile: string;
-  /** Of `sharedEvidenceNumbers`: the same memory in every thread. */
+  /** Shared memory from `sharedEvidenceNumbers`. */
   readonly shared: Int32Array;
   readonly replica: { readonly id: string; readonly version: string };
 }
 
-/** Signing and checking are short; more threads than this would only take them from others. */
+/**
+ * Signing and verification are short tasks. More workers would only take CPU from other threads.
+ */
 const WORKERS_MAX = 2;
-/** Half a millisecond of signing: less is not worth handing to a second worker. */
-const SIGNED_AT_ONCE_MIN = 20;
+/** About 0.5 ms of signing. A smaller batch is not worth sending to a second worker. */
+const SIGNING_BATCH_MIN = 20;
 
-/** What the thread's parts are given. */
 export interface ThreadEvidence {
   readonly recorder: EvidenceRecorder;
   readonly store: StoreEvidence;
@@ -77,12 +78,12 @@ export function threadEvidence(
   };
 }
 
-/** By all workers at once: the head stays locked until the last signature. */
+/** Uses all workers in parallel, because the log's head stays locked until the last signature. */
 async function signHashes(
   pool: CpuPool,
   { hashes, ...key }: { pem: string; keyId: string; hashes: readonly string[] },
 ): Promise<Uint8Array[]> {
-  const each = Math.max(SIGNED_AT_ONCE_MIN, Math.ceil(hashes.length / WORKERS_MAX));
+  const each = Math.max(SIGNING_BATCH_MIN, Math.ceil(hashes.length / WORKERS_MAX));
   const parts: Promise<Uint8Array>[] = [];
   for (let first = 0; first < hashes.length; first += each) {
     const batch = { ...key, hashes: hashes.slice(first, first + each) };
@@ -103,7 +104,7 @@ function sealOf(keyring: Keyring): StoreEvidence['seal'] {
   return { keyId, mac: (place, text) => outboxMac(hmac, place, text) };
 }
 
-/** Without the chain's current key this process decides nothing that it could not prove. */
+/** Fails closed: without the audit log's current key, no audited operation may proceed. */
 function gated(recorder: EvidenceRecorder, shared: Int32Array): EvidenceRecorder {
   return {
     ...recorder,

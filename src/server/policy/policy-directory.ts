@@ -11,60 +11,61 @@ import type { PolicyFile } from '../../policy/validation/issue.js';
 import { decodeText, TextError } from '../../runtime/text/decode-text.js';
 import { SETTINGS_NAMES } from './settings-files.js';
 
-/** More and larger files than anybody reviews are a mistake. */
+/** A policy beyond these limits is too large to review, so it is probably a mistake. */
 const FILES_MAX = 1_000;
 const FILE_BYTES_MAX = 1_048_576;
 const POLICY_BYTES_MAX = 4 * FILE_BYTES_MAX;
-/** A link is not followed, and nobody is waited for who would write into a pipe. */
-const PLAIN = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+/** Does not follow symbolic links, or block on a FIFO. */
+const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-/** A volume of Kubernetes has its files there, and swaps that link when all of them are written. */
+/** A Kubernetes volume keeps its files behind this link, and swaps it once all are written. */
 const VOLUME_DATA = '..data';
-/** Files of a policy, and the copies of them that editors and rsync write first. */
-const IN_WORK = ['.cedar', HALOS_FILE, ...SETTINGS_NAMES];
-/** Folders of a policy in which somebody may look for it in vain; more are not looked through. */
+/** Substrings that match policy files, and the temporary copies that editors and rsync write. */
+const WATCHED_NAME_PARTS = ['.cedar', HALOS_FILE, ...SETTINGS_NAMES];
+/** Limit on the subdirectories that are searched for misplaced policy files. */
 const FOLDERS_MAX = 100;
-/** Folders whose names say that what is in them is not in force, as those of versions and dates. */
-const ASIDE = new RegExp(
+/** Subdirectory names that mark their contents as inactive, such as backups, versions and dates. */
+const IGNORED_FOLDER = new RegExp(
   '^([._].*|.*~|v?[\\d._-]+|(.*[-_.])?(old|bak|backup)|backups|archived?|disabled|drafts?|' +
     'examples?|tests?|docs?|node_modules)$',
   'i',
 );
 
-/** What a directory is like, without its files being read. */
+/** Detects changes to a directory without reading its files. */
 export interface DirectoryFingerprint {
-  /** Another one when anything of the policy was written, or is being written beside it. */
+  /** Changes whenever a policy file, or a temporary copy of one, is written. */
   readonly stamp: string;
-  /** When the newest of it was written: ms since the Unix epoch, by the file system's clock. */
+  /** The latest change time, in ms since the Unix epoch by the file system's clock. */
   readonly writtenAtMs: number;
 }
 
-/** Rejects with an `Error` whose message says what cannot be read. */
+/** Rejects with an `Error` that names what cannot be read. */
 export async function lookAtPolicyDirectory(path: string): Promise<DirectoryFingerprint> {
-  const { directory, names } = await entriesOf(path);
+  const { directory, names } = await listEntries(path);
   const files = [...names]
-    .filter((name) => isInWork(name) || intendedFileName(name, names, SETTINGS_NAMES) !== undefined)
+    .filter(
+      (name) => isWatched(name) || intendedFileName(name, names, SETTINGS_NAMES) !== undefined,
+    )
     .sort();
   if (files.length > FILES_MAX) throw tooManyFiles(path);
-  const facts = await Promise.all(
+  const stats = await Promise.all(
     files.map((name) => lstat(join(directory, name)).catch(() => undefined)),
   );
-  const parts = facts.map((file, at) => {
+  const parts = stats.map((file, at) => {
     return [files[at], file?.ino, file?.size, file?.mtimeMs, file?.ctimeMs];
   });
   return {
     stamp: JSON.stringify([directory, ...parts]),
-    writtenAtMs: Math.max(0, ...facts.map((file) => file?.ctimeMs ?? 0)),
+    writtenAtMs: Math.max(0, ...stats.map((file) => file?.ctimeMs ?? 0)),
   };
 }
 
 /**
- * The files of a directory that make up a policy, and those that would if they had another name:
- * they have a fault. Others are not looked at. Rejects with an `Error` whose message says what
- * cannot be read.
+ * Returns the policy's files, plus misnamed or misplaced ones, which carry a `fault`. Ignores all
+ * others. Rejects with an `Error` that names what cannot be read.
  */
 export async function readPolicyDirectory(path: string): Promise<readonly PolicyFile[]> {
-  const { directory, names } = await entriesOf(path);
+  const { directory, names } = await listEntries(path);
   const wanted = [...names].filter((name) => isPolicyFile(name, SETTINGS_NAMES));
   if (wanted.length > FILES_MAX) throw tooManyFiles(path);
   const files = misnamed(names);
@@ -73,31 +74,31 @@ export async function readPolicyDirectory(path: string): Promise<readonly Policy
     const bytes = await readOne(directory, name);
     bytesLeft -= bytes.length;
     if (bytesLeft < 0) throw new Error(`${path} is larger than ${POLICY_BYTES_MAX} bytes`);
-    files.push(fileOf(name, bytes));
+    files.push(decodeFile(name, bytes));
   }
   return files;
 }
 
-function isInWork(name: string): boolean {
-  return IN_WORK.some((part) => name.includes(part));
+function isWatched(name: string): boolean {
+  return WATCHED_NAME_PARTS.some((part) => name.includes(part));
 }
 
 function misnamed(names: ReadonlySet<string>): PolicyFile[] {
   return [...names].flatMap((name) => {
-    const meant = intendedFileName(name, names, SETTINGS_NAMES);
-    if (meant === undefined) return [];
+    const intended = intendedFileName(name, names, SETTINGS_NAMES);
+    if (intended === undefined) return [];
     return [
       {
         name,
         text: '',
-        fault: { line: 1, message: `this file is not loaded: move it to ${meant}` },
+        fault: { line: 1, message: `this file is not loaded: move it to ${intended}` },
       },
     ];
   });
 }
 
-/** Where the files are, and the paths of all there and below. */
-async function entriesOf(path: string): Promise<{ directory: string; names: Set<string> }> {
+/** The resolved directory, and the relative paths of its entries, including subdirectories. */
+async function listEntries(path: string): Promise<{ directory: string; names: Set<string> }> {
   const directory = await realpath(join(path, VOLUME_DATA))
     .catch(() => realpath(path))
     .catch(() => {
@@ -112,7 +113,8 @@ async function entriesOf(path: string): Promise<{ directory: string; names: Set<
     });
     for (const entry of entries) {
       names.add(folder + entry.name);
-      if (entry.isFile() || ASIDE.test(entry.name) || folders.length > FOLDERS_MAX) continue;
+      if (entry.isFile() || IGNORED_FOLDER.test(entry.name) || folders.length > FOLDERS_MAX)
+        continue;
       folders.push(`${folder}${entry.name}/`);
     }
   }
@@ -124,16 +126,18 @@ function tooManyFiles(path: string): Error {
 }
 
 async function readOne(directory: string, name: string): Promise<Buffer> {
-  const file = await open(join(directory, name), PLAIN).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ELOOP') throw new Error(`${name} cannot be read`);
-    throw new Error(
-      `${name} is a symbolic link: specify the directory that contains the actual files`,
-    );
-  });
+  const file = await open(join(directory, name), OPEN_FLAGS).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ELOOP') throw new Error(`${name} cannot be read`);
+      throw new Error(
+        `${name} is a symbolic link: specify the directory that contains the actual files`,
+      );
+    },
+  );
   try {
-    const facts = await file.stat();
-    if (!facts.isFile()) throw new Error(`${name} is not a regular file`);
-    if (facts.size > FILE_BYTES_MAX)
+    const stats = await file.stat();
+    if (!stats.isFile()) throw new Error(`${name} is not a regular file`);
+    if (stats.size > FILE_BYTES_MAX)
       throw new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`);
     return await file.readFile();
   } finally {
@@ -141,12 +145,12 @@ async function readOne(directory: string, name: string): Promise<Buffer> {
   }
 }
 
-function fileOf(name: string, bytes: Buffer): PolicyFile {
+function decodeFile(name: string, bytes: Buffer): PolicyFile {
   try {
     return { name, text: decodeText(bytes) };
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
-    // The bytes one by one, so that a file with another fault is another file.
+    // Latin-1 keeps every byte, so that different malformed files get different digests.
     return { name, text: bytes.toString('latin1'), fault: error };
   }
 }

@@ -7,14 +7,14 @@ import {
 import { lookAtPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
 import { SETTINGS_FILES } from './settings-files.js';
 
-/** A directory that was looked at and is at rest. */
+/** A directory whose files have stopped changing. */
 export interface CheckDirectory {
   readonly path: string;
-  /** Of that look. */
+  /** Its fingerprint at that time. */
   readonly stamp: string;
 }
 
-/** Undefined where the directory changed before all of it was read: it is to be looked at again. */
+/** Undefined if the directory changed while it was being read, so the caller must try again. */
 export async function checkDirectory(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
   const { path, stamp } = input;
   const files = await readPolicyDirectory(path).catch((error: unknown) => error as Error);

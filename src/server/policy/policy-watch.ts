@@ -13,75 +13,76 @@ import type { Clock } from '../../runtime/time/clock.js';
 import { type DirectoryFingerprint, lookAtPolicyDirectory } from './policy-directory.js';
 import type { CheckDirectory } from './policy-tasks.js';
 
-/** What outlives a thread: the last good policy, whatever is in the directory by then. */
+/** Keeps the last valid policy across a thread restart, whatever the directory then contains. */
 export interface RetainedPolicy {
-  /** What the thread before this one left. */
+  /** The policy that the previous thread retained. */
   readonly last: CheckedPolicy | undefined;
-  /** Called once for each policy that has come into force. */
+  /** Called once for each policy that becomes active. */
   leave(checked: CheckedPolicy): void;
 }
 
-const NO_LEGACY: RetainedPolicy = { last: undefined, leave: () => undefined };
+const NOTHING_RETAINED: RetainedPolicy = { last: undefined, leave: () => undefined };
 
 /**
- * Files count when none has been written for so long: longer than a copy pauses between two files,
- * and than the second or two in which some file systems count their times.
+ * Files must be unchanged for this long before they are loaded. It exceeds both the pause between
+ * two files of a copy and the 1-2 s timestamp resolution of some file systems.
  */
-const REST_MS = 2_000;
-/** The largest policy takes seconds; one that takes longer than this is refused. */
+const STABLE_MS = 2_000;
+/** The largest policy validates in seconds. A policy that exceeds this time is rejected. */
 const CHECK_MAX_MS = 60_000;
-/** What could not be checked is tried again so much later, or when a file is written. */
-const CHECK_AGAIN_MS = 60_000;
+/** If validation could not run, it is retried after this delay, or when a file changes. */
+const CHECK_RETRY_MS = 60_000;
 
-/** One directory; see the head of this file. */
 export class PolicyWatch implements PolicySource {
   private stamp: string | undefined;
   private sinceMs = 0;
-  /** The stamp that needs no check, until then. */
-  private judged: { readonly stamp: string; readonly untilMs: number } | undefined;
-  /** Of the outcome that was told last, by which the same one is told once. */
-  private told: string | undefined;
-  /** Accepted, and not known to be in force yet. */
+  /** The fingerprint that needs no further validation before `untilMs`. */
+  private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
+  /** Identifies the last reported outcome, so that it is not reported twice. */
+  private reportedKey: string | undefined;
+  /** Accepted, but not yet known to be active. */
   private candidate: CheckedPolicy | undefined;
   private isClosed = false;
   readonly inherited: Policy | undefined;
 
-  /** The pool is `policyPool()`; it is the watch's from here on. */
+  /** Takes ownership of `pool`, which comes from `policyPool()`. */
   constructor(
     private readonly path: string,
     private readonly clock: Clock,
     private readonly pool: CpuPool,
     private readonly log: Log = silentLog,
-    private readonly legacy = NO_LEGACY,
+    private readonly retained = NOTHING_RETAINED,
   ) {
-    const { last } = legacy;
+    const { last } = retained;
     if (last === undefined) return;
-    this.told = last.digest;
+    this.reportedKey = last.digest;
     this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
   }
 
-  async next(inForce?: string): Promise<PolicyOutcome | undefined> {
-    if (this.candidate !== undefined && this.candidate.digest === inForce) {
-      this.legacy.leave(this.candidate);
+  async next(activeDigest?: string): Promise<PolicyOutcome | undefined> {
+    if (this.candidate !== undefined && this.candidate.digest === activeDigest) {
+      this.retained.leave(this.candidate);
       this.candidate = undefined;
     }
-    const look = await lookAtPolicyDirectory(this.path).catch((error: unknown) => error as Error);
-    const stamp = look instanceof Error ? look.message : look.stamp;
+    const fingerprint = await lookAtPolicyDirectory(this.path).catch(
+      (error: unknown) => error as Error,
+    );
+    const stamp = fingerprint instanceof Error ? fingerprint.message : fingerprint.stamp;
     const nowMs = this.clock.monotonicMs();
     if (stamp !== this.stamp) {
-      const isFirstLook = this.stamp === undefined;
+      const isFirstPoll = this.stamp === undefined;
       this.stamp = stamp;
       this.sinceMs = nowMs;
       // At start-up the files' own times decide, which saves a polling period.
-      if (!isFirstLook) return undefined;
+      if (!isFirstPoll) return undefined;
     }
-    const isJudged = this.judged?.stamp === stamp && nowMs < this.judged.untilMs;
-    if (isJudged || !this.isAtRest(look, nowMs)) return undefined;
-    this.judged = { stamp, untilMs: Number.POSITIVE_INFINITY };
-    if (look instanceof Error) return this.tell(uncheckedPolicy(look.message));
+    const isEvaluated = this.evaluated?.stamp === stamp && nowMs < this.evaluated.untilMs;
+    if (isEvaluated || !this.isStable(fingerprint, nowMs)) return undefined;
+    this.evaluated = { stamp, untilMs: Number.POSITIVE_INFINITY };
+    if (fingerprint instanceof Error) return this.report(uncheckedPolicy(fingerprint.message));
     const checked = await this.check({ path: this.path, stamp });
-    if (checked !== undefined) return this.tell(checked);
-    this.judged = undefined;
+    if (checked !== undefined) return this.report(checked);
+    this.evaluated = undefined;
     return undefined;
   }
 
@@ -91,21 +92,23 @@ export class PolicyWatch implements PolicySource {
     return this.pool.close();
   }
 
-  /** By what was seen, or by the files' own times: a server that starts need not wait. */
-  private isAtRest(look: DirectoryFingerprint | Error, nowMs: number): boolean {
-    if (nowMs - this.sinceMs >= REST_MS) return true;
-    return !(look instanceof Error) && this.clock.wallMs() - look.writtenAtMs >= REST_MS;
+  /** Also accepts old file timestamps as proof, so that a starting server need not wait. */
+  private isStable(fingerprint: DirectoryFingerprint | Error, nowMs: number): boolean {
+    if (nowMs - this.sinceMs >= STABLE_MS) return true;
+    return (
+      !(fingerprint instanceof Error) && this.clock.wallMs() - fingerprint.writtenAtMs >= STABLE_MS
+    );
   }
 
-  /** Whatever happens to the pool is a reason like others why there is no new policy. */
+  /** Reports a pool failure or timeout as a policy that could not be validated. */
   private async check(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
     const deadline = new AbortController();
     const timer = this.clock.schedule(() => deadline.abort(), CHECK_MAX_MS);
     try {
       return await this.pool.run('checkDirectory', input, deadline.signal);
     } catch (error) {
-      const untilMs = this.clock.monotonicMs() + CHECK_AGAIN_MS;
-      this.judged = { stamp: input.stamp, untilMs };
+      const untilMs = this.clock.monotonicMs() + CHECK_RETRY_MS;
+      this.evaluated = { stamp: input.stamp, untilMs };
       const why = deadline.signal.aborted ? 'validation timed out' : (error as Error).message;
       return uncheckedPolicy(`the policy could not be validated: ${why}`);
     } finally {
@@ -113,26 +116,25 @@ export class PolicyWatch implements PolicySource {
     }
   }
 
-  /** Whoever waits for a decision goes first between the steps. */
-  private async tell(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
+  /** Yields to the event loop between steps, so that pending decisions are not delayed. */
+  private async report(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
     const { digest, issues } = checked;
-    const told = digest === '' ? JSON.stringify(issues) : digest;
-    if (this.isClosed || told === this.told) return undefined;
-    this.told = told;
+    const reportedKey = digest === '' ? JSON.stringify(issues) : digest;
+    if (this.isClosed || reportedKey === this.reportedKey) return undefined;
+    this.reportedKey = reportedKey;
     if (checked.ready === undefined) return openPolicy(checked);
     this.candidate = checked;
-    await this.othersFirst();
+    await this.yieldToEventLoop();
     const engine = newEngine();
-    await this.othersFirst();
+    await this.yieldToEventLoop();
     return openPolicy(checked, engine, { clock: this.clock, log: this.log });
   }
 
-  private othersFirst(): Promise<void> {
+  private yieldToEventLoop(): Promise<void> {
     return new Promise((resolve) => this.clock.afterTurn(resolve));
   }
 }
 
-/** Checks one directory at a time. */
 export function policyPool(): CpuPool {
   return openCpuPool(programFile('server/policy/policy-tasks.js'), 1);
 }

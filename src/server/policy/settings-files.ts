@@ -10,7 +10,7 @@ import { rolesFile } from '../../actors/identity/sessions/settings.js';
 import { budgetsFile } from '../../actors/spending/budgets/settings.js';
 import type { SettingsFile } from '../../policy/files/settings-file.js';
 
-/** In no order: each is read by itself. */
+/** Order does not matter, because each file is parsed independently. */
 export const SETTINGS_FILES: readonly SettingsFile<unknown>[] = [
   budgetsFile,
   rolesFile,
@@ -22,5 +22,4 @@ export const SETTINGS_FILES: readonly SettingsFile<unknown>[] = [
   postureFile,
 ];
 
-/** Their names. */
 export const SETTINGS_NAMES: readonly string[] = SETTINGS_FILES.map(({ name }) => name);

@@ -187,8 +187,8 @@ const mintOwnToken = defineRoute({
     const { allowed, maxDevices } = await ask(devices).selfEnrollment({ user, groups });
     if (maxDevices === undefined) throw refused(deviceProblems.self_enrollment_denied);
     if (!allowed) throw refused(deviceProblems.device_limit_reached);
-    const asked = { user, maxDevices, ttlSeconds: TOKEN_TTL_SECONDS, ...asAdmin(call) };
-    return { status: 201, view: await ask(devices).mintToken(asked) };
+    const request = { user, maxDevices, ttlSeconds: TOKEN_TTL_SECONDS, ...asAdmin(call) };
+    return { status: 201, view: await ask(devices).mintToken(request) };
   },
 });
 

@@ -63,7 +63,6 @@ export const overview = fields({
   spend: array(budgetSpend),
 });
 
-/** One search result. */
 export const searchResult = fields({
   kind: name('Such as `user`, `device` or `gateway`.'),
   id: string(),
@@ -71,7 +70,6 @@ export const searchResult = fields({
   state: name('Depends on the kind, such as `active` or `revoked`.'),
 });
 
-/** One user in the list of users. */
 export const listedUser = fields({
   user: userName(),
   state: word(['active', 'deprovisioned', 'killed'], 'Only active users can authenticate.'),

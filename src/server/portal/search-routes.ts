@@ -27,11 +27,11 @@ const search = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async ({ query, caller }, context) => {
-    // A cursor holds the kind of the last result, a space, and its place within that kind.
+    // A cursor is the last result's kind, a space, and its position within that kind.
     const { limit, after: cursor } = pages.asked(query);
     const first = SEARCH_SOURCES.findIndex(({ kind }) => cursor?.startsWith(`${kind} `) ?? true);
     if (first < 0) throw cursorInvalid();
-    const asked = {
+    const request = {
       text: query.q.trim(),
       prefix: canonicalUser(query.q),
       limit: limit + 1,
@@ -41,7 +41,7 @@ const search = defineRoute({
       SEARCH_SOURCES.slice(first).map(async ({ kind, role, find }, at) => {
         if (!mayActAs(rolesOf(caller), role)) return [];
         const after = at === 0 ? (cursor?.slice(kind.length + 1) ?? '') : '';
-        return (await find({ ...asked, after }, context)).map((hit) => ({ ...hit, kind }));
+        return (await find({ ...request, after }, context)).map((hit) => ({ ...hit, kind }));
       }),
     );
     return {

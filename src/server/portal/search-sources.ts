@@ -31,13 +31,12 @@ interface Hit {
   readonly id: string;
   readonly name: string;
   readonly state: string;
-  /** Passed back as `after` to continue behind this result. */
+  /** Passed back as `after` to continue after this result. */
   readonly place: string;
 }
 
 type Find = (query: SearchQuery, context: RouteContext) => Promise<readonly Hit[]>;
 
-/** One kind of search result. */
 export interface SearchSource {
   readonly kind: string;
   /** The role needed to see these results. */
@@ -47,7 +46,10 @@ export interface SearchSource {
 }
 
 /** For short lists that are read whole: matches the name or the ID, and sorts by ID. */
-function among(all: readonly Omit<Hit, 'place'>[], { prefix, after, limit }: PrefixPage): Hit[] {
+function searchList(
+  all: readonly Omit<Hit, 'place'>[],
+  { prefix, after, limit }: PrefixPage,
+): Hit[] {
   return all
     .filter(
       ({ id, name }) =>
@@ -71,7 +73,7 @@ function byId(
 }
 
 /** A rejection handler that turns one expected error into a value. */
-function instead<Value>({ code }: Problem, value: Value): (error: unknown) => Value {
+function fallbackOn<Value>({ code }: Problem, value: Value): (error: unknown) => Value {
   return (error) => {
     if (error instanceof CodedError && error.code === code) return value;
     throw error;
@@ -91,23 +93,23 @@ const findUser: Find = async ({ prefix, after, limit }, { ask }) => {
 
 const findKill: Find = async (query, { ask }) => {
   const { entries } = await ask(killList).list();
-  return among(
+  return searchList(
     entries.map(({ kind, id }) => ({ id: `${kind}/${id}`, name: id, state: 'killed' })),
     query,
   );
 };
 
 const findBudget: Find = async (query, { ask }) => {
-  const all = await ask(budgets).list().catch(instead(budgetProblems.budgets_awaited, []));
-  return among(
+  const all = await ask(budgets).list().catch(fallbackOn(budgetProblems.budgets_awaited, []));
+  return searchList(
     all.map(({ name }) => ({ id: name, name, state: 'active' })),
     query,
   );
 };
 
-/** Subjects that are users are found as users. A place is a budget, a line feed and a subject. */
+/** Users are found by `findUser` instead. `place` is a budget, a line feed and a subject. */
 const findSubject: Find = async ({ text, after, limit }, { ask }) => {
-  const all = await ask(budgets).list().catch(instead(budgetProblems.budgets_awaited, []));
+  const all = await ask(budgets).list().catch(fallbackOn(budgetProblems.budgets_awaited, []));
   const [lastBudget = '', lastSubject = ''] = after.split('\n');
   if (lastSubject.includes('\0')) throw cursorInvalid();
   const searched = all
@@ -132,7 +134,7 @@ const REF_OR_NUMBER = /^(?:ev_[\da-f-]{36}|\d{1,15})$/;
 const findRequest = byId(ID, async ({ prefix: id }, { ask }) => {
   const found = await ask(requests)
     .get({ id })
-    .catch(instead(requestProblems.request_unknown, undefined));
+    .catch(fallbackOn(requestProblems.request_unknown, undefined));
   return found && { id, name: `${found.user}: ${found.kind} ${found.item}`, state: found.status };
 });
 
@@ -179,7 +181,7 @@ const findAgent: Find = async ({ prefix, after, limit }, { ask }) => {
 function findTrial(kind: TrialKind): Find {
   return async (query, { ask }) => {
     const all = await ask(releases).list(kind);
-    return among(
+    return searchList(
       all.map(({ name, state }) => ({ id: name, name, state })),
       query,
     );
@@ -193,7 +195,7 @@ export const SEARCH_SOURCES: readonly SearchSource[] = [
   {
     kind: 'gateway',
     role: 'viewer',
-    find: async (query, { ask }) => among(await gatewayStates(ask), query),
+    find: async (query, { ask }) => searchList(await gatewayStates(ask), query),
   },
   { kind: 'agent', role: 'viewer', find: findAgent },
   { kind: 'experiment', role: 'viewer', find: findTrial('experiment') },
