@@ -3,19 +3,17 @@ import { UsageError } from '../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import { parsePath } from '../command-line/option-values.js';
 
-/** What `migrate` is to do. */
 export type MigrateAction = 'migrate' | 'plan' | 'check' | 'finish' | 'new-epoch';
 
-/** Everything that `migrate` needs to know. */
 export interface MigrateOptions {
   readonly action: MigrateAction;
-  /** The database, or for `finish` alone the directory of a stopped server on files. */
+  /** The database or, only for `finish`, the data directory of a stopped server. */
   readonly target: { readonly urlFile: string } | { readonly dataDir: string };
   readonly insecureTls: boolean;
   readonly json: boolean;
 }
 
-/** The table behind help, command line and environment. */
+/** Defines the help text, the flags and the environment variables. */
 export const MIGRATE_OPTIONS = [
   {
     name: 'database-url-file',
@@ -48,12 +46,11 @@ export const MIGRATE_OPTIONS = [
   { name: 'json', help: 'Print JSON output' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** The name of an option of `migrate`. */
 export type MigrateOptionName = (typeof MIGRATE_OPTIONS)[number]['name'];
 
 const ACTIONS = ['plan', 'check', 'finish', 'new-epoch'] as const;
 
-/** Reads and checks what was given. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export function readMigrateOptions(given: GivenOptions<MigrateOptionName>): MigrateOptions {
   const chosen = ACTIONS.filter((action) => given.on(action));
   if (chosen.length > 1) {

@@ -21,15 +21,15 @@ import {
 import { StoreError } from '../storage/store-error.js';
 import type { MigrateOptions } from './migrate-options.js';
 
-/** What one action found: the value for `--json`, and the text for people. */
-interface Found {
+/** `value` is for `--json`, and `text` for human-readable output. */
+interface ActionResult {
   readonly value: object;
   readonly text: string;
 }
 
 type Access = Parameters<typeof migrate>[0];
 
-/** Runs the action and prints what it found; resolves with the exit code. */
+/** Prints the result, and resolves with the exit code. */
 export async function runMigrate(options: MigrateOptions, console: Console): Promise<number> {
   try {
     const onWaiting = (message: string) => console.err(`halo-server: ${message}\n`);
@@ -48,7 +48,7 @@ export async function runMigrate(options: MigrateOptions, console: Console): Pro
 async function run(
   { action, target, insecureTls }: MigrateOptions,
   onWaiting: (message: string) => void,
-): Promise<Found> {
+): Promise<ActionResult> {
   if ('dataDir' in target) {
     await finishUpgrade({ ...target, superseded: new SupersededKills() });
     const text = `Records are now written in format ${FORMAT_NEWEST}.\n`;
@@ -57,7 +57,9 @@ async function run(
   return ACTIONS[action]({ url: await readDatabaseUrl(target.urlFile), insecureTls, onWaiting });
 }
 
-const ACTIONS: Readonly<Record<MigrateOptions['action'], (access: Access) => Promise<Found>>> = {
+const ACTIONS: Readonly<
+  Record<MigrateOptions['action'], (access: Access) => Promise<ActionResult>>
+> = {
   migrate: async (access) => {
     const done = await migrate(access);
     const text =

@@ -14,7 +14,7 @@ import { AGENTS, RUNAWAY_AGENT } from './spending.js';
 
 /** The agent whose token the user gets. It makes no calls of its own. */
 export const YOUR_AGENT = 'my-agent';
-/** The demo signs workload tokens in this issuer's place. */
+/** The demo impersonates this issuer to sign workload tokens. */
 export const CLUSTER = 'https://kubernetes.default.svc.cluster.local';
 export const CLUSTER_KEYS = 'cluster-keys.json';
 
@@ -41,7 +41,7 @@ export async function startAgentTraffic(demo: Demo): Promise<void> {
   demo.every(1_000, () => call(RUNAWAY_AGENT, 1_000 + 1_000 * demo.random()));
 }
 
-/** Publishes the issuer's key. The result obtains an agent's token for the gateway. */
+/** Publishes the issuer's key. Returns a function that obtains an agent's token for the gateway. */
 function openCluster(demo: Demo): (agent: string) => Promise<string> {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const keys = [{ ...publicKey.export({ format: 'jwk' }), kid: 'demo' }];

@@ -22,11 +22,10 @@ const DEMO_OPTIONS = [
   },
 ] as const;
 
-/** Adds the command; `ended` receives its exit code. */
 export function declareDemo(
   program: Command,
   console: Console,
-  ended: (exitCode: number) => void,
+  setExitCode: (exitCode: number) => void,
 ): void {
   const demo = program
     .command('demo')
@@ -46,6 +45,6 @@ export function declareDemo(
       );
     }
     const { runDemo } = await import('./run-demo.js');
-    ended(await runDemo({ listen, readyFile: given.text('ready-file') }));
+    setExitCode(await runDemo({ listen, readyFile: given.text('ready-file') }));
   });
 }

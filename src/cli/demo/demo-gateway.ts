@@ -17,7 +17,7 @@ interface Settings {
   readonly name: string;
   readonly providerUrl: string;
   readonly budget: Budget;
-  /** Further keys of the configuration file. */
+  /** Additional fields for the configuration file. */
   readonly more?: object;
 }
 

@@ -6,7 +6,7 @@ import { repeat, systemClock } from '../../runtime/time/clock.js';
 export interface Sample {
   /** Files of the policy directory, by name. Text for the same name is appended. */
   readonly policy?: Readonly<Record<string, string>>;
-  /** More files, for a policy that names something that must be started first. */
+  /** Additional policy files that refer to a service which must be started first. */
   preparePolicy?(): Promise<Readonly<Record<string, string>>>;
   /** Creates the data and starts any traffic. It can use the results of earlier samples. */
   seed(demo: Demo): Promise<void>;
@@ -20,9 +20,8 @@ export interface DemoGateway {
   readonly kills: KillList;
 }
 
-/** One running demo. */
 export class Demo {
-  /** The first charges users, and the second agents. */
+  /** The first gateway charges users; the second charges agents. */
   readonly gateways: DemoGateway[] = [];
   /** Credentials of the devices that stay in use. */
   readonly deviceCredentials: string[] = [];
@@ -56,7 +55,7 @@ export class Demo {
     return JSON.parse(text || '{}') as Body;
   }
 
-  /** A fixed sequence from 0 to 1, so that every demo looks alike. */
+  /** A fixed pseudorandom sequence from 0 to 1, so that every demo looks alike. */
   random(): number {
     this.randomState = (this.randomState * 48_271) % 2_147_483_647;
     return this.randomState / 2_147_483_647;
@@ -66,7 +65,7 @@ export class Demo {
     return items[Math.floor(this.random() * items.length)] as Item;
   }
 
-  /** Repeats until the demo stops. Failures are expected: the user revokes and removes things. */
+  /** Repeats until the demo stops. Failures are ignored, because the user may revoke anything. */
   every(periodMs: number, work: () => Promise<unknown>): void {
     const timer = repeat(systemClock, periodMs, async () => {
       await work().catch(() => undefined);

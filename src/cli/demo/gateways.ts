@@ -11,7 +11,7 @@ import { AGENT_BUDGET, USER_BUDGET } from './spending.js';
 
 /** Long enough to watch a kill wait for the slow gateway. */
 const LAG_MS = 6_000;
-/** Slow enough to kill a stream while it runs. */
+/** Slow enough to kill a streamed response while it is in progress. */
 const WORD_MS = 200;
 const GATEWAYS = [
   { name: 'edge-us-east', budget: { name: USER_BUDGET, unit: 'microusd', per: 'user' } },

@@ -124,7 +124,7 @@ export const accessSample: Sample = {
   },
   async seed(demo) {
     for (const [index, kind, item, reason, verdict] of REQUESTS) {
-      // Requested from the user's first device, since nobody may decide their own request.
+      // Requested from the user's first device, because users cannot decide their own requests.
       const credential = demo.deviceCredentials[index * DEVICES.length];
       const { id } = await demo.call<{ id: string }>(
         'POST',

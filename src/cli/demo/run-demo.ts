@@ -17,7 +17,6 @@ import { SAMPLES } from './samples.js';
 import { prepareServer, tokenIn } from './server-files.js';
 import { RUNAWAY_AGENT } from './spending.js';
 
-/** The checked options of the command. */
 export interface DemoOptions {
   readonly listen: string;
   readonly readyFile: string | undefined;

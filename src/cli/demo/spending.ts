@@ -6,7 +6,7 @@ import { callModel } from './demo-gateway.js';
 import { USERS } from './people.js';
 
 export const RUNAWAY_AGENT = 'runaway-refactor';
-/** Agents that behave. */
+/** Agents with normal spending. */
 export const AGENTS = [
   'support-triage',
   'code-review',
@@ -51,7 +51,6 @@ function pastWeek(demo: Demo): object[] {
   });
 }
 
-/** A user's laptop calls a model. */
 async function callAsUser(demo: Demo): Promise<void> {
   const fields = { max_tokens: Math.ceil(250 * demo.random()) };
   const credential = demo.pick(demo.deviceCredentials);

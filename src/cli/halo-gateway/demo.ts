@@ -23,7 +23,7 @@ const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: day, limit: 500
 const WORD_MS = 60;
 const KILL_AFTER_WORDS = 7;
 const POLL_MS = 25;
-/** A start on a busy machine. */
+/** Allows for startup on a busy machine. */
 const WITHIN_MS = 50_000;
 
 interface Chunk {
@@ -31,7 +31,6 @@ interface Chunk {
   readonly error?: { readonly code: string; readonly message: string };
 }
 
-/** Runs it once, and removes everything afterward. */
 export async function runDemo(console: Console): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'halo-gateway-demo-'));
   const options = prepareServer(directory, '127.0.0.1:0', [
@@ -39,7 +38,7 @@ export async function runDemo(console: Console): Promise<void> {
     ...examplePolicy([DEMO_MODEL]),
   ]);
   const server = new Server(options, silentLog);
-  const letGo = keepProcessAlive();
+  const allowExit = keepProcessAlive();
   let demo: Demo | undefined;
   console.err('Starting a Halos server, a gateway and a mock provider.\n');
   try {
@@ -64,7 +63,7 @@ export async function runDemo(console: Console): Promise<void> {
   } finally {
     await demo?.stop();
     await server.stop();
-    letGo();
+    allowExit();
     rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -31,7 +31,6 @@ interface StarterModel {
   readonly published: PublishedPrice | undefined;
 }
 
-/** The options of `init`. */
 export const INIT_OPTIONS: ReadonlyArray<OptionSpec<string>> = [
   {
     name: 'provider',

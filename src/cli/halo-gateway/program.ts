@@ -28,7 +28,7 @@ export function runHaloGateway(args: readonly string[], console: Console): Promi
   return runProgram(buildProgram, args, console);
 }
 
-function buildProgram(console: Console, ended: (exitCode: number) => void): Command {
+function buildProgram(console: Console, setExitCode: (exitCode: number) => void): Command {
   const program = applyConsole(new Command('halo-gateway'), console)
     .description('Apply kills, budgets and policies to model calls, MCP tools and egress.')
     .version(packageVersion())
@@ -45,7 +45,9 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
   };
   declare('init', 'Write a configuration, prices and an example policy', INIT_OPTIONS, init);
   declare('check', 'Validate the configuration, keys and prices', [CONFIG_OPTION], check);
-  declare('serve', 'Run the gateway', GATEWAY_OPTIONS, async (given) => ended(await serve(given)));
+  declare('serve', 'Run the gateway', GATEWAY_OPTIONS, async (given) =>
+    setExitCode(await serve(given)),
+  );
   declare('demo', 'Show a call, a full budget, a kill and a tool approval', [], async () => {
     const { runDemo } = await import('./demo.js');
     await runDemo(console);

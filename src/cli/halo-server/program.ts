@@ -18,9 +18,9 @@ Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected (schema mismatch, or
 is in use).
 `;
 
-/** Read by the HTTP library itself, which takes `16k` for 16, and nothing for 0. */
+/** uWebSockets.js reads this variable without validation: `16k` becomes 16, and empty becomes 0. */
 const HEADER_BYTES = 'UWS_HTTP_MAX_HEADERS_SIZE';
-/** A credential and what a proxy adds, up to more than any proxy sends. */
+/** From enough for a credential and proxy headers, to more than any proxy sends. */
 const HEADER_BYTES_BOUNDS = { min: 1_024, max: 1_048_576 };
 
 function checkHeaderBytes(text: string | undefined): void {
@@ -32,7 +32,7 @@ export function runHaloServer(args: readonly string[], console: Console): Promis
   return runProgram(buildProgram, args, console);
 }
 
-function buildProgram(console: Console, ended: (exitCode: number) => void): Command {
+function buildProgram(console: Console, setExitCode: (exitCode: number) => void): Command {
   const program = applyConsole(new Command('halo-server'), console)
     .description('The control plane for fleets of AI agents.')
     .version(packageVersion())
@@ -46,9 +46,9 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
   serve.action(async () => {
     const options = readServeOptions(gatherOptions(serve, SERVE_OPTIONS, console.environment));
     checkHeaderBytes(console.environment[HEADER_BYTES]);
-    // Loaded when needed: help and migrations do without the HTTP server's native part.
+    // Loaded lazily, so that help and migrations do not need the native HTTP library.
     const { runServe } = await import('../../server/serve.js');
-    ended(await runServe(options));
+    setExitCode(await runServe(options));
   });
 
   const migrate = program
@@ -60,9 +60,9 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
     const given = gatherOptions(migrate, MIGRATE_OPTIONS, console.environment);
     const options = readMigrateOptions(given);
     const { runMigrate } = await import('../migrate.js');
-    ended(await runMigrate(options, console));
+    setExitCode(await runMigrate(options, console));
   });
-  declareDemo(program, console, ended);
-  declareImport(program, true, console, ended);
+  declareDemo(program, console, setExitCode);
+  declareImport(program, true, console, setExitCode);
   return program;
 }

@@ -22,7 +22,6 @@ import {
 } from '../../shadow/stored-pairs.js';
 import { queryWorker, WORKER_OPTIONS, withStore } from './data-sources.js';
 
-/** A command: what it says of itself, and what it does. */
 export interface ShadowCommand {
   readonly name: string;
   readonly description: string;
@@ -44,16 +43,16 @@ const exportPairs: ShadowCommand = {
   run: async (given, console) => {
     const [candidate, after] = [given.text('candidate'), given.text('after')];
     await withStore(given, async (store) => {
-      const wanted = {
+      const filter = {
         ...(candidate === undefined ? {} : { candidate }),
         ...(after === undefined ? {} : { after: await positionAfter(store, after) }),
       };
       let isEmpty = true;
-      for await (const line of exportedLines(store, wanted)) {
+      for await (const line of exportedLines(store, filter)) {
         isEmpty = false;
-        if (!(await written(console, line))) return;
+        if (!(await writeOut(console, line))) return;
       }
-      // Where lines go to a file, a misspelt name would not be seen.
+      // Without this, a mistyped name would go unnoticed when the output is redirected.
       if (isEmpty) console.err('No matching pairs.\n');
     });
   },
@@ -72,7 +71,7 @@ const decryptPairs: ShadowCommand = {
   run: (given, console) => decryptLines(process.stdin, givenPath(given, 'pair-key-file'), console),
 };
 
-/** Line by line, so that an export of any size passes. Stops at the first that cannot be opened. */
+/** Works line by line, so an export can be any size. Stops at the first line that fails. */
 export async function decryptLines(
   input: Readable,
   keyFile: string | undefined,
@@ -83,7 +82,7 @@ export async function decryptLines(
   for await (const line of createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })) {
     number += 1;
     if (line.trim() === '') continue;
-    if (!(await written(console, `${openedLine(line, number, keys)}\n`))) return;
+    if (!(await writeOut(console, `${openedLine(line, number, keys)}\n`))) return;
   }
 }
 
@@ -92,15 +91,15 @@ const compare: ShadowCommand = {
   description: 'Compare each candidate with production by cost, latency and response length',
   options: [JSON_OPTION, ...WORKER_OPTIONS],
   run: async (given, console) => {
-    const answer = await queryWorker(given, '/api/v1/shadow-comparison');
+    const response = await queryWorker(given, '/api/v1/shadow-comparison');
     const compared =
-      answer === undefined
+      response === undefined
         ? await withStore(given, async (store) => {
             const comparison = new Comparison();
             for await (const found of storedPairs(pairsIn(store))) comparison.add(found);
             return comparison.result();
           })
-        : (answer as { candidates: readonly Compared[] }).candidates;
+        : (response as { candidates: readonly Compared[] }).candidates;
     const text = JSON.stringify({ candidates: compared });
     console.out(given.on('json') ? `${text}\n` : comparisonText(compared));
   },
@@ -119,19 +118,19 @@ const budget: ShadowCommand = {
     ...WORKER_OPTIONS,
   ],
   run: async (given, console) => {
-    const asked = (await queryWorker(given, '/api/v1/shadow-budget')) as
+    const fromWorker = (await queryWorker(given, '/api/v1/shadow-budget')) as
       | ShadowBudgetStatus
       | undefined;
-    const standing = asked ?? (await storedStanding(given));
-    const { limit, used, held } = standing;
-    const value = { ...standing, remaining: Math.max(0, limit - used) };
+    const status = fromWorker ?? (await readStoredStatus(given));
+    const { limit, used, held } = status;
+    const value = { ...status, remaining: Math.max(0, limit - used) };
     if (given.on('json')) {
       console.out(`${JSON.stringify(value)}\n`);
       return;
     }
     const dollars = (amount: number): string => `$${(amount / MICROUSD).toFixed(6)}`;
     const facts: (readonly [string, string])[] = [
-      ['budget', standing.scope],
+      ['budget', status.scope],
       ['limit', dollars(limit)],
       ['spent', `${dollars(used)}, of which ${dollars(held)} is not yet settled`],
       ['remaining', dollars(value.remaining)],
@@ -140,7 +139,7 @@ const budget: ShadowCommand = {
   },
 };
 
-async function storedStanding(given: GivenOptions<string>): Promise<ShadowBudgetStatus> {
+async function readStoredStatus(given: GivenOptions<string>): Promise<ShadowBudgetStatus> {
   const configFile = givenPath(given, 'config-file');
   if (configFile === undefined)
     throw new UsageError('specify --config-file, which contains the limit');
@@ -161,19 +160,19 @@ const demo: ShadowCommand = {
   description: 'Run a self-contained demo with a mock provider; leaves no files behind',
   options: [JSON_OPTION],
   run: async (given, console) => {
-    // Loaded when needed: all else does without a worker.
+    // Loaded lazily, because no other command here needs a worker.
     const { runDemo } = await import('./demo.js');
     await runDemo(given.on('json'), console);
   },
 };
 
-/** False when nobody reads any more. */
-async function written(console: Console, text: string): Promise<boolean> {
+/** Writes with backpressure. Returns false if the reader has gone. */
+async function writeOut(console: Console, text: string): Promise<boolean> {
   console.out(text);
   return (await console.taken?.()) ?? true;
 }
 
-/** In the order of the help. */
+/** In help order. */
 export const SHADOW_COMMANDS: readonly ShadowCommand[] = [
   exportPairs,
   decryptPairs,

@@ -10,7 +10,7 @@ import type { Store } from '../../storage/store.js';
 
 const GROUP = 'Query a running worker:';
 
-/** What is asked of a worker unless the data is named. */
+/** Options of commands that query a worker unless storage is specified. */
 export const WORKER_OPTIONS = [
   {
     name: 'url',
@@ -27,7 +27,7 @@ export const WORKER_OPTIONS = [
   ...DATA_OPTIONS,
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** Opens the data, does the work, and lets go. Throws `UsageError` where no data is named. */
+/** Opens storage for the duration of `work`. Throws `UsageError` if none is specified. */
 export async function withStore<Result>(
   given: GivenOptions<string>,
   work: (store: Store) => Promise<Result>,
@@ -43,7 +43,7 @@ export async function withStore<Result>(
   }
 }
 
-/** A worker's answer; undefined where the data is named. Throws `ApiError` and `UsageError`. */
+/** Returns undefined if storage is specified instead. Throws `ApiError` or `UsageError`. */
 export async function queryWorker(given: GivenOptions<string>, path: string): Promise<unknown> {
   if (dataLocation(given) !== undefined) return undefined;
   const tokenFile = givenPath(given, 'job-token-file');

@@ -20,24 +20,24 @@ import { readPairKeys } from '../../shadow/pair-keys.js';
 import { ShadowService } from '../../shadow/shadow-service.js';
 import { exportedLines, openedLine } from '../../shadow/stored-pairs.js';
 
-/** A start on a busy machine, and then the slowest answer. */
+/** Allows for startup on a busy machine, plus the slowest response. */
 const WITHIN_MS = 50_000;
-const LOOK_MS = 50;
-const SHOWN = 100;
+const POLL_MS = 50;
+const SHOWN_CHARACTERS = 100;
 
-/** Plays it once; results go to `out`, what happens to `err`. */
+/** Writes results to `out`, and progress to `err`. */
 export async function runDemo(isJson: boolean, console: Console): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'halo-shadow-demo-'));
-  const standIn = await openMockProvider(DEMO_MODELS, systemClock);
+  const provider = await openMockProvider(DEMO_MODELS, systemClock);
   try {
-    await play(folder, standIn.url, isJson, console);
+    await runScenario(folder, provider.url, isJson, console);
   } finally {
-    await standIn.close();
+    await provider.close();
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-async function play(
+async function runScenario(
   folder: string,
   providerUrl: string,
   isJson: boolean,
@@ -55,8 +55,8 @@ async function play(
     for (const job of jobs) await api.post('/api/v1/shadow-jobs', { ...job });
     console.err(`Sent ${jobs.length} requests with their production responses.\n`);
     await settled(api);
-    const answer = await api.get('/api/v1/shadow-comparison');
-    compared = (answer as { candidates: readonly Compared[] }).candidates;
+    const response = await api.get('/api/v1/shadow-comparison');
+    compared = (response as { candidates: readonly Compared[] }).candidates;
   } finally {
     await service.stop();
   }
@@ -64,7 +64,7 @@ async function play(
     console.out(`${JSON.stringify({ candidates: compared })}\n`);
     return;
   }
-  console.out(`\n${comparisonText(compared)}\n${await onePair(folder, options)}`);
+  console.out(`\n${comparisonText(compared)}\n${await samplePairText(folder, options)}`);
 }
 
 async function demoOptions(folder: string, providerUrl: string): Promise<ShadowOptions> {
@@ -98,23 +98,25 @@ async function ready(service: ShadowService): Promise<{ readonly url: string }> 
   return Promise.race([service.ready, late, failed]);
 }
 
-/** Until nothing is in flight any more. */
+/** Waits until all calls are settled. */
 async function settled(api: Api): Promise<void> {
   const untilMs = systemClock.monotonicMs() + WITHIN_MS;
   while (systemClock.monotonicMs() < untilMs) {
     const { held } = (await api.get('/api/v1/shadow-budget')) as { held: number };
     if (held === 0) return;
-    await delay(systemClock, LOOK_MS);
+    await delay(systemClock, POLL_MS);
   }
 }
 
-/** How the first pair is stored, and what a key makes of it. */
-async function onePair(folder: string, { pairKeyFile }: ShadowOptions): Promise<string> {
+/** Shows the first pair as stored, and decrypted. */
+async function samplePairText(folder: string, { pairKeyFile }: ShadowOptions): Promise<string> {
   const keys = await readPairKeys(pairKeyFile ?? '');
   const { store, close } = await openData({ dataDir: join(folder, 'data') });
   try {
     for await (const line of exportedLines(store)) {
-      const lines = [line, openedLine(line, 1, keys)].map((text) => `  ${text.slice(0, SHOWN)}…\n`);
+      const lines = [line, openedLine(line, 1, keys)].map(
+        (text) => `  ${text.slice(0, SHOWN_CHARACTERS)}…\n`,
+      );
       return `A pair as stored, and decrypted with its key:\n${lines.join('')}`;
     }
     return '';

@@ -19,7 +19,7 @@ export function runHaloShadow(args: readonly string[], console: Console): Promis
   return runProgram(buildProgram, args, console);
 }
 
-function buildProgram(console: Console, ended: (exitCode: number) => void): Command {
+function buildProgram(console: Console, setExitCode: (exitCode: number) => void): Command {
   const program = applyConsole(new Command('halo-shadow'), console)
     .description(
       'Send shadow traffic: replay production requests on other models, within a budget.',
@@ -37,9 +37,9 @@ function buildProgram(console: Console, ended: (exitCode: number) => void): Comm
     const options = readShadowOptions(gatherOptions(serve, SHADOW_OPTIONS, console.environment));
     const { runService } = await import('../../service/run-service.js');
     const { ShadowService } = await import('../../shadow/shadow-service.js');
-    ended(await runService(options, (log) => new ShadowService(options, log)));
+    setExitCode(await runService(options, (log) => new ShadowService(options, log)));
   });
-  declareImport(program, false, console, ended);
+  declareImport(program, false, console, setExitCode);
   for (const { name, description, options, run } of SHADOW_COMMANDS) {
     const command = program.command(name).description(description).copyInheritedSettings(program);
     declareOptions(command, options);

@@ -8,10 +8,10 @@ export type ChainLocation =
   | { readonly kind: 'data-dir'; readonly dataDir: string }
   | { readonly kind: 'database'; readonly url: string; readonly insecureTls: boolean };
 
-/** Where the segments lie in a data directory. */
+/** The subdirectory of a data directory that holds the segments. */
 const SEGMENTS = 'chain';
 
 /** The file, or the directory of segments. */
-export function chainPath(place: Exclude<ChainLocation, { kind: 'database' }>): string {
-  return place.kind === 'path' ? place.path : join(place.dataDir, SEGMENTS);
+export function chainPath(location: Exclude<ChainLocation, { kind: 'database' }>): string {
+  return location.kind === 'path' ? location.path : join(location.dataDir, SEGMENTS);
 }

@@ -6,40 +6,40 @@ import { open } from 'node:fs/promises';
 import { RECORD_BYTES_MAX } from '../../audit-format/format.js';
 import { type ChainFile, findChainFiles } from '../../verify/chain-files.js';
 
-/** What people are told instead of "tampered with", and what to do about it. */
+/** The verdict shown instead of "tampered with", and advice on fixing the problem. */
 export interface FileFormatProblem {
   readonly verdict: string;
   readonly note: readonly string[];
 }
 
-/** Each record has it, and hardly anything else. */
-const FIELD_OF_RECORDS = '"prev_hash":"';
-/** How a record begins that a server has just begun to write. */
+/** Present in every record, and unlikely in other files. */
+const RECORD_MARKER = '"prev_hash":"';
+/** The start of a record, which identifies one that is only partly written. */
 const FIRST_FIELD = '{"at":"';
 
-const GET_AGAIN = [
+const RECOPY_ADVICE = [
   'A text-mode transfer, an editor, or `>` in PowerShell can cause this. Copy the original file',
   'again in binary mode. Its records cannot be verified until then.',
 ];
 
 /**
- * Of a file, or a directory of segments, whose first record is no good. Undefined where that is the
- * fault of this record.
+ * Call this if the first record is invalid. Returns undefined if the file's format is not the
+ * cause.
  */
 export async function detectFormatProblem(path: string): Promise<FileFormatProblem | undefined> {
   const [first] = (await findChainFiles(path)).files;
   if (first === undefined) return undefined;
-  const head = await headOf(first);
-  const change = changeOf(head);
-  if (change !== undefined) return { verdict: `${first.path} ${change}`, note: GET_AGAIN };
-  const hasRecord = head.includes(FIELD_OF_RECORDS) || head.indexOf(FIRST_FIELD) === 0;
+  const head = await readHead(first);
+  const change = detectEncodingChange(head);
+  if (change !== undefined) return { verdict: `${first.path} ${change}`, note: RECOPY_ADVICE };
+  const hasRecord = head.includes(RECORD_MARKER) || head.indexOf(FIRST_FIELD) === 0;
   if (hasRecord || head.length === 0) return undefined;
   const note = ['Expected a file written by `halo audit export`, or a directory of segments.'];
   return { verdict: `${first.path} is not an audit log`, note };
 }
 
-/** What no server writes: see `docs/reference/audit-format.md`. */
-function changeOf(head: Buffer): string | undefined {
+/** Detects encodings and line endings that `docs/reference/audit-format.md` rules out. */
+function detectEncodingChange(head: Buffer): string | undefined {
   const [first, second, third] = head;
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   if (isUtf16 || first === 0 || second === 0) return 'is encoded as UTF-16 instead of UTF-8';
@@ -48,13 +48,13 @@ function changeOf(head: Buffer): string | undefined {
   }
   const lineEnd = head.indexOf('\n');
   const line = lineEnd === -1 ? head : head.subarray(0, lineEnd);
-  return line.includes('\r') && line.includes(FIELD_OF_RECORDS)
+  return line.includes('\r') && line.includes(RECORD_MARKER)
     ? 'has Windows line endings (carriage returns), which Halos never writes'
     : undefined;
 }
 
-/** The first record, at least: no line is longer. */
-async function headOf({ path }: ChainFile): Promise<Buffer> {
+/** Reads enough bytes to include the whole first record. */
+async function readHead({ path }: ChainFile): Promise<Buffer> {
   const file = await open(path);
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(RECORD_BYTES_MAX + 2));

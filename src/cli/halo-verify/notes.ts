@@ -1,7 +1,7 @@
 /** Explains possible causes, other than tampering, when an audit log does not match a pin. */
 import type { VerificationResult } from '../../verify/findings.js';
 
-/** Lines for people; none where every pin fits. */
+/** Empty if all pins match. */
 export function notesOn({ finding, unmetCheckpoint }: VerificationResult): readonly string[] {
   if (finding?.check === 'pinned_key') {
     return [

@@ -16,9 +16,9 @@ import { keyIdOf } from '../../verify/signatures.js';
 import { type IntroducedKey, statementFault } from '../../verify/statement-rules.js';
 
 /**
- * Reads a public key: PEM (SPKI, Ed25519) or 64 hexadecimal digits. Throws `UsageError`, also for
- * a private key (who verifies needs none, and should not have one lying about), for a public one
- * that anybody can sign for, and for one that nobody can: half of all typing errors make such.
+ * Reads an Ed25519 public key, as SPKI PEM or 64 hex digits. Throws `UsageError` for a private key
+ * (an auditor should not have one), a weak key that allows forgery, or a point that is not on the
+ * curve, which half of all typos produce.
  */
 export async function readPinnedKey(origin: string, path: string): Promise<IntroducedKey> {
   const text = withoutComments(await readPin(origin, path)).trim();
@@ -44,7 +44,7 @@ function publicKeyOf(origin: string, text: string): string {
   try {
     key = createPublicKey(text);
   } catch {
-    // The library's message can quote the text: it is dropped with the cause.
+    // The error is discarded, because its message can quote the key.
   }
   if (key?.asymmetricKeyType !== 'ed25519') {
     throw new UsageError(

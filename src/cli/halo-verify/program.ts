@@ -22,13 +22,12 @@ import type { FileFormatProblem } from './file-format.js';
 import { notesOn } from './notes.js';
 import { readPinnedCheckpoint, readPinnedKey } from './pins.js';
 
-/** The chain is as it says it is. */
 export const EXIT_VERIFIED = 0;
-/** Something in it was changed, dropped, added or reordered. */
+/** A record was modified, removed, inserted or reordered. */
 export const EXIT_TAMPERED = 10;
-/** What is there is right, but a beginning or an end is missing. */
+/** The records are valid, but the beginning or end is missing. */
 export const EXIT_INCOMPLETE = 11;
-/** It could not be read or is of a newer version: nothing is said about it. */
+/** The log cannot be read or has a newer format, so there is no verdict. */
 export const EXIT_UNREADABLE = 12;
 
 const EXIT_CODES: Readonly<Record<Status, number>> = {
@@ -59,7 +58,7 @@ only the log’s internal consistency is verified. Exit codes: 0 verified, 10 ta
 11 incomplete, 12 unreadable, 2 usage error.
 `;
 
-/** Whether progress may be shown: on a terminal. */
+/** Progress is shown only on a terminal. */
 export interface TerminalEnvironment {
   readonly isTerminal: boolean;
 }
@@ -68,11 +67,11 @@ export interface TerminalEnvironment {
 export async function runHaloVerify(
   args: readonly string[],
   console: Console,
-  surroundings: TerminalEnvironment,
+  terminal: TerminalEnvironment,
 ): Promise<number> {
   const end = { exitCode: EXIT_VERIFIED };
   const command = applyConsole(new Command('halo-verify'), console).version(packageVersion());
-  declareVerify(command, console, surroundings, (exitCode) => {
+  declareVerify(command, console, terminal, (exitCode) => {
     end.exitCode = exitCode;
   });
   try {
@@ -84,11 +83,11 @@ export async function runHaloVerify(
   }
 }
 
-/** Makes a command one that verifies: `halo-verify` itself, and `halo audit verify`. */
+/** Shared by `halo-verify` and `halo audit verify`. */
 export function declareVerify(
   command: Command,
   console: Console,
-  surroundings: TerminalEnvironment,
+  terminal: TerminalEnvironment,
   onEnd: (exitCode: number) => void,
 ): void {
   command
@@ -97,14 +96,14 @@ export function declareVerify(
     .addHelpText('after', EPILOGUE);
   declareOptions(command, OPTIONS);
   command.action(async (path: string | undefined) => {
-    let place: ChainLocation | undefined;
+    let location: ChainLocation | undefined;
     try {
       const given = gatherOptions(command, OPTIONS, console.environment);
-      place = await placeOf(path, given);
-      onEnd(await verify(place, given, console, surroundings));
+      location = await resolveLocation(path, given);
+      onEnd(await verify(location, given, console, terminal));
     } catch (error) {
       const isUsage = error instanceof UsageError;
-      const name = place === undefined ? 'it' : nameOf(place);
+      const name = location === undefined ? 'it' : nameOf(location);
       const text = isUsage ? error.message : `${name} cannot be read: ${whyUnreadable(error)}`;
       console.err(`halo-verify: ${printable(text)}\n`);
       onEnd(isUsage ? EXIT_USAGE : EXIT_UNREADABLE);
@@ -112,8 +111,8 @@ export function declareVerify(
   });
 }
 
-/** What the command line says counts more than what the environment says. */
-async function placeOf(
+/** The command line takes precedence over the environment. */
+async function resolveLocation(
   path: string | undefined,
   given: GivenOptions<Name>,
 ): Promise<ChainLocation> {
@@ -139,41 +138,41 @@ async function placeOf(
   return { kind: 'database', url, insecureTls: given.on('database-insecure-tls') };
 }
 
-function nameOf(place: ChainLocation): string {
-  return place.kind === 'database' ? 'the database' : chainPath(place);
+function nameOf(location: ChainLocation): string {
+  return location.kind === 'database' ? 'the database' : chainPath(location);
 }
 
 async function verify(
-  place: ChainLocation,
+  location: ChainLocation,
   given: GivenOptions<Name>,
   console: Console,
   { isTerminal }: TerminalEnvironment,
 ): Promise<number> {
   const pins = await readPins(given);
-  // Only now: `halo` has this command among others.
+  // Loaded lazily, so that other `halo` commands do not pay for it.
   const { verifyChain } = await import('./verify-chain.js');
   const bar = isTerminal && !given.on('json') ? new ProgressLine(console) : undefined;
   let result: VerificationResult;
   try {
-    result = await verifyChain(place, pins, bar && ((progress) => bar.show(progress)));
+    result = await verifyChain(location, pins, bar && ((progress) => bar.show(progress)));
   } finally {
     bar?.clear();
   }
   if (given.on('json')) {
     console.out(`${JSON.stringify(jsonOf(result))}\n`);
   } else {
-    console.out(textOf(result, await formOf(place, result)));
+    console.out(textOf(result, await findFormatProblem(location, result)));
   }
   return EXIT_CODES[result.status];
 }
 
-async function formOf(
-  place: ChainLocation,
+async function findFormatProblem(
+  location: ChainLocation,
   { records }: VerificationResult,
 ): Promise<FileFormatProblem | undefined> {
-  if (place.kind === 'database' || records > 0) return undefined;
+  if (location.kind === 'database' || records > 0) return undefined;
   const { detectFormatProblem } = await import('./file-format.js');
-  return detectFormatProblem(chainPath(place));
+  return detectFormatProblem(chainPath(location));
 }
 
 async function readPins(given: GivenOptions<Name>): Promise<Pins> {
@@ -215,10 +214,11 @@ const VERDICTS: Readonly<Record<Status, string>> = {
   unreadable: 'NOT VERIFIED: the format version is newer than this program supports',
 };
 
-/** `form`: what is wrong with the file as a whole. */
-function textOf(result: VerificationResult, form: FileFormatProblem | undefined): string {
+/** `formatProblem`: a problem with the file as a whole. */
+function textOf(result: VerificationResult, formatProblem: FileFormatProblem | undefined): string {
   const { status, isPinned, records, chain, head, pending, unchecked, restores } = result;
-  const verdict = form === undefined ? VERDICTS[status] : `NOT VERIFIED: ${form.verdict}`;
+  const verdict =
+    formatProblem === undefined ? VERDICTS[status] : `NOT VERIFIED: ${formatProblem.verdict}`;
   const lines = [verdict, `records   ${numberText(records)}`];
   if (chain !== undefined) lines.push(`chain     ${chain}`);
   if (head !== undefined) lines.push(`head      ${head.seq} ${head.hash}`);
@@ -236,7 +236,7 @@ function textOf(result: VerificationResult, form: FileFormatProblem | undefined)
     lines.push(`record    ${finding.seq}`, `check     ${finding.check}`);
     lines.push(`expected  ${finding.expected}`, `found     ${finding.found}`);
   }
-  for (const [index, note] of (form?.note ?? notesOn(result)).entries()) {
+  for (const [index, note] of (formatProblem?.note ?? notesOn(result)).entries()) {
     lines.push((index === 0 ? 'note' : '').padEnd(10) + note);
   }
   if (unchecked !== undefined && isPinned) {

@@ -20,37 +20,36 @@ import {
 } from '../../verify/verify-lines.js';
 import { type ChainLocation, chainPath } from './chain-location.js';
 
-/** How far a verification is. */
 export interface Progress {
   readonly records: number;
-  /** Of everything that there is to read: 0 to 1. */
+  /** A fraction from 0 to 1. */
   readonly done: number;
 }
 
 type OnProgress = ((progress: Progress) => void) | undefined;
 
-/** Work in hand for each worker, one batch being checked and some waiting: none ever idles. */
+/** One batch in progress and a few queued per worker, so that none idles. */
 const BATCHES_PER_WORKER = 4;
 
-/** Rejects when it cannot be read; whatever is wrong with the chain is in the result. */
+/** Rejects only if the log cannot be read. Verification failures are in the result. */
 export function verifyChain(
-  place: ChainLocation,
+  location: ChainLocation,
   pins: Pins,
   onProgress?: (progress: Progress) => void,
 ): Promise<VerificationResult> {
-  if (place.kind === 'database') return verifyDatabase(place, pins, onProgress);
-  return verifyFiles(chainPath(place), place.kind === 'data-dir', pins, onProgress);
+  if (location.kind === 'database') return verifyDatabase(location, pins, onProgress);
+  return verifyFiles(chainPath(location), location.kind === 'data-dir', pins, onProgress);
 }
 
 async function verifyFiles(
   path: string,
-  isWritten: boolean,
+  isBeingWritten: boolean,
   pins: Pins,
   onProgress: OnProgress,
 ): Promise<VerificationResult> {
   const { files, bytes, endsAtHead } = await findChainFiles(path);
   const options = { pins, endsAtHead };
-  return withWorkers(readLines(files, isWritten), options, onProgress, bytes);
+  return withWorkers(readLines(files, isBeingWritten), options, onProgress, bytes);
 }
 
 async function verifyDatabase(
@@ -74,7 +73,7 @@ async function verifyDatabase(
   }
 }
 
-/** What is wrong with the chain itself comes first; a missing beginning or end comes last. */
+/** An outbox finding ranks below tampering in the log, but above a missing beginning or end. */
 function withOutbox(result: VerificationResult, outbox: OutboxVerifier): VerificationResult {
   const finding = outbox.finding((result.head?.seq ?? -1) + 1);
   const isGood = result.status === 'verified' || result.status === 'incomplete';
@@ -83,7 +82,7 @@ function withOutbox(result: VerificationResult, outbox: OutboxVerifier): Verific
   return { ...rest, status: finding.status, isPinned: false, finding };
 }
 
-/** Progress is counted in records here, and in bytes where there are bytes. */
+/** For a database, `bytesRead` counts records instead of bytes. */
 async function* tableLines(pages: AsyncGenerator<readonly ChainRow[]>): AsyncGenerator<LineChunk> {
   let bytesRead = 0;
   for await (const rows of pages) {
@@ -92,12 +91,12 @@ async function* tableLines(pages: AsyncGenerator<readonly ChainRow[]>): AsyncGen
   }
 }
 
-/** Verifies lines, wherever they come from. `whole` is what `bytesRead` comes to at the end. */
+/** Verifies lines from any source. `total` is the final value of `bytesRead`. */
 export async function withWorkers(
   chunks: AsyncIterable<LineChunk>,
   options: Pick<VerifyOptions, 'pins' | 'endsAtHead' | 'head'>,
   onProgress: OnProgress,
-  whole: number,
+  total: number,
 ): Promise<VerificationResult> {
   const workers = usableCores();
   let pool: Promise<CpuPool> | undefined;
@@ -105,7 +104,7 @@ export async function withWorkers(
     return await verifyLines(chunks, {
       ...options,
       checkSignatures: async (batch) => {
-        // What is left of a short chain: a worker takes as long to start as this takes here.
+        // A partial batch is checked inline, which takes no longer than starting a worker.
         if (batch.count < BATCH_CLAIMS) return firstBadSignature(batch);
         pool ??= openPool(workers);
         return (await pool).run<number>('firstBadSignature', batch);
@@ -115,7 +114,7 @@ export async function withWorkers(
         ? {}
         : {
             onProgress: ({ records, bytesRead }) =>
-              onProgress({ records, done: whole === 0 ? 1 : bytesRead / whole }),
+              onProgress({ records, done: total === 0 ? 1 : bytesRead / total }),
           }),
     });
   } finally {

@@ -10,7 +10,7 @@ import type { GivenOptions } from '../../command-line/option-table.js';
 import { CodedError } from '../../runtime/failure.js';
 import { programFile } from '../../runtime/program-file.js';
 
-/** Beside the tests, whose PostgreSQL, network and clients it plays with. */
+/** Part of the tests, because it uses their PostgreSQL, network and client fixtures. */
 const PROGRAM = fileURLToPath(programFile('../test/chaos/run.js'));
 const EXIT_USAGE = 2;
 
@@ -26,14 +26,14 @@ const OPTIONS = [
   { name: 'list', help: 'List the scenarios and guarantees without running them' },
 ] as const;
 
-/** Exit code 0 only when every guarantee held; an inconclusive one counts as not held. */
+/** Exits with code 0 only if every guarantee held. An inconclusive result counts as a failure. */
 export const CHAOS_COMMAND: CommandSpec = {
   usage: 'chaos',
   description: 'Kill, pause and partition test replicas, and check every guarantee',
   options: OPTIONS,
   prepare: ({ given }) => {
     const args = argumentsOf(given);
-    return new Offline(() => play(args));
+    return new Offline(() => runChaos(args));
   },
 };
 
@@ -45,7 +45,7 @@ function argumentsOf(given: GivenOptions<string>): string[] {
   });
 }
 
-async function play(args: readonly string[]): Promise<CommandOutput> {
+async function runChaos(args: readonly string[]): Promise<CommandOutput> {
   if (!existsSync(PROGRAM)) {
     throw new CodedError(
       'chaos_unavailable',
@@ -55,19 +55,19 @@ async function play(args: readonly string[]): Promise<CommandOutput> {
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  let said = '';
+  let stdout = '';
   child.stdout.on('data', (chunk: Buffer) => {
-    said += chunk.toString();
+    stdout += chunk.toString();
   });
   const [exitCode, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
   if (exitCode === EXIT_USAGE) throw new UsageError('see above');
-  if (said === '') {
+  if (stdout === '') {
     const how = signal === null ? exitCode : `${signal} (${constants.signals[signal]})`;
     throw new CodedError(
       'chaos_failed',
       `The chaos run exited with ${how} before reaching a verdict.`,
     );
   }
-  const { text, ...value } = JSON.parse(said) as { readonly text: string };
+  const { text, ...value } = JSON.parse(stdout) as { readonly text: string };
   return { value, text, hasFailed: exitCode !== 0 };
 }

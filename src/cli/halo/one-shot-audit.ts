@@ -24,7 +24,7 @@ import type { PublishedCheckpoints } from '../../storage/published-checkpoints.j
 import { adminParty } from '../../writes/audit-event-kinds.js';
 import { commandEvidence } from './one-shot.js';
 
-/** Opens the chain, does the work, and lets go of everything. Rejects with a `CodedError`. */
+/** Opens the audit log for the duration of `work`. Rejects with a `CodedError`. */
 export const withChain: WithChain = async (where, key, output, work) => {
   const evidence = key && (await commandEvidence(key.signingKeyFile, key.checkpointFile));
   try {
@@ -77,14 +77,14 @@ function fieldsOf({ seq, ref, text }: ChainedRecord): Fields {
     const value: unknown = JSON.parse(text);
     if (isRecord(value)) return value;
   } catch {
-    // Told as what it is.
+    // Reported as damaged below.
   }
   return { seq, ref, damaged: true };
 }
 
 /**
- * Over all that is durable: what waits is chained first, since no server may run that would. What
- * cannot be chained hides nothing from an auditor: it is told, and stays where it is.
+ * Appends pending events first, because there may be no server to do so. Events that cannot be
+ * appended are reported and stay in the outbox, so that they do not block an export.
  */
 async function checkpoint(
   store: EvidenceStore,

@@ -35,13 +35,13 @@ import { requireKey } from '../../storage/chain-linker.js';
 import { AcceptedSettings } from '../../writes/accepted-settings.js';
 import { sharedEvidenceNumbers } from '../../writes/audit-counters.js';
 
-/** How long the policy may take to be read and recorded. */
+/** The time allowed for loading the policy and recording it in the audit log. */
 const POLICY_WAIT_MAX_MS = 10_000;
-const POLICY_LOOK_MS = 20;
+const POLICY_POLL_MS = 20;
 
 /**
- * Opens everything, does the work, chains the refs that it returns, and lets go of everything.
- * Rejects with a `CodedError`.
+ * Opens storage and the actors, runs `work`, appends the audit events whose refs it returns, and
+ * closes everything. Rejects with a `CodedError`.
  */
 export const withDecisions: WithDecisions = async (place, output, work) => {
   const { where, signingKeyFile, policyDir } = place;
@@ -63,14 +63,14 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   const host = hostOf(decisionsActor(environment));
   const owners = hostOf(devicesActor(environment));
   const ask: Ask = actorClients((name) => {
-    if (name === fleet.name) return openedWhenAsked(postures, name, hasSettings);
-    return name === devices.name ? openedWhenAsked(owners, name) : host.localRef(name);
+    if (name === fleet.name) return lazyActor(postures, name, hasSettings);
+    return name === devices.name ? lazyActor(owners, name) : host.localRef(name);
   });
   const postures = hostOf(fleetActor({ ...environment, ask }));
   const chain = opened.store.evidence;
   const { keyring, published, allow } = evidence.chaining;
   const decide = async (): Promise<Done> => {
-    if (policyDir !== undefined) await policyInForce(host);
+    if (policyDir !== undefined) await waitForPolicy(host);
     // A mandate's audience is the chain ID, which exists only after the first record.
     if ((await chain.head()).seq < 0)
       await requirePublished(chain, published)
@@ -84,13 +84,13 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
     allow(true);
     await host.open();
     const { refs, shown } = await decide().catch(async (error: unknown) => {
-      // It is refused, but what became of the policy is recorded.
+      // The command failed, but the policy's audit events must still be appended.
       await requirePublished(chain, published)
         .then(() => drainWaiting(chain))
         .catch(() => undefined);
       throw error;
     });
-    // What was decided is so whatever becomes of the chain, and an approval may be spent on it.
+    // The decision stands even if appending fails, and it may have consumed an approval.
     const isChained = await requirePublished(chain, published)
       .then(() => settle(chain, refs, systemClock))
       .catch((error: unknown) => {
@@ -125,18 +125,18 @@ function watchPolicy(policyDir: string | undefined) {
   return { settings, hasSettings, policySource };
 }
 
-/** It reads all that there is, which few commands need. */
-function openedWhenAsked(host: ActorHost, actor: string, after = Promise.resolve()): ActorRef {
+/** Opens the actor on its first call, because it loads all of its data and few commands need it. */
+function lazyActor(host: ActorHost, actor: string, after = Promise.resolve()): ActorRef {
   let opened: Promise<void> | undefined;
   return {
-    ask: (...asked) => {
+    ask: (...args) => {
       opened ??= after.then(() => host.open());
-      void opened.then(() => host.localRef(actor).ask(...asked));
+      void opened.then(() => host.localRef(actor).ask(...args));
     },
   };
 }
 
-/** What a command signs with and remembers what it published: as a server on the same data. */
+/** The same signing key and checkpoint file that a server on this storage uses. */
 export interface CommandEvidence extends ThreadEvidence {
   readonly signingKeyPem: string;
 }
@@ -160,18 +160,18 @@ export async function commandEvidence(
   return { ...evidence, signingKeyPem };
 }
 
-async function policyInForce(host: ActorHost): Promise<void> {
+async function waitForPolicy(host: ActorHost): Promise<void> {
   const untilMs = systemClock.monotonicMs() + POLICY_WAIT_MAX_MS;
   while (systemClock.monotonicMs() < untilMs) {
     const { digest, issues } = (host.snapshots()[0]?.facts ?? {}) as Partial<PolicyFacts>;
     if (typeof digest === 'string') return;
     const [issue] = issues ?? [];
     if (issue !== undefined) {
-      // Of a directory that cannot be read there is no place to tell.
+      // An unreadable directory has no line or column to report.
       const place = issue.file === '.' ? '' : `${issue.file}:${issue.line}:${issue.column}: `;
       throw new CodedError('policy_refused', `${place}${issue.message}`);
     }
-    await delay(systemClock, POLICY_LOOK_MS);
+    await delay(systemClock, POLICY_POLL_MS);
   }
   throw new CodedError('policy_unreadable', 'timed out reading and recording the policy');
 }

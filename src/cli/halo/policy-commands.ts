@@ -32,7 +32,7 @@ const SHOW: CommandSpec = {
     },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export const POLICY_COMMANDS: readonly CommandSpec[] = [CHECK, SHOW];
 
 function fileText({ name, text }: { readonly name: string; readonly text: string }): string {

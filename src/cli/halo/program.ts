@@ -84,12 +84,14 @@ function exitCodeFor(error: unknown, console: Console): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_DONE : EXIT_USAGE;
   if (error instanceof OutputClosed) return EXIT_DONE;
   const message = error instanceof Error ? error.message : 'failed';
-  console.err(`halo: ${printable(message)}${error instanceof ApiError ? facts(error) : ''}\n`);
+  console.err(
+    `halo: ${printable(message)}${error instanceof ApiError ? errorDetails(error) : ''}\n`,
+  );
   return exitCodeOf(error);
 }
 
-/** Code and request id, which an operator needs to find the request in the server's log. */
-function facts({ problem }: ApiError): string {
+/** The error code and request ID, with which an operator finds the request in the server's log. */
+function errorDetails({ problem }: ApiError): string {
   const known = [
     problem.code,
     problem.requestId === undefined ? undefined : `request ${problem.requestId}`,
@@ -98,7 +100,7 @@ function facts({ problem }: ApiError): string {
   return known.length === 0 ? '' : ` (${printable(known.join(', '))})${hint}`;
 }
 
-/** What works on the data itself is loaded by the commands that do. */
+/** Direct storage access is loaded only by the commands that use it. */
 const withDecisions: WithDecisions = async (place, output, work) => {
   const oneShot = await import('./one-shot.js');
   return oneShot.withDecisions(place, output, work);
@@ -114,12 +116,12 @@ const STATUS: CommandSpec = {
   prepare: () => showStatus,
 };
 
-/** How the command that ran ended, unless it threw. */
-interface End {
+/** The exit code of a command that did not throw. */
+interface ExitStatus {
   exitCode: number;
 }
 
-function buildProgram(console: Console, end: End): Command {
+function buildProgram(console: Console, end: ExitStatus): Command {
   const program = applyConsole(new Command('halo'), console)
     .description('Manage a running Halos server.')
     .version(packageVersion())
@@ -186,7 +188,7 @@ function buildProgram(console: Console, end: End): Command {
   return program;
 }
 
-function addFleet(program: Command, console: Console, end: End): void {
+function addFleet(program: Command, console: Console, end: ExitStatus): void {
   const fleet = program
     .command('fleet')
     .description('Show device posture and versions, and sign release pointers')
@@ -194,7 +196,7 @@ function addFleet(program: Command, console: Console, end: End): void {
   for (const spec of FLEET_COMMANDS) addCommand(fleet, spec, console, end);
 }
 
-function addMandate(program: Command, console: Console, end: End): void {
+function addMandate(program: Command, console: Console, end: ExitStatus): void {
   const mandate = program
     .command('mandate')
     .description('Sign, list and revoke mandates: approvals given in advance')
@@ -202,7 +204,7 @@ function addMandate(program: Command, console: Console, end: End): void {
   for (const spec of mandateCommands(withDecisions)) addCommand(mandate, spec, console, end);
 }
 
-function addAudit(program: Command, console: Console, end: End): void {
+function addAudit(program: Command, console: Console, end: ExitStatus): void {
   const audit = program
     .command('audit')
     .description('Read, export and verify the audit log; manage its checkpoints and keys')
@@ -214,18 +216,18 @@ function addAudit(program: Command, console: Console, end: End): void {
   });
 }
 
-function addCommand(parent: Command, spec: CommandSpec, console: Console, end: End): void {
+function addCommand(parent: Command, spec: CommandSpec, console: Console, end: ExitStatus): void {
   const command = parent
     .command(spec.usage, { isDefault: spec.isDefault ?? false })
     .description(spec.description)
     .copyInheritedSettings(parent);
   declareOptions(command, spec.options ?? []);
-  declareOptions(command, optionsOfAll(spec));
-  // Or a word that is no command would be called an argument too many of the one that is usual.
+  declareOptions(command, commonOptionsFor(spec));
+  // Otherwise a mistyped subcommand is reported as an excess argument of the default one.
   if (spec.isDefault === true) command.allowExcessArguments();
   command.action(async () => {
-    if (spec.isDefault === true) checkWords(parent, command);
-    requireSaid(command);
+    if (spec.isDefault === true) rejectExtraArguments(parent, command);
+    rejectEmptyArguments(command);
     const common = gatherOptions(command, COMMON_OPTIONS, console.environment);
     const given = gatherOptions(command, spec.options ?? [], {});
     const isJson = common.on('json');
@@ -233,8 +235,8 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     const work = spec.prepare({ words: command.args, given });
     const shown =
       work instanceof Offline
-        ? await whileAlive(() => work.run(output, () => readApiOptions(common).url))
-        : await askServer(
+        ? await withKeepAlive(() => work.run(output, () => readApiOptions(common).url))
+        : await callServer(
             work,
             { ...readApiOptions(common), unusedProxy: unusedProxy(console.environment) },
             output,
@@ -244,8 +246,8 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
   });
 }
 
-/** Throws `UsageError` for words behind a command that takes none. */
-function checkWords(group: Command, { args: [word], parent }: Command): void {
+/** Throws `UsageError` if a command without arguments is given any. */
+function rejectExtraArguments(group: Command, { args: [word], parent }: Command): void {
   if (word === undefined) return;
   const names = group.commands.map((command) => command.name());
   throw new UsageError(
@@ -255,16 +257,16 @@ function checkWords(group: Command, { args: [word], parent }: Command): void {
   );
 }
 
-/** Throws `UsageError` for an empty word, such as `"$ID"` where no variable has that name. */
-function requireSaid({ registeredArguments, args }: Command): void {
+/** Throws `UsageError` for an empty argument, such as `"$ID"` with the variable unset. */
+function rejectEmptyArguments({ registeredArguments, args }: Command): void {
   const empty = registeredArguments.find(
     (one, index) => one.required && args[index]?.trim() === '',
   );
   if (empty !== undefined) throw new UsageError(`<${empty.name()}> is empty`);
 }
 
-async function askServer(
-  ask: ServerCommand,
+async function callServer(
+  work: ServerCommand,
   options: ApiOptions,
   output: Output,
 ): Promise<CommandOutput | undefined> {
@@ -272,16 +274,16 @@ async function askServer(
   if (await othersCanRead(options.tokenFile)) {
     output.err(`halo: ${options.tokenFile} is readable by other users: run chmod 600 on it\n`);
   }
-  return ask(api, output);
+  return work(api, output);
 }
 
-/** Timers and ports of the parts that it starts keep no process alive. */
-async function whileAlive<T>(work: () => Promise<T>): Promise<T> {
-  const letGo = keepProcessAlive();
+/** Keeps the process alive, because the timers and ports that `work` starts do not. */
+async function withKeepAlive<T>(work: () => Promise<T>): Promise<T> {
+  const allowExit = keepProcessAlive();
   try {
     return await work();
   } finally {
-    letGo();
+    allowExit();
   }
 }
 
@@ -298,8 +300,8 @@ function outputTo(console: Console, isJson: boolean): Output {
   };
 }
 
-/** `COMMON_OPTIONS` as the help of this command tells of them. */
-function optionsOfAll({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
+/** `COMMON_OPTIONS` with this command's help for --token-file. */
+function commonOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
   if (tokenHelp === undefined) return COMMON_OPTIONS;
   return COMMON_OPTIONS.map((option) =>
     option.name === 'token-file' ? { ...option, help: tokenHelp } : option,

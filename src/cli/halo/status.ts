@@ -7,15 +7,15 @@ import { type Column, factsText, tableText } from '../../command-line/console.js
 import { formatDuration } from '../../command-line/option-values.js';
 import { isRecord } from '../../runtime/is-record.js';
 
-/** What the server says of itself, whatever fields it has: a newer one may say more. */
+/** Prints every field of the response, including those that only a newer server has. */
 export async function showStatus(api: Api): Promise<CommandOutput> {
   const value = await api.get('/v1/status');
   if (!isRecord(value)) return { value, text: `${JSON.stringify(value)}\n` };
   const { readiness, actors, leader, leases, ...rest } = value;
-  const told = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
-  if (isRecord(rest['policy']) && rest['policy']['digest'] === null) told['policy'] = 'none';
-  if (told['chain_lag_records'] === null) told['chain_lag_records'] = 'unknown';
-  const facts = Object.entries(told).map(([name, fact]) => [name, oneLine(fact)] as const);
+  const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
+  if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
+  if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
+  const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
   const rows = Array.isArray(actors) ? actors.filter(isRecord) : [];
   const deliveries = deliveriesOf(rows).map(deliveryFact);
   return {
@@ -38,14 +38,14 @@ function deliveryFact(status: DeliveryStatus): readonly [string, string] {
   return [destination, lastError === undefined ? waiting : `${waiting}; failing: ${lastError}`];
 }
 
-/** First of all, as the rest can look well while the database is away. */
+/** Shown first, because the rest can look healthy during a database outage. */
 function readinessFacts(readiness: unknown): Record<string, unknown> {
   if (!isRecord(readiness)) return {};
   const { ready, reasons } = readiness;
   return { ready: ready === true ? 'yes' : `no: ${oneLine(reasons)}` };
 }
 
-/** Who has the main lease, and how many leases this replica has: each one's own are a list. */
+/** Summarizes the leases: the holder of the main one, and how many this replica holds. */
 function leadershipFacts(leader: unknown, leases: unknown): Record<string, unknown> {
   const rows = Array.isArray(leases) ? leases.filter(isRecord) : [];
   const held = rows.filter(({ isLeader }) => isLeader === true).length;
@@ -64,7 +64,7 @@ function holderText({ isLeader, holder, token, remainingMs }: Row): string {
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** What every actor has, and whether it is well: these stand in columns of their own. */
+/** Fields that every actor has, each shown in its own column. */
 const SHARED: ReadonlyArray<readonly [heading: string, name: string]> = [
   ['NAME', 'name'],
   ['THREAD', 'thread'],
@@ -73,32 +73,32 @@ const SHARED: ReadonlyArray<readonly [heading: string, name: string]> = [
   ['WRITES WAITING', 'writeDepth'],
   ['RESTARTS', 'restarts'],
 ];
-/** The same for all and told above the table, or of use only to programs. */
+/** Fields that are already shown above the table, or are useful only to programs. */
 const OMITTED = new Set(['epoch', 'cursors', 'replayedRecords', 'digest', 'deliveries']);
 
-/** A line for each actor: what all have in columns, and what only it has as `name value` pairs. */
+/** One line per actor: common fields in columns, and the rest as `name value` pairs. */
 function actorsText(rows: readonly Row[]): string {
   if (rows.length === 0) return '';
   const columns = SHARED.map(
     ([heading, name]): Column<Row> => ({ heading, value: (row) => oneLine(row[name]) }),
   );
   const shared = new Set(SHARED.map(([, name]) => name));
-  const ofItsOwn = (row: Row): string => {
+  const specificFacts = (row: Row): string => {
     const facts = Object.entries(row).filter(
       ([name, fact]) => !shared.has(name) && !OMITTED.has(name) && !isAllZero(fact),
     );
     return oneLine(Object.fromEntries(facts));
   };
-  return `\n${tableText([...columns, { heading: 'MORE', value: ofItsOwn }], rows)}`;
+  return `\n${tableText([...columns, { heading: 'MORE', value: specificFacts }], rows)}`;
 }
 
-/** What tells of nothing, such as counts of which none has happened, only makes the line long. */
+/** Empty values and all-zero counters are omitted to keep lines short. */
 function isAllZero(fact: unknown): boolean {
   if (fact === '' || (Array.isArray(fact) && fact.length === 0)) return true;
   return isRecord(fact) && Object.values(fact).every((count) => count === 0);
 }
 
-/** A plain value as itself, a structured one as `name value` pairs. */
+/** Formats an object as `name value` pairs. */
 function oneLine(value: unknown): string {
   if (value === null || value === undefined) return '-';
   if (Array.isArray(value)) return value.map(oneLine).join(', ');

@@ -23,7 +23,7 @@ const INTERVAL_BOUNDS = { minMs: 15_000, maxMs: 24 * 3_600_000 };
 
 type Given = GivenOptions<string>;
 
-/** A command. `run` returns its exit code. */
+/** `run` returns the exit code. */
 export interface DaemonCommand {
   readonly name: string;
   readonly description: string;
@@ -36,7 +36,7 @@ const SHARED = [
   { name: 'ca-file', value: 'FILE', help: 'PEM certificates of a private CA; enroll saves them' },
 ];
 
-/** In the order of the help. */
+/** In help order. */
 export const COMMANDS: readonly DaemonCommand[] = [
   {
     name: 'enroll',

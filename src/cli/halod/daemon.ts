@@ -10,7 +10,7 @@ import type { Contact, StateDirectory } from './state.js';
 
 /** Needs the directory's lock. Its methods throw only if the device is revoked. */
 export class Daemon {
-  /** What was logged last per topic, so that an unchanged condition is logged once. */
+  /** The last message per topic, so that an unchanged condition is logged once. */
   private readonly logged = new Map<string, string>();
   private reported = '';
   private contact: Contact;
@@ -36,7 +36,7 @@ export class Daemon {
   async runOnce(): Promise<Attempt> {
     const failure = await this.attempt('report', () => this.report());
     if (failure !== undefined && !this.stop?.aborted) this.record({ error: failure.message });
-    // Rejected facts, or a server without the reports route, must not keep a credential forever.
+    // Rotation must continue even if the facts are rejected or the reports route is missing.
     const isReachable = failure === undefined || [404, 413, 422].includes(failure.status);
     const rotation =
       isReachable && this.device.isRotationDue

@@ -18,7 +18,6 @@ import type { Identity, StateDirectory } from './state.js';
 const INPUT_BYTES_MAX = 65_536;
 const SECRET = /halo_(?:enroll|device)_\w+/g;
 
-/** What the user asked for. */
 export interface Enrollment {
   readonly url: string;
   readonly ca: string | undefined;

@@ -7,7 +7,6 @@ import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
 import { isRecord } from '../../runtime/is-record.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
 
-/** The data of a report. */
 export type Facts = Readonly<Record<string, string | number | boolean | null>>;
 
 const PLATFORMS: Readonly<Record<string, string>> = { darwin: 'macos', win32: 'windows' };
@@ -46,14 +45,14 @@ export function collectFacts(
   return { facts, warnings };
 }
 
-/** An earlier value must not pass a rule in place of the one that a skipped file has. */
+/** Drops the facts that a skipped file names, so that an earlier value cannot satisfy a rule. */
 function withoutNamedIn(bytes: Buffer, facts: Facts): Facts {
   let text = bytes.toString();
   try {
     text = decodeText(bytes);
     text = JSON.stringify(JSON.parse(text));
   } catch {
-    // The names are searched for in whatever could be read.
+    // Falls back to searching the raw text for the names.
   }
   text = text.replace(/(["'])\s+:/g, '$1:');
   const isNamed = (name: string): boolean =>

@@ -3,7 +3,6 @@ import { type Random, systemRandom } from '../../runtime/random.js';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
 import { type FileSystem, systemFileSystem } from '../../storage/file/directory/file-system.js';
 
-/** See the head of this file. */
 export interface Host {
   readonly version: string;
   readonly clock: Clock;
@@ -14,7 +13,6 @@ export interface Host {
   readonly stopSignal: () => AbortSignal;
 }
 
-/** This machine and process. */
 export const systemHost: Host = {
   version: '0.0.0',
   clock: systemClock,

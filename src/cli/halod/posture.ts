@@ -14,7 +14,6 @@ export interface Posture {
   readonly reasons: readonly Reason[];
 }
 
-/** Picks the posture out of a response. */
 export function postureIn({ posture, release, reasons }: Partial<Posture>): Posture {
   if (typeof posture !== 'string' || !Array.isArray(reasons)) {
     throw new Error('the response has no posture: check the URL');

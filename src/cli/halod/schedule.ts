@@ -2,7 +2,7 @@
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Host } from './host.js';
 
-/** Timers stand still during sleep, so the daemon waits in steps and compares the clocks. */
+/** Timers pause during sleep, so the daemon waits in steps and compares the clocks. */
 const STEP_MS = 10_000;
 /** A step that took this much longer than planned means that the machine slept. */
 const SLEEP_MS_MIN = 30_000;
@@ -13,7 +13,6 @@ const BACKOFF_MS_MIN = 10_000;
 /** A misconfigured proxy must not silence a device for longer. */
 const RETRY_AFTER_MS_MAX = 3_600_000;
 
-/** How the last attempt ended. */
 export interface Attempt {
   readonly isFailed: boolean;
   readonly retryAfterMs: number;

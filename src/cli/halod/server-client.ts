@@ -64,14 +64,13 @@ export function serverUrl(origin: string, text: string): string {
   return url.href.replace(/\/+$/, '');
 }
 
-/** One call. A `body` makes it a POST. */
+/** A `body` makes the call a POST. */
 export interface Call {
   readonly path: string;
   readonly credential?: string;
   readonly body?: object;
 }
 
-/** How to reach the server. */
 export interface ServerAccess {
   readonly url: string;
   readonly ca?: string | undefined;
@@ -91,7 +90,9 @@ export class ServerClient {
     this.url = serverUrl('the server URL', access.url);
   }
 
-  /** Throws if it is unsupported, which must not affect a command that makes no call. */
+  /**
+   * Evaluated lazily, so that an invalid proxy setting does not break commands that make no call.
+   */
   private get proxy(): URL | undefined {
     return proxyFor(new URL(this.url), this.access.environment);
   }

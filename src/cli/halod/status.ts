@@ -53,7 +53,6 @@ export async function readStatus(
   }
 }
 
-/** The status for a terminal. */
 export function statusText(status: Status): string {
   const { posture, state, isRotating } = status;
   const note = state === 'unknown' ? ' (at the last contact)' : '';

@@ -4,12 +4,12 @@ import type { Console } from '../../command-line/console.js';
 import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
 import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from './options.js';
 
-/** `hasChain`: whether the program's data has evidence in it. `ended` is told the exit code. */
+/** `hasChain`: whether the program's data includes an audit log. */
 export function declareImport(
   program: Command,
   hasChain: boolean,
   console: Console,
-  ended: (exitCode: number) => void,
+  setExitCode: (exitCode: number) => void,
 ): void {
   const command = program
     .command('import')
@@ -21,6 +21,6 @@ export function declareImport(
     const given = gatherOptions(command, table, console.environment);
     const options = readImportOptions(given, hasChain);
     const { runImport } = await import('./run-import.js');
-    ended(await runImport(options, program.name(), console));
+    setExitCode(await runImport(options, program.name(), console));
   });
 }

@@ -5,21 +5,20 @@ import { UsageError } from '../../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../../command-line/option-table.js';
 import { parsePath } from '../../command-line/option-values.js';
 
-/** Everything that an import needs to know. */
 export interface ImportOptions {
   readonly dataDir: string;
   readonly urlFile: string;
   readonly insecureTls: boolean;
-  /** Whether there may be evidence in it. */
+  /** Whether the data may include an audit log. */
   readonly hasChain: boolean;
   readonly signingKeyFile: string;
   readonly checkpointFile: string;
-  /** Leaves a file in the directory by which a server refuses to start on it. */
+  /** Leaves a marker file that prevents servers from starting on the directory. */
   readonly retire: boolean;
   readonly json: boolean;
 }
 
-/** The table behind help, command line and environment. */
+/** Defines the help text, the flags and the environment variables. */
 export const IMPORT_OPTIONS = [
   {
     name: 'from-data-dir',
@@ -42,7 +41,7 @@ export const IMPORT_OPTIONS = [
   { name: 'json', help: 'Print JSON output' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** What else is needed where there is evidence. */
+/** Additional options for data with an audit log. */
 export const CHAIN_OPTIONS = [
   {
     name: 'signing-key-file',
@@ -60,7 +59,7 @@ type Given = GivenOptions<
   (typeof IMPORT_OPTIONS)[number]['name'] | (typeof CHAIN_OPTIONS)[number]['name']
 >;
 
-/** Reads and checks what was given. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export function readImportOptions(given: Given, hasChain: boolean): ImportOptions {
   const dataDir = readPath(given, 'from-data-dir');
   const urlFile = readPath(given, 'database-url-file');

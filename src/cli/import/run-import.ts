@@ -23,8 +23,8 @@ import type { ImportOptions } from './options.js';
 import { requireWholeChain } from './source-chain.js';
 import { adaptRow } from './stored-names.js';
 
-/** Beside those that every command refuses: nothing was changed, and a person has to decide. */
-const REFUSALS = new Set([
+/** Import-specific errors that exit with `EXIT_REFUSED`. Nothing has been changed. */
+const DATA_PROTECTION_CODES = new Set([
   'data_dir_unusable',
   'chain_invalid',
   'chain_archived',
@@ -35,22 +35,22 @@ const REFUSALS = new Set([
   'database_clock_behind',
 ]);
 
-/** A file that replicas need, and the option that names it there. */
+/** A file that replicas need, and the option that passes it to them. */
 interface CarriedFile {
   readonly file: string;
   readonly option: string;
 }
 
-/** Runs the import and prints what it came to; resolves with the exit code. */
+/** Prints the result, and resolves with the exit code. */
 export async function runImport(
   options: ImportOptions,
   program: string,
   console: Console,
 ): Promise<number> {
-  const tell = (message: string): void => console.err(`${program}: ${message}\n`);
+  const report = (message: string): void => console.err(`${program}: ${message}\n`);
   try {
-    const rows = await importAll(options, tell, console);
-    if (options.retire) tell(await retired(options.dataDir));
+    const rows = await importAll(options, report, console);
+    if (options.retire) report(await retireDirectory(options.dataDir));
     const files = carriedFiles(options);
     const value = JSON.stringify({ ok: true, rows, files });
     console.out(options.json ? `${value}\n` : textOf(rows, files));
@@ -59,14 +59,14 @@ export async function runImport(
     if (!(error instanceof CodedError)) throw error;
     const { code, message } = error;
     if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
-    else tell(`${message} (${code})`);
-    return REFUSALS.has(code) ? EXIT_REFUSED : exitCodeOf(error);
+    else report(`${message} (${code})`);
+    return DATA_PROTECTION_CODES.has(code) ? EXIT_REFUSED : exitCodeOf(error);
   }
 }
 
 async function importAll(
   options: ImportOptions,
-  tell: (message: string) => void,
+  report: (message: string) => void,
   console: Console,
 ): Promise<ImportedRows> {
   const { dataDir, urlFile, insecureTls } = options;
@@ -78,24 +78,27 @@ async function importAll(
   if (options.retire) requireWritable(dataDir);
   await requireImportable(access, source);
   for (const { file, bytes } of source.torn) {
-    tell(
+    report(
       `Skipping the last ${bytes} bytes of ${file}: they belong to a write that was never ` +
         'acknowledged.',
     );
   }
   const isShown = console.isTerminal === true && !options.json;
-  const shown = <T>(doing: string, work: (onProgress?: OnProgress) => Promise<T>): Promise<T> => {
+  const withProgress = <T>(
+    label: string,
+    work: (onProgress?: OnProgress) => Promise<T>,
+  ): Promise<T> => {
     if (!isShown) return work();
-    const line = new ProgressLine(console, doing);
+    const line = new ProgressLine(console, label);
     return work((at) => line.show(at)).finally(() => line.clear());
   };
-  await shown('Verifying: ', (onProgress) => requireWholeChain(source, options, onProgress));
+  await withProgress('Verifying: ', (onProgress) => requireWholeChain(source, options, onProgress));
   const altered = alteredHistories(source.rows(source.newestTimeMs));
   if (altered.length > 0) {
     const message = `The history of ${altered.join(', ')} was altered. Restore a backup.`;
     throw new CodedError('history_invalid', message);
   }
-  return shown('Copying: ', (onProgress) => {
+  return withProgress('Copying: ', (onProgress) => {
     const fit = (row: CopiedRow, epoch: string): CopiedRow => adaptRow(row, source.epoch, epoch);
     return importStore({ ...access, fit, ...(onProgress && { onProgress }) }, source);
   });
@@ -107,8 +110,8 @@ function unusable(message: string, cause?: unknown): CodedError {
   return new CodedError('data_dir_unusable', message, { cause });
 }
 
-/** What to say of it. By now everything is imported, whatever happens. */
-async function retired(dataDir: string): Promise<string> {
+/** Writes the marker and returns a message. The import has succeeded even if this fails. */
+async function retireDirectory(dataDir: string): Promise<string> {
   try {
     return (
       `The data directory is retired: ${await retire(dataDir)} prevents servers from starting ` +

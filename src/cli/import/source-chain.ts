@@ -28,7 +28,7 @@ export async function requireWholeChain(
   if (head.seq < 0) return;
   await requireSigningKey(source, options.signingKeyFile);
   const published = checkpointFile(options.checkpointFile);
-  const chain = new ReadChain(source, await published.read());
+  const chain = new ChainReader(source, await published.read());
   const verified = { pins: {}, endsAtHead: true, head };
   const result = await withWorkers(chain.lines(), verified, onProgress, head.seq + 1);
   requireVerified(result, chain.missing);
@@ -51,17 +51,17 @@ async function requireSigningKey({ head }: StoppedStore, path: string): Promise<
   }
 }
 
-/** The chain as it is read to be verified, with a note of what published checkpoints speak of. */
-class ReadChain {
-  /** The first records that no file has. */
+/** Feeds the log to the verifier, and retains the records that published checkpoints refer to. */
+class ChainReader {
+  /** The first range of records that no segment contains. */
   missing: { readonly from: number; readonly to: number } | undefined;
-  private readonly noted = new Map<number, ChainedRecord | undefined>([[0, undefined]]);
+  private readonly retained = new Map<number, ChainedRecord | undefined>([[0, undefined]]);
 
   constructor(
     private readonly source: StoppedStore,
     published: Awaited<ReturnType<PublishedCheckpoints['read']>>,
   ) {
-    for (const { seq } of published) this.noted.set(seq, undefined);
+    for (const { seq } of published) this.retained.set(seq, undefined);
   }
 
   async *lines(): AsyncGenerator<LineChunk> {
@@ -69,9 +69,9 @@ class ReadChain {
     for (const { texts, firstSeq, isBeginning } of this.source.chain()) {
       if (firstSeq > next) this.missing ??= { from: next, to: firstSeq - 1 };
       next = firstSeq + texts.length;
-      for (const [seq] of this.noted) {
+      for (const [seq] of this.retained) {
         const text = texts[seq - firstSeq];
-        if (text !== undefined) this.noted.set(seq, recordOf(seq, text));
+        if (text !== undefined) this.retained.set(seq, recordOf(seq, text));
       }
       const segment = isBeginning ? { segmentSeq: firstSeq } : {};
       yield { lines: texts, bytesRead: next, isTorn: false, ...segment };
@@ -83,20 +83,20 @@ class ReadChain {
     return Promise.resolve({ ...recordOf(seq, record), hash });
   }
 
-  /** Of one record that was noted; nothing else is asked for. */
+  /** Returns only a retained record, which is all that the checkpoint check requests. */
   page(afterSeq: number): Promise<ChainedRecord[]> {
-    const record = this.noted.get(afterSeq + 1);
+    const record = this.retained.get(afterSeq + 1);
     return Promise.resolve(record === undefined ? [] : [record]);
   }
 }
 
-/** What is no record the verifier finds. */
+/** Tolerates a malformed record, which the verifier reports. */
 function recordOf(seq: number, text: string): ChainedRecord {
   const hash = /"hash":"([0-9a-f]{64})"/.exec(text)?.[1] ?? '';
   return { seq, ref: '', prevHash: '', hash, text };
 }
 
-function requireVerified(result: VerificationResult, missing: ReadChain['missing']): void {
+function requireVerified(result: VerificationResult, missing: ChainReader['missing']): void {
   const { status, finding } = result;
   if (status === 'verified') return;
   const seq = finding?.seq ?? 0;
@@ -115,7 +115,7 @@ function requireVerified(result: VerificationResult, missing: ReadChain['missing
 }
 
 async function requireCheckpoints(
-  chain: ReadChain,
+  chain: ChainReader,
   published: PublishedCheckpoints,
 ): Promise<void> {
   const lost = await rewound(chain, published);

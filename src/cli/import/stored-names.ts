@@ -5,10 +5,10 @@
  */
 import type { CopiedRow, CopiedTable } from '../../storage/copied-rows.js';
 
-/** `epoch`: a field `epoch` in it becomes the database's. */
+/** `epoch`: the row's `epoch` field is replaced with the database's. */
 export type ImportMode = 'as it is' | 'epoch';
 
-/** Streams of the journal; of the others what stands before the first slash of a name. */
+/** The journal is keyed by stream; the other tables by the name up to its first slash. */
 export const STORED_NAMES: Readonly<
   Record<'journal' | 'documents' | 'kv' | 'counters', Readonly<Record<string, ImportMode>>>
 > = {
@@ -30,7 +30,7 @@ export const STORED_NAMES: Readonly<
     'access-request-proposal': 'as it is',
     'access-request-proposal-job': 'as it is',
     approval: 'as it is',
-    // A sink that finds another epoch than the one in its cursor reports a restore.
+    // A sink reports a restore if the storage epoch differs from the one in its cursor.
     'audit-sink': 'epoch',
     'budget-batch': 'as it is',
     'budget-finished': 'as it is',
@@ -53,14 +53,14 @@ export const STORED_NAMES: Readonly<
     'release-proposal': 'as it is',
     'release-proposal-job': 'as it is',
     report: 'as it is',
-    // Told by the replica that leads, under the same ids.
+    // The leader delivers these under the same IDs.
     'request-notice': 'as it is',
     'session-id-token': 'as it is',
     'shadow-job': 'as it is',
     'shadow-last-place': 'as it is',
     'shadow-pair': 'as it is',
     'shadow-place': 'as it is',
-    // Who has led: a part of the history, and no lease.
+    // Leader history, not a live lease.
     term: 'as it is',
     'token-replay': 'as it is',
     verdict: 'as it is',
@@ -68,7 +68,7 @@ export const STORED_NAMES: Readonly<
   kv: {
     'enrollment-token': 'as it is',
     idempotency: 'as it is',
-    // Of a term that is over.
+    // Refers to a term that has ended.
     'lease-step-down': 'as it is',
     'provider-ended': 'as it is',
     'session-use': 'as it is',
@@ -80,24 +80,24 @@ export const STORED_NAMES: Readonly<
   },
 };
 
-/** Under which name a row has to be in `STORED_NAMES`; undefined for tables of one kind of rows. */
+/** The row's key in `STORED_NAMES`; undefined for tables with only one kind of row. */
 export function storedName({ table, values }: CopiedRow): string | undefined {
   return hasNames(table) ? String(values[0]).split('/', 1)[0] : undefined;
 }
 
-/** A row as the database needs it, whose epoch is another than `before`. */
+/** Replaces the old storage's epoch, `before`, with the database's where needed. */
 export function adaptRow(row: CopiedRow, before: string, epoch: string): CopiedRow {
   if (row.table !== 'documents' || row.isGone === true) return row;
   if (STORED_NAMES.documents[storedName(row) ?? ''] !== 'epoch') return row;
   const [kind = '', id = '', version = 1, body = '', expiresAtMs = null] = row.values;
   const fields = JSON.parse(String(body)) as { readonly epoch?: string };
-  // A restore that nobody has noticed yet is reported after the import as it would have been.
+  // A different epoch marks an undetected restore, which must still be reported after the import.
   if (fields.epoch !== before) return row;
   const moved = JSON.stringify({ ...fields, epoch });
   return { ...row, values: [kind, id, version, moved, expiresAtMs] };
 }
 
-/** Whether the rows of the table are of several kinds. */
+/** Whether the table holds several kinds of rows. */
 export function hasNames(table: CopiedTable): table is keyof typeof STORED_NAMES {
   return table in STORED_NAMES;
 }
