@@ -30,6 +30,8 @@ export class ReconnectPause {
     const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: PAUSE_MAX_MS };
     const ownMs = backoffMs(this.failures, bounds) * jitter;
     if (failure.serverAskedMs === undefined) return ownMs;
-    return Math.max(0, Math.min(SERVER_DELAY_MAX_MS, failure.serverAskedMs)) + PAUSE_MIN_MS * jitter;
+    return (
+      Math.max(0, Math.min(SERVER_DELAY_MAX_MS, failure.serverAskedMs)) + PAUSE_MIN_MS * jitter
+    );
   }
 }

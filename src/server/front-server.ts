@@ -71,7 +71,10 @@ export type ThreadSnapshot = FrontSnapshot & {
 };
 
 /** A `ForwardAuth` for any credential type. */
-type AnyForwardAuth = Pick<ForwardAuth<never, never>, 'register' | 'start' | 'stop' | 'hear'>;
+type AnyForwardAuth = Pick<
+  ForwardAuth<never, never>,
+  'register' | 'start' | 'stop' | 'onBroadcast'
+>;
 
 type State = 'new' | 'listening' | 'not-accepting' | 'closed';
 
@@ -248,7 +251,7 @@ export class FrontServer {
   hear(actor: string, message: unknown): void {
     const forwardAuth = this.forwardAuths.get(actor);
     if (forwardAuth === undefined) this.push.hear(actor, message);
-    else forwardAuth.hear(message as ForgetCredentials);
+    else forwardAuth.onBroadcast(message as ForgetCredentials);
   }
 
   /** Includes WebSocket connections. */

@@ -222,7 +222,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     .description(spec.description)
     .copyInheritedSettings(parent);
   declareOptions(command, spec.options ?? []);
-  declareOptions(command, commonOptionsFor(spec));
+  declareOptions(command, globalOptionsFor(spec));
   // Otherwise a mistyped subcommand is reported as an excess argument of the default one.
   if (spec.isDefault === true) command.allowExcessArguments();
   command.action(async () => {
@@ -301,7 +301,7 @@ function outputTo(console: Console, isJson: boolean): Output {
 }
 
 /** `COMMON_OPTIONS` with this command's help for --token-file. */
-function commonOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
+function globalOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
   if (tokenHelp === undefined) return COMMON_OPTIONS;
   return COMMON_OPTIONS.map((option) =>
     option.name === 'token-file' ? { ...option, help: tokenHelp } : option,

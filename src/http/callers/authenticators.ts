@@ -18,11 +18,10 @@ export interface Authenticated<Caller extends RouteCaller = RouteCaller> {
 /** The caller, or a lookup that the pipeline runs once the request has passed validation. */
 export type Authentication = RouteCaller | (() => Promise<Authenticated>);
 
-/** Authenticates one kind of caller. */
 export interface BearerAuthenticator {
   /** Undefined for a credential of another kind; throws for an invalid one of this kind. */
   authenticate(credential: string, route: Route): Authentication | undefined;
-  /** Sees a handler's error, and returns the error to respond with. */
+  /** Maps a handler's error to the error to respond with. */
   handlerFailed?(caller: RouteCaller, error: unknown): unknown;
 }
 

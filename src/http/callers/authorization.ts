@@ -7,25 +7,22 @@ import { digestOf } from '../../credentials/secrets.js';
 const BEARER = /^bearer +(\S+)$/i;
 const BEARER_ALONE = /^bearer *$/i;
 
-/**
- * The credential in an `Authorization` header: undefined when there is none, '' when there is one
- * that is not a bearer's.
- */
+/** Returns undefined if there is no credential, and '' if it is not a well-formed bearer token. */
 export function bearerCredential(header: string): string | undefined {
   if (header === '' || BEARER_ALONE.test(header)) return undefined;
   return BEARER.exec(header)?.[1] ?? '';
 }
 
-/** A token that admits an administrator; the name is the actor in evidence. */
+/** `name` identifies the caller in audit records. */
 export interface AdminToken {
   readonly name: string;
-  /** All that the token may do. Default: everything. */
+  /** Default: `admin`. */
   readonly role?: Role;
-  /** As `digestOf` makes it: the token itself is kept nowhere. */
+  /** From `digestOf`. The token itself is never stored. */
   readonly digest: string;
 }
 
-/** The administrators of the moment; replaced whole when the token file changes. */
+/** The current tokens. Replaced as a whole when the token file changes. */
 export class AdminTokens {
   private readonly tokens: readonly { token: AdminToken; digest: Buffer }[];
 
@@ -36,7 +33,7 @@ export class AdminTokens {
     }));
   }
 
-  /** Whose a token is. Looks at every token, so that time says nothing about them. */
+  /** Compares with every token in constant time, so that timing reveals nothing. */
   of(credential: string): AdminToken | undefined {
     const digest = Buffer.from(digestOf(credential), 'base64url');
     let found: AdminToken | undefined;

@@ -22,7 +22,6 @@ export type CallerKind =
   | 'token-in-body'
   | 'websocket-gateway';
 
-/** Whether the kind names a role. */
 export function isRole(kind: CallerKind): kind is Role {
   return (ROLES as readonly string[]).includes(kind);
 }
@@ -43,7 +42,6 @@ export function requireRole(roles: readonly Role[], role: Role | undefined): voi
   if (role !== undefined && !mayActAs(roles, role)) throw roleMissing(role);
 }
 
-/** The error for a caller who lacks `role`. */
 export function roleMissing(role: Role): HttpProblem {
   return new HttpProblem(httpProblems.role_missing, {
     detail: `This operation requires the role ${role}.`,

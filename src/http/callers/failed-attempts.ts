@@ -11,23 +11,22 @@ import { httpProblems, problemOfCode } from '../problems/problems.js';
 import { addressCounted } from '../request/client-address.js';
 import { FAILURE_CLASSES, type FailedAttempt, type FailureClass } from './failure-classes.js';
 
-/** Who counts failed attempts: answers with a failure when an address has had too many. */
+/** Counts failed attempts, and responds with a failure once an address exceeds its limit. */
 export interface FailureCounter {
   failed(attempt: FailedAttempt, sink: AnswerSink): void;
 }
 
-/** A problem that is about to be answered. */
+/** An error response that is about to be sent. */
 export interface ProblemResponse {
   readonly problem: Problem;
   readonly extras: ProblemExtras;
-  /** See `Failure.about`. */
+  /** The user or object that the error concerns, for the log. */
   readonly about?: string;
 }
 
 /**
- * The class that a problem counts under; undefined when it is no failed attempt: a missing
- * credential is no guess, and whoever gets a 403 has shown one that is real. `error` is what the
- * problem was made of.
+ * Undefined if the problem is not a failed attempt: a missing credential is not a guess, and a 403
+ * implies a valid one. `error` is the exception that caused the problem.
  */
 export function failureClassOf(problem: Problem, error?: unknown): FailureClass | undefined {
   if (error instanceof TokenUnknown) return error.failureClass;
@@ -45,24 +44,23 @@ export class TokenUnknown extends HttpProblem {
 }
 
 /**
- * Counts the failure and calls `answer` once, in a later turn, with what to answer instead: the
- * refusal itself, `too_many_failures`, or why the limiter could not be asked. The last is a 503
- * where nobody knows whether the address may still guess.
+ * Counts the failure, then calls `respond` once, asynchronously, with the original error,
+ * `too_many_failures`, or a 503 if the limiter is unavailable, so that guessing fails closed.
  */
 export function countFailure(
   counter: FailureCounter,
   failureClass: FailureClass,
   client: string,
-  refusal: ProblemResponse,
-  answer: (refusal: ProblemResponse) => void,
+  response: ProblemResponse,
+  respond: (response: ProblemResponse) => void,
 ): void {
   const attempt = { class: failureClass, address: addressCounted(client) };
   counter.failed(attempt, {
     answered: (counted) => {
-      if (!isFailure(counted)) return answer(refusal);
+      if (!isFailure(counted)) return respond(response);
       const { retryAfterSeconds } = counted;
       const extras = retryAfterSeconds === undefined ? {} : { retryAfterSeconds };
-      answer({ problem: problemOfCode(counted.failure), extras });
+      respond({ problem: problemOfCode(counted.failure), extras });
     },
   });
 }

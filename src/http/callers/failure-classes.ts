@@ -1,8 +1,8 @@
 /** The classes under which the rate limiter counts invalid credentials. */
 
 /**
- * What a failed attempt was at. Each class has a budget of its own, so that a script with an old
- * device credential does not lock its administrator out of finding that out.
+ * Each class has its own limit, so that a script with an old device credential cannot lock out the
+ * administrator who is investigating it.
  */
 export const FAILURE_CLASSES = [
   'device',
@@ -17,9 +17,9 @@ export const FAILURE_CLASSES = [
 ] as const;
 export type FailureClass = (typeof FAILURE_CLASSES)[number];
 
-/** A credential that was judged and is not valid; never one that is missing, nor a 403. */
+/** A credential that was checked and is invalid. Missing credentials and 403s do not count. */
 export interface FailedAttempt {
   readonly class: FailureClass;
-  /** IPv4, or the /64 of an IPv6 address: whatever one host is likely to control. */
+  /** An IPv4 address, or the /64 of an IPv6 address, which one host usually controls. */
   readonly address: string;
 }

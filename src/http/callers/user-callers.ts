@@ -15,22 +15,21 @@ import type { Route, UserCaller } from '../routes/route.js';
 import type { Authenticated } from './authenticators.js';
 import { isRole, requireRole } from './caller-kinds.js';
 
-/** The session's cookie, which no page of a neighbouring host can set. */
+/** The `__Host-` prefix prevents sibling hosts from setting the cookie. */
 export const SESSION_COOKIE = '__Host-halo_session';
-/** Where the public URL is http on loopback, since browsers want https for the other one. */
+/** For an http public URL on loopback, because browsers require https for `__Host-` cookies. */
 export const SESSION_COOKIE_ON_LOOPBACK = 'halo_session';
 
-/** Who knows sessions. */
 export interface SessionAuthenticator {
-  /** Answers with what `personIn` reads, or with why the secret lets nobody in. */
+  /** Responds with the packed session that `personIn` parses, or with a failure. */
   ask(secretDigest: string, sink: AnswerSink, isBackground: boolean): void;
-  /** Undefined for a secret that says who somebody is and lets nobody act here. */
+  /** Undefined for a secret that identifies a user but does not authorize API calls. */
   personIn(answer: string): UserCaller | undefined;
-  /** What a cookie is refused with that cannot be a session's. */
+  /** The error for a cookie that is not a valid session. */
   readonly sessionOver: Problem;
 }
 
-/** Of one front thread. */
+/** One per HTTP thread. */
 export class UserCallers {
   private readonly names: readonly string[];
 
@@ -44,8 +43,8 @@ export class UserCallers {
   }
 
   /**
-   * The digest of the session's secret that a request without `Authorization` has; undefined: it
-   * has none. Throws `cross_site_request`, and what `sessionOver` says.
+   * The digest of the session cookie's secret, or undefined if there is no cookie. Throws
+   * `cross_site_request`, or `sessionOver` for a malformed secret.
    */
   secretOf(exchange: Exchange, route: Route): string | undefined {
     const cookies = cookiesIn(exchange.headers);
@@ -61,13 +60,13 @@ export class UserCallers {
         ? route.writes && isForeignGet(sent, exchange.header('referer'), this.publicOrigin)
         : !isSameOrigin(sent, this.publicOrigin);
     if (isCrossSite) throw new HttpProblem(httpProblems.cross_site_request);
-    if (!isWellFormedSecret(secret, 'session')) throw this.over();
+    if (!isWellFormedSecret(secret, 'session')) throw this.sessionEnded();
     return digestOf(secret);
   }
 
   /**
-   * Rejects with why nobody may go on with this session, be it for want of the role. How old that
-   * knowledge is counts here and not when the answer leaves: what was done by then is done.
+   * Rejects if the session is invalid or lacks the route's role. Freshness is checked here, not
+   * when the response is sent, because by then the handler's work cannot be undone.
    */
   async of(secretDigest: string, route: Route, isBackground = false): Promise<UserCaller> {
     const { caller, freshSinceMs } = await this.lookUp(secretDigest, isBackground);
@@ -82,7 +81,7 @@ export class UserCallers {
         answered: (answer, freshSinceMs) => {
           if (isFailure(answer)) return reject(toError(answer));
           const caller = this.authenticator.personIn(answer as string);
-          if (caller === undefined) reject(this.over());
+          if (caller === undefined) reject(this.sessionEnded());
           else resolve({ caller, freshSinceMs });
         },
       };
@@ -90,14 +89,14 @@ export class UserCallers {
     });
   }
 
-  private over(): HttpProblem {
+  private sessionEnded(): HttpProblem {
     const { sessionOver } = this.authenticator;
     const { detail } = sessionOver;
     return new HttpProblem(sessionOver, detail === undefined ? {} : { detail });
   }
 }
 
-/** Which cookies count, the surest first. With TLS a neighbour could set the plain one. */
+/** The accepted cookies, most secure first. With TLS, a sibling host could set the plain one. */
 function sessionCookies(publicOrigin: string | undefined): readonly string[] {
   const isSecure = publicOrigin?.startsWith('https:') === true;
   return isSecure ? [SESSION_COOKIE] : [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK];

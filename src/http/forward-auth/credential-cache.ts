@@ -26,36 +26,37 @@ import { isStale } from '../../runtime/streams/freshness.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { SharedRevision } from '../../storage/store.js';
 
-/** With what the actors add to it, the time when somebody was last there is exact to a minute. */
+/** Together with the actors' own delay, this keeps last-seen times accurate to a minute. */
 export const CACHED_MAX_MS = 24_000;
-/** In each of two generations: some 30 MB. Whoever is beyond that is looked up by the actor. */
+/** Entries in each of the two generations: about 30 MB. Further credentials are not cached. */
 const GENERATION_MAX = 32_768;
-/** Characters that were packed, for people in hundreds of groups; answers take four times it. */
+/**
+ * Packed characters per generation, for users in hundreds of groups. Responses take 4 times that.
+ */
 const GENERATION_LENGTH_MAX = 8_000_000;
 
-/** An actor that lets somebody in. */
 export interface AuthenticatingActor {
-  /** Answers what `packAuthentication` makes, or a failure. */
+  /** Responds with the output of `packAuthentication`, or a failure. */
   authenticate(digest: string, sink: AnswerSink): void;
-  /** Answers `StillAllowed`. */
+  /** Responds with `StillAllowed`. */
   stillAllowed(nothing: undefined, sink: AnswerSink): void;
 }
 
-/** One request to be let in, while the actor is asked. */
+/** A request that is waiting for the actor. */
 export interface PendingAuthentication extends AnswerSink {
-  /** Of its credential. */
+  /** The credential's digest. */
   readonly digest: string;
   /** On the monotonic clock. */
   readonly startedMs: number;
-  /** What `has` said of it: then only what is remembered is asked about. */
+  /** If true, the actor is only asked to confirm that the cache is current. */
   isCached: boolean;
 }
 
-/** One for each front thread. `Answer` is what it would have to make anew for each request. */
+/** `Answer` is the prebuilt response for a credential. */
 export class CredentialCache<Answer> {
   private view = '';
   private revision: SharedRevision | undefined;
-  /** On the monotonic clock: from half of the lease on the actor is asked for the next one. */
+  /** On the monotonic clock. The read lease is renewed once half of it has passed. */
   private renewFromMs = 0;
   private leasedUntilMs = 0;
   private isRenewing = false;
@@ -63,19 +64,19 @@ export class CredentialCache<Answer> {
   private old = new Map<string, Answer>();
   private youngLength = 0;
 
-  /** `make` makes an answer of what the actor packed. */
+  /** `build` turns the actor's packed result into a response. */
   constructor(
     private readonly actor: AuthenticatingActor,
-    private readonly make: (packed: string) => Answer,
+    private readonly build: (packed: string) => Answer,
     private readonly clock: Clock,
   ) {}
 
-  /** Whether they were let in a moment ago: then it costs little to ask. */
+  /** Whether the credential is cached, which makes it cheap to confirm. */
   has(digest: string): boolean {
     return this.find(digest) !== undefined;
   }
 
-  /** The answer where it is known to be right at this moment, without asking anybody. */
+  /** The cached response, if it is certain to be current without calling the actor. */
   now(digest: string): Answer | undefined {
     const { revision } = this;
     if (revision === undefined) return this.isLeased() ? this.find(digest) : undefined;
@@ -91,7 +92,7 @@ export class CredentialCache<Answer> {
     return true;
   }
 
-  /** In time, so that nobody has to wait for it. */
+  /** Renews the read lease before it expires, so that no request waits for it. */
   private renew(): void {
     this.isRenewing = true;
     this.actor.stillAllowed(undefined, {
@@ -102,16 +103,15 @@ export class CredentialCache<Answer> {
     });
   }
 
-  /** Asks the actor, which answers the sink; what it answers is for `allowedBy`. */
+  /** Calls the actor with `pending` as the sink. Pass a successful result to `allowedBy`. */
   ask(pending: PendingAuthentication): void {
     if (pending.isCached) this.actor.stillAllowed(undefined, pending);
     else this.actor.authenticate(pending.digest, pending);
   }
 
   /**
-   * What the actor's answer, which is no failure, means for whoever asked, to be called when it
-   * arrives. Undefined when what was remembered does not hold any more: the actor was asked again,
-   * unless so much time has passed that a second deadline would be too late.
+   * Call this as soon as a successful result arrives. If the cached entry is no longer valid, it
+   * calls the actor again and returns undefined, or returns 'stale' if it is too late to retry.
    */
   allowedBy(
     pending: PendingAuthentication,
@@ -121,8 +121,8 @@ export class CredentialCache<Answer> {
   ): Answer | 'stale' | undefined {
     const { digest } = pending;
     const allowed = pending.isCached
-      ? this.still(digest, answer as StillAllowed, freshSinceMs)
-      : this.made(digest, answer as string);
+      ? this.confirmCached(digest, answer as StillAllowed, freshSinceMs)
+      : this.buildAndCache(digest, answer as string);
     if (isStale(freshSinceMs, nowMs)) return 'stale';
     if (allowed !== undefined) return allowed;
     if (isStale(pending.startedMs, nowMs)) return 'stale';
@@ -131,23 +131,28 @@ export class CredentialCache<Answer> {
     return undefined;
   }
 
-  private still(digest: string, word: StillAllowed, freshSinceMs: number): Answer | undefined {
-    return this.confirm(word, freshSinceMs) ? this.find(digest) : undefined;
+  private confirmCached(
+    digest: string,
+    confirmation: StillAllowed,
+    freshSinceMs: number,
+  ): Answer | undefined {
+    return this.confirm(confirmation, freshSinceMs) ? this.find(digest) : undefined;
   }
 
-  private made(digest: string, packed: string): Answer {
-    const made = this.make(packed);
-    const hasRoom = this.young.size < GENERATION_MAX && this.youngLength < GENERATION_LENGTH_MAX;
-    if (isCacheable(packed) && hasRoom) {
-      this.young.set(digest, made);
+  private buildAndCache(digest: string, packed: string): Answer {
+    const answer = this.build(packed);
+    const hasCapacity =
+      this.young.size < GENERATION_MAX && this.youngLength < GENERATION_LENGTH_MAX;
+    if (isCacheable(packed) && hasCapacity) {
+      this.young.set(digest, answer);
       this.youngLength += packed.length;
     }
-    return made;
+    return answer;
   }
 
-  /** News of the actor, in order with its answers. */
+  /** Applies the actor's eviction broadcast, which arrives in order with its responses. */
   hear({ credentials }: ForgetCredentials): void {
-    if (credentials === 'all') this.forgetAll();
+    if (credentials === 'all') this.clear();
     else {
       for (const digest of credentials) {
         this.young.delete(digest);
@@ -156,7 +161,7 @@ export class CredentialCache<Answer> {
     }
   }
 
-  /** To be called every half of `CACHED_MAX_MS`. */
+  /** Rotates the generations. Call this every `CACHED_MAX_MS / 2`. */
   age(): void {
     this.old = this.young;
     this.young = new Map();
@@ -167,10 +172,10 @@ export class CredentialCache<Answer> {
     return this.young.get(digest) ?? this.old.get(digest);
   }
 
-  /** Whether what is remembered now is right as of the actor's answer. */
+  /** Whether the cache is valid as of the actor's response. Clears it if the view has changed. */
   private confirm({ view, revision, leaseMs }: StillAllowed, freshSinceMs: number): boolean {
     if (view !== this.view) {
-      this.forgetAll();
+      this.clear();
       this.view = view;
       return false;
     }
@@ -180,7 +185,7 @@ export class CredentialCache<Answer> {
     return true;
   }
 
-  private forgetAll(): void {
+  private clear(): void {
     this.young.clear();
     this.youngLength = 0;
     this.old.clear();

@@ -1,40 +1,42 @@
-/** What a stream supplies to forward authentication: how to read and answer its credentials. */
+/** The hooks with which an actor module reads credentials and builds forward-auth responses. */
 import type { Problem } from '../../runtime/problem.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest } from '../front/front-library.js';
 import type { Allowed } from './response.js';
 
-/** Whose credentials were good a moment ago. */
+/** The credentials that are currently cached. */
 export interface KnownCredentials {
   has(digest: string): boolean;
 }
 
 /**
- * `Asked` is what the stream needs of a request that is not answered within its own handler. What
- * has no `asked` among its parameters is called within that handler, and reads `noted`.
+ * `Asked` holds the request data that is needed after the request's handler has returned. Methods
+ * without an `asked` parameter run inside that handler, and read `noted`.
  */
 export interface Credentials<Answer extends Allowed, Asked> {
-  /** Served for any method; a path that ends in `/*` has all below it. */
+  /** Served for any method. A trailing `/*` matches all subpaths. */
   readonly paths: readonly string[];
 
-  /** Of the credential to ask about first; '' when there is none that could be good. */
+  /** The digest of the first credential to check; '' if the request has no plausible one. */
   digest(req: HttpRequest, known: KnownCredentials): string;
 
-  /** Called after `digest`. */
+  /** Captures the request data for later use. Called after `digest`. */
   asked(method: string, req: HttpRequest): Asked;
 
-  /** Why a request is refused without asking anybody: `digest` was ''. */
+  /** The error for a request whose `digest` was ''. */
   refusal(): ProblemResponse;
 
-  /** Makes the answer of what the actor packed. */
+  /** Builds the response from the actor's packed result. */
   allowed(packed: string): Answer;
 
-  /** What is answered when the actor refuses, or the digest that is to be asked about next. */
+  /** After the actor denies a credential, returns the error to send or the next digest to try. */
   afterDenial(asked: Asked, refusal: ProblemResponse): ProblemResponse | string;
 
-  /** Why somebody who was let in may not go on; without `asked`: in this handler's request. */
+  /**
+   * Denies an authenticated caller. Without `asked`, it evaluates the current handler's request.
+   */
   objection?(allowed: Answer, asked?: Asked): ProblemResponse | undefined;
 
-  /** Where a refused client is sent instead. */
+  /** A URL to redirect to instead of sending the error. */
   elsewhere?(asked: Asked, problem: Problem): string | undefined;
 }

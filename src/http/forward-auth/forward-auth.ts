@@ -37,7 +37,7 @@ import { redirection, rejection } from './rejection.js';
 import { noted, readHeaders } from './request.js';
 import { type Allowed, corkAllowed, writeAllowed } from './response.js';
 
-/** What is the same for every request with one path and one method. */
+/** Data shared by all requests with the same path and method. */
 interface Endpoint {
   readonly template: string;
   readonly method: string;
@@ -47,9 +47,9 @@ interface Endpoint {
   readonly durationMs: Histogram;
 }
 
-/** One request between its arrival and its answer. */
+/** A request that is waiting for its response. */
 class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
-  /** Answered, or the client went away: nothing may be written any more. */
+  /** The response was sent or the client disconnected, so nothing more may be written. */
   over = false;
   isCached = false;
   readonly accept = noted.accept;
@@ -65,7 +65,7 @@ class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
     readonly traceparent: string,
     readonly forwarded: string,
     readonly xForwardedFor: string,
-    /** Undefined: the request has no body. */
+    /** Undefined if the request has no body. */
     readonly incoming: IncomingBody | undefined,
   ) {}
 
@@ -74,14 +74,14 @@ class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
   }
 }
 
-/** What the doors of one front server share. */
+/** State shared by the forward-auth routes of one HTTP thread. */
 export interface ForwardAuthHost {
   readonly exchanges: ExchangeHost;
   readonly failures: FailureCounter;
   readonly clock: CachedClock;
 }
 
-/** One of a front server's; holds no state beyond the requests in flight and what is remembered. */
+/** Serves one kind of credential. Its only state is the cache and the requests in flight. */
 export class ForwardAuth<Answer extends Allowed, Asked> {
   private readonly cache: CredentialCache<Answer>;
   private readonly host: ExchangeHost;
@@ -97,11 +97,11 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     this.host = exchanges;
     this.failures = failures;
     this.clock = clock;
-    const make = (packed: string): Answer => credentials.allowed(packed);
-    this.cache = new CredentialCache(actor, make, exchanges.clock);
+    const build = (packed: string): Answer => credentials.allowed(packed);
+    this.cache = new CredentialCache(actor, build, exchanges.clock);
   }
 
-  /** Begins to forget what is old. */
+  /** Starts expiring cache entries. */
   start(): void {
     const { clock } = this.host;
     this.agingTimer = repeat(clock, CACHED_MAX_MS / 2, () => this.cache.age());
@@ -112,12 +112,12 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     this.agingTimer?.cancel();
   }
 
-  /** News of the actor, in order with its answers. */
-  hear(broadcast: ForgetCredentials): void {
+  /** Handles the actor's broadcast, which arrives in order with its responses. */
+  onBroadcast(broadcast: ForgetCredentials): void {
     this.cache.hear(broadcast);
   }
 
-  /** Registers a handler for each method, which then need not be asked for. */
+  /** Registers one handler per method, which saves a native call to read the method. */
   register(app: TemplatedApp): void {
     for (const path of this.credentials.paths) {
       app.get(path, this.handler(path, 'GET'));
@@ -141,10 +141,10 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
       shed: metrics.counter(template, method, 503),
       durationMs: metrics.duration(template),
     };
-    return (res, req) => this.ask(endpoint, res, req);
+    return (res, req) => this.handleRequest(endpoint, res, req);
   }
 
-  private ask(endpoint: Endpoint, res: HttpResponse, req: HttpRequest): void {
+  private handleRequest(endpoint: Endpoint, res: HttpResponse, req: HttpRequest): void {
     try {
       const { credentials, cache } = this;
       readHeaders(req);
@@ -154,7 +154,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
         this.allowNow(endpoint, res, known);
         return;
       }
-      // Requests with a body are too rare to have a short way of their own.
+      // Requests with a body are too rare to need the fast rejection path.
       const isCached = cache.has(digest);
       if (!isCached && !this.host.shedding.take(1) && !endpoint.head && !noted.hasBody) {
         endpoint.shed.count += 1;
@@ -177,12 +177,12 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
       res.onAborted(() => this.abort(pending));
       this.host.metrics.inFlight += 1;
       if (noted.lengths > 1) {
-        // Whoever is in front may see the next request begin elsewhere (RFC 9112 §6.3).
+        // A proxy may disagree about where the next request starts (RFC 9112 §6.3).
         res.close();
       } else if (known !== undefined) {
         this.allow(pending, known);
       } else if (digest === '') {
-        this.refuse(pending, credentials.refusal());
+        this.deny(pending, credentials.refusal());
       } else {
         pending.isCached = isCached;
         cache.ask(pending);
@@ -192,24 +192,24 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  /** What the actor says, in whatever turn it says it. */
+  /** Handles the actor's response. */
   answer(pending: Pending<Answer, Asked>, answer: unknown, freshSinceMs: number): void {
     if (pending.over) return;
     try {
       if (isFailure(answer) || (!pending.isCached && typeof answer !== 'string')) {
-        this.refusedByActor(pending, isFailure(answer) ? answer : { failure: 'internal_error' });
+        this.onActorDenial(pending, isFailure(answer) ? answer : { failure: 'internal_error' });
         return;
       }
       const nowMs = this.clock.preciselyMs();
       const allowed = this.cache.allowedBy(pending, answer, freshSinceMs, nowMs);
-      if (allowed === 'stale') this.refuse(pending, STALE);
+      if (allowed === 'stale') this.deny(pending, STALE);
       else if (allowed !== undefined) this.allow(pending, allowed);
     } catch (error) {
       this.fault(pending.res, error);
     }
   }
 
-  private refusedByActor(pending: Pending<Answer, Asked>, failure: Failure): void {
+  private onActorDenial(pending: Pending<Answer, Asked>, failure: Failure): void {
     const { retryAfterSeconds, about } = failure;
     const next = this.credentials.afterDenial(pending.asked, {
       problem: problemFor(failure.failure, this.host.catalog),
@@ -217,10 +217,10 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
       extras: retryAfterSeconds === undefined ? {} : { retryAfterSeconds },
     });
     if (typeof next !== 'string') {
-      this.refuse(pending, next);
+      this.deny(pending, next);
     } else if (isStale(pending.startedMs, this.clock.nowMs())) {
-      // A second deadline would be too late.
-      this.refuse(pending, STALE);
+      // Too late to try another credential.
+      this.deny(pending, STALE);
     } else {
       pending.digest = next;
       pending.isCached = this.cache.has(next);
@@ -228,13 +228,13 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  /** Whether nothing about the request wants more than the short way. */
+  /** Whether the request qualifies for the fast path. */
   private mayRespondNow(): boolean {
     const { logAllowed, draining } = this.host;
     return noted.lengths <= 1 && !noted.hasBody && !logAllowed && !draining;
   }
 
-  /** Within the request's own handler, where the library has corked the response. */
+  /** Must run inside the request's handler, where the library has corked the response. */
   private allowNow(endpoint: Endpoint, res: HttpResponse, allowed: Answer): void {
     const headers = allowed.headers + this.host.requestIds.for(noted.requestId);
     writeAllowed(res, headers, allowed.body, endpoint.head, false);
@@ -245,12 +245,12 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   private allow(pending: Pending<Answer, Asked>, allowed: Answer): void {
     const objection = this.credentials.objection?.(allowed, pending.asked);
     if (objection !== undefined) {
-      this.refuse(pending, objection);
+      this.deny(pending, objection);
       return;
     }
     const { endpoint, res, incoming } = pending;
     const requestId = this.requestIdOf(pending);
-    // The address is gone once the answer is written.
+    // The client address is unavailable once the response is written.
     const fields = this.host.logAllowed ? this.logFields(pending, 200, requestId) : undefined;
     this.settle(pending);
     const { body } = allowed;
@@ -266,13 +266,13 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     if (fields !== undefined) this.host.log.debug(fields, 'Request authenticated.');
   }
 
-  private refuse(pending: Pending<Answer, Asked>, refusal: ProblemResponse): void {
-    const failureClass = failureClassOf(refusal.problem);
+  private deny(pending: Pending<Answer, Asked>, denial: ProblemResponse): void {
+    const failureClass = failureClassOf(denial.problem);
     if (failureClass === undefined) {
-      this.writeDenial(pending, refusal);
+      this.writeDenial(pending, denial);
       return;
     }
-    countFailure(this.failures, failureClass, this.clientOf(pending), refusal, (counted) => {
+    countFailure(this.failures, failureClass, this.clientOf(pending), denial, (counted) => {
       if (pending.over) return;
       try {
         this.writeDenial(pending, counted);
@@ -282,20 +282,20 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     });
   }
 
-  private writeDenial(pending: Pending<Answer, Asked>, refusal: ProblemResponse): void {
-    const { code } = refusal.problem;
+  private writeDenial(pending: Pending<Answer, Asked>, denial: ProblemResponse): void {
+    const { code } = denial.problem;
     const { endpoint, res, incoming, asked } = pending;
     const requestId = this.requestIdOf(pending);
-    const location = this.credentials.elsewhere?.(asked, refusal.problem);
+    const location = this.credentials.elsewhere?.(asked, denial.problem);
     const response = {
       ...(location === undefined
-        ? rejection(refusal, requestId, pending.accept)
+        ? rejection(denial, requestId, pending.accept)
         : redirection(location, requestId)),
       head: endpoint.head,
       close: this.host.draining,
     };
     const { status } = response;
-    const fields = { ...this.logFields(pending, status, requestId), code, ...aboutOf(refusal) };
+    const fields = { ...this.logFields(pending, status, requestId), code, ...aboutOf(denial) };
     this.settle(pending);
     writeAnswer(res, incoming, response, () => undefined);
     const { metrics, log } = this.host;
@@ -317,14 +317,14 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     this.host.metrics.inFlight -= 1;
   }
 
-  /** A bug: the log has it, and the connection is closed, since nothing sure can be said. */
+  /** Logs a bug and closes the connection, because the state of the response is unknown. */
   private fault(res: HttpResponse, error: unknown): void {
     this.host.log.error({ error: describe(error) }, 'Unexpected error in forward authentication.');
     this.host.metrics.failed(httpProblems.internal_error.code);
     try {
       res.close();
     } catch {
-      // It was closed or answered before.
+      // The response had already ended.
     }
   }
 
@@ -353,7 +353,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     };
   }
 
-  /** Only while nothing is answered: after that the library no longer knows the address. */
+  /** Call this before responding. Afterward the library no longer has the address. */
   private clientOf({ res, forwarded, xForwardedFor }: Pending<Answer, Asked>): string {
     return this.host.addresses.of(res.getRemoteAddress(), { forwarded, xForwardedFor });
   }
@@ -361,7 +361,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
 const STALE: ProblemResponse = { problem: httpProblems.stale, extras: {} };
 
-/** For the log: whom it concerns, where that is known. */
+/** The log field for the user or object that the error concerns. */
 function aboutOf({ about }: ProblemResponse): { readonly about?: string } {
   return about === undefined ? {} : { about };
 }

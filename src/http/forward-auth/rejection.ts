@@ -22,7 +22,7 @@ export function rejection(
   return { status: details.status, headers, body: page?.text ?? JSON.stringify(details) };
 }
 
-/** Sends the browser to the sign-in. */
+/** Redirects the browser to the sign-in page. */
 export function redirection(location: string, requestId: string): Written {
   const headers = { location, 'cache-control': 'no-store', 'x-request-id': requestId };
   return { status: 302, headers: headerText(headers), body: '' };

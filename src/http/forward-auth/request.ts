@@ -2,11 +2,11 @@
 import type { HttpRequest } from '../front/front-library.js';
 import { announcesBody } from '../request/incoming-body.js';
 
-/** What the request says whose handler runs; filled by `readHeaders`, and gone afterwards. */
+/** The current request's headers, filled by `readHeaders`. Valid only until its handler returns. */
 export const noted = {
   authorization: '',
   authorizations: 0,
-  /** HTTP/2 clients may send several (RFC 9113 §8.2.3): joined as one would have them. */
+  /** HTTP/2 clients may send several (RFC 9113 §8.2.3). They are joined into one. */
   cookie: '',
   accept: '',
   lengths: 0,
@@ -17,7 +17,7 @@ export const noted = {
   xForwardedFor: '',
 };
 
-/** One pass costs less than three look-ups, and shows an `Authorization` that came twice. */
+/** One pass costs less than three lookups, and detects a repeated `Authorization`. */
 function noteHeader(name: string, value: string): void {
   switch (name.length) {
     case 13:
@@ -54,12 +54,11 @@ function noteHeader(name: string, value: string): void {
   }
 }
 
-/** Several headers of a name are one list. Without a comma at its end: an empty hop ends it. */
+/** Joins repeated headers into one list, without an empty element that would count as a hop. */
 function joined(before: string, separator: string, value: string): string {
   return before === '' ? value : before + separator + value;
 }
 
-/** Reads them into `noted`. */
 export function readHeaders(req: HttpRequest): void {
   noted.authorization = '';
   noted.authorizations = 0;

@@ -2,28 +2,28 @@
 
 import type { HttpResponse } from '../front/front-library.js';
 
-/** What lets somebody in, but for the id of the request. */
+/** A prebuilt success response, complete except for the request ID. */
 export interface Allowed {
-  /** The value of the first header and all that follow, up to the value of the last. */
+  /** The header text, from the value of the first header up to the value of `x-request-id`. */
   readonly headers: string;
   readonly body: string;
 }
 
 const FIRST_HEADER = 'content-type';
 
-/** `named` says who it is: headers whose values are visible ASCII. `body` is JSON. */
-export function allowedAnswer(named: Readonly<Record<string, string>>, body: string): Allowed {
-  const lines = Object.entries(named).map(([name, value]) => `\r\n${name}: ${value}`);
+/** `identity` holds the headers that name the caller, in visible ASCII. `body` is JSON. */
+export function allowedAnswer(identity: Readonly<Record<string, string>>, body: string): Allowed {
+  const lines = Object.entries(identity).map(([name, value]) => `\r\n${name}: ${value}`);
   return {
     headers: `application/json${lines.join('')}\r\ncache-control: no-store\r\nx-request-id: `,
     body,
   };
 }
 
-/** The allow that is being written: `writeCorked` reads it, so that corking takes no closure. */
+/** The response being written. `writeCorked` reads it, so that corking needs no closure. */
 let writing: { res: HttpResponse; headers: string; body: string; head: boolean; close: boolean };
 
-/** Answers in a turn other than the request's, in one piece. */
+/** Writes the response in one piece, from outside the request's handler. */
 export function corkAllowed(answer: typeof writing): void {
   writing = answer;
   answer.res.cork(writeCorked);
@@ -34,7 +34,7 @@ function writeCorked(): void {
   writeAllowed(res, headers, body, head, close);
 }
 
-/** Within a cork, as the library has one around each request's own handler. */
+/** Must be called within a cork. The library corks each request's handler. */
 export function writeAllowed(
   res: HttpResponse,
   headers: string,
@@ -44,7 +44,7 @@ export function writeAllowed(
 ): void {
   if (head) {
     const length = String(Buffer.byteLength(body, 'utf8'));
-    // See response.ts: with a length given to it, `endWithoutBody` would not end.
+    // Given a length, `endWithoutBody` would not end the response; see `response/response.ts`.
     const rest = close ? `\r\nconnection: close` : '';
     res.writeHeader(FIRST_HEADER, `${headers}\r\ncontent-length: ${length}${rest}`);
     res.endWithoutBody();

@@ -9,25 +9,24 @@ import { raiseHeadLimit } from '../request/head-limit.js';
 import type { FrontLibrary, TemplatedApp } from './front-library.js';
 
 export const FRONT_CHOICES = ['auto', 'native', 'portable'] as const;
-/** What `--front` may be. */
 export type FrontChoice = (typeof FRONT_CHOICES)[number];
 
-/** What was chosen, for all threads of a process. */
+/** Chosen once for all threads of a process. */
 export interface ChosenFront {
   readonly kind: FrontLibrary['kind'];
-  /** For people, without an end; why it is this one. */
+  /** The reason for the choice, as a phrase without a final period. */
   readonly why: string;
   /** Whether several threads can listen on one port. */
   readonly sharesPort: boolean;
 }
 
-/** From this version on Node's own servers can share a port between threads. */
+/** The first Node version whose servers can share a port between threads. */
 const REUSE_PORT_SINCE = 24;
 
-/** Throws a `CodedError` `usage` where the native one is asked for and cannot be had. */
+/** Throws `CodedError` `usage` if `native` is requested but unavailable. */
 export function chooseFront(choice: FrontChoice): ChosenFront {
   const major = Number(process.versions.node.split('.')[0]);
-  // Elsewhere one of those that share a port gets all connections.
+  // On other systems, one of the listeners on a shared port gets all connections.
   const isLinux = process.platform === 'linux';
   const sharesPort = isLinux && major >= REUSE_PORT_SINCE;
   if (choice === 'portable') return { kind: 'portable', why: 'selected with --front', sharesPort };
@@ -42,7 +41,7 @@ export function chooseFront(choice: FrontChoice): ChosenFront {
   }
 }
 
-/** Node's own message is about paths and symbols. */
+/** Replaces Node's message, which is about paths and symbols. */
 function whyNotNative(message: string): string {
   const { platform, arch, version } = process;
   const libraryVersion = /GLIBC_([\d.]+)/.exec(message)?.[1];
@@ -51,7 +50,7 @@ function whyNotNative(message: string): string {
     : `the native library for Node ${version} needs glibc ${libraryVersion} or newer`;
 }
 
-/** The library that was chosen, for one thread. */
+/** Loads the chosen library in the current thread. */
 export async function openFront({ kind, sharesPort }: ChosenFront): Promise<FrontLibrary> {
   if (kind === 'native') return nativeLibrary();
   const { portableLibrary } = await import('./portable/app.js');
@@ -61,7 +60,7 @@ export async function openFront({ kind, sharesPort }: ChosenFront): Promise<Fron
 /** Loads uWebSockets.js; throws Node's own error if no binary fits this system. */
 function nativeLibrary(): FrontLibrary {
   const { platform, arch, versions } = process;
-  // One for each platform, processor and version of Node's binary interface.
+  // There is one binary per platform, architecture and Node ABI version.
   const name = `uws_${platform}_${arch}_${versions.modules}.node`;
   raiseHeadLimit();
   const uWS: typeof uWebSockets = createRequire(import.meta.url)(

@@ -12,38 +12,36 @@ import { FaultSeries } from '../../runtime/log/fault-series.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 
-/** What is left serves a request for each place, while the others may stay as they are. */
+/** The remaining connections serve one request each, while existing idle ones may stay open. */
 export const CROWDED_SHARE = 0.8;
-/** How often a thread that does not accept looks for room: clients try again as often. */
-const LOOK_MS = 250;
-/** So long after the last pause it is over, and not merely interrupted. */
+/** How often a paused thread checks for capacity, which matches how often clients retry. */
+const POLL_MS = 250;
+/** The overload counts as ended after this long without a pause. */
 const QUIET_MS = 10_000;
 
-/** How things stand on one front thread. */
 export interface ConnectionCounts {
-  /** Streams included. */
+  /** Includes WebSocket connections. */
   readonly open: number;
-  /** Infinity: there is no limit. */
+  /** Infinity if there is no limit. */
   readonly max: number;
-  /** Since the thread started: how often it accepted none for want of places. */
+  /** How often the thread has stopped accepting because it reached the limit. */
   readonly pauses: number;
 }
 
-/** What it has its front server do. */
 export interface ConnectionLimitHost {
   readonly clock: Clock;
   readonly log: Log;
-  /** How many connections there are now, streams included. */
+  /** The current number of connections, including WebSocket connections. */
   readonly open: () => number;
-  /** Accepts no more. */
+  /** Stops listening. */
   readonly stop: () => void;
-  /** Accepts again; resolves with whether it can. */
+  /** Listens again. Resolves with whether that succeeded. */
   readonly resume: () => Promise<boolean>;
 }
 
-/** Of one front thread. */
+/** One per HTTP thread. */
 export class ConnectionLimit {
-  /** How often accepting was stopped for want of places. */
+  /** How often accepting has stopped at the limit. */
   pauses = 0;
   private isPaused = false;
   private pausedAtMs = 0;
@@ -53,24 +51,24 @@ export class ConnectionLimit {
 
   constructor(
     private readonly host: ConnectionLimitHost,
-    /** Its part of them. */
+    /** This thread's share of the process's connections. */
     readonly max: number,
   ) {
     this.faults = new FaultSeries(host.log, host.clock, { connectionsMax: max });
     this.listening = new FaultSeries(host.log, host.clock);
   }
 
-  /** Whether every answer has to make room. */
+  /** If true, every response must close its connection. */
   get isCrowded(): boolean {
     return this.host.open() >= this.max * CROWDED_SHARE;
   }
 
-  /** A connection came. */
+  /** Call this for each new connection. */
   opened(): void {
     if (!this.isPaused && this.host.open() >= this.max) this.pause();
   }
 
-  /** Idempotent; nothing is accepted again by itself. */
+  /** Stops resuming automatically. Idempotent. */
   close(): void {
     this.timer?.cancel();
     this.timer = undefined;
@@ -84,14 +82,14 @@ export class ConnectionLimit {
     this.pausedAtMs = clock.monotonicMs();
     this.host.stop();
     this.faults.failed({}, 'Open-file limit reached: not accepting connections.');
-    this.timer ??= repeat(clock, LOOK_MS, () => void this.look());
+    this.timer ??= repeat(clock, POLL_MS, () => void this.poll());
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     if (this.isPaused) {
       if (this.isCrowded) return;
       const isListening = await this.host.resume();
-      // Closed meanwhile.
+      // `close` was called in the meantime.
       if (this.timer === undefined) return;
       this.isPaused = !isListening;
       if (isListening) this.listening.succeeded();

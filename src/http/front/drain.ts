@@ -3,14 +3,14 @@ import type { Clock } from '../../runtime/time/clock.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
 
 /**
- * How long draining goes on while no connection ends: what was on its way when it began has arrived
- * by then, and a connection that is in use is closed by its next answer.
+ * Draining ends after this long without a connection opening or closing. By then, requests in
+ * transit have arrived, and each active connection has been closed by its next response.
  */
 const LINGER_MS = 250;
 
 /**
- * Resolves when nothing is in flight and nobody uses the connections that are left, or after
- * `deadlineMs`, whichever is first.
+ * Resolves when no request is in flight and all remaining connections are idle, or after
+ * `deadlineMs`.
  */
 export async function idle(metrics: FrontMetrics, clock: Clock, deadlineMs: number): Promise<void> {
   const endMs = clock.monotonicMs() + deadlineMs;
@@ -29,7 +29,7 @@ export async function idle(metrics: FrontMetrics, clock: Clock, deadlineMs: numb
   }
 }
 
-/** Resolves when a connection ends, at the latest after so long. */
+/** Resolves when a connection closes, or after `withinMs`. */
 async function connectionEnded(
   metrics: FrontMetrics,
   clock: Clock,

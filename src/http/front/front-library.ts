@@ -4,10 +4,9 @@
  * native library cannot load.
  */
 
-/** What can be written. */
 export type Text = string | ArrayBuffer | Uint8Array;
 
-/** Can be read only within its handler. */
+/** Valid only until its handler returns. */
 export interface HttpRequest {
   /** In lower case. */
   getMethod(): string;
@@ -19,23 +18,23 @@ export interface HttpRequest {
   forEach(each: (name: string, value: string) => void): void;
 }
 
-/** One answer; whatever is written to it within `cork` leaves together. */
+/** Everything written within `cork` is sent together. */
 export interface HttpResponse {
   onAborted(handler: () => void): HttpResponse;
-  /** The memory of a chunk is taken away when the handler returns. */
+  /** A chunk's memory is reclaimed when the handler returns. */
   onData(handler: (chunk: ArrayBuffer, isLast: boolean) => void): HttpResponse;
   onWritable(handler: (offset: number) => boolean): HttpResponse;
   cork(write: () => void): HttpResponse;
   writeStatus(status: string): HttpResponse;
   writeHeader(name: string, value: string): HttpResponse;
-  /** In chunked encoding; false when the client does not take it as fast. */
+  /** Uses chunked encoding. Returns false on backpressure. */
   write(chunk: Text): boolean;
   end(body?: Text, closeConnection?: boolean): HttpResponse;
   endWithoutBody(reportedLength?: number, closeConnection?: boolean): HttpResponse;
   tryEnd(chunk: Text, totalBytes: number): [isAccepted: boolean, isDone: boolean];
   getWriteOffset(): number;
   getRemoteAddress(): ArrayBuffer;
-  /** Cuts the connection. */
+  /** Closes the connection immediately. */
   close(): HttpResponse;
   upgrade<Data>(
     data: Data,
@@ -46,10 +45,9 @@ export interface HttpResponse {
   ): void;
 }
 
-/** Only handed back to `upgrade`. */
+/** Opaque; only passed back to `upgrade`. */
 export type UpgradeContext = object;
 
-/** One open WebSocket. */
 export interface WebSocket<Data> {
   getUserData(): Data;
   getBufferedAmount(): number;
@@ -57,15 +55,14 @@ export interface WebSocket<Data> {
   send(message: Text, isBinary?: boolean, compress?: boolean): number;
   ping(): number;
   cork(write: () => void): WebSocket<Data>;
-  /** Says goodbye; `close` of the behaviour is called before it returns. */
+  /** Sends a close frame. Calls the behavior's `close` before it returns. */
   end(code?: number, reason?: string): void;
-  /** Without a goodbye. */
+  /** Closes without a close frame. */
   close(): void;
   subscribe(topic: string): boolean;
   unsubscribe(topic: string): boolean;
 }
 
-/** What a stream is served with. */
 export interface WebSocketBehavior<Data> {
   readonly maxPayloadLength: number;
   readonly idleTimeout: number;
@@ -82,10 +79,8 @@ export interface WebSocketBehavior<Data> {
   readonly close: (socket: WebSocket<Data>) => void;
 }
 
-/** Serves one request. */
 export type Handler = (res: HttpResponse, req: HttpRequest) => void;
 
-/** A port that is listened on. */
 export type ListenSocket = object;
 
 /** Routes end in a literal segment, or in `/*`. */
@@ -99,17 +94,16 @@ export interface TemplatedApp {
   options(pattern: string, handler: Handler): TemplatedApp;
   any(pattern: string, handler: Handler): TemplatedApp;
   ws<Data>(pattern: string, behavior: WebSocketBehavior<Data>): TemplatedApp;
-  /** Hears of connections as they come (1) and go (-1). */
+  /** Reports each opened (1) and closed (-1) connection. */
   filter(counted: (res: HttpResponse, change: number) => void): TemplatedApp;
   listen(host: string, port: number, listening: (socket: ListenSocket | false) => void): void;
   close(): void;
 }
 
-/** An HTTP library, as a front server is given it. */
 export interface FrontLibrary {
   readonly kind: 'native' | 'portable';
   App(): TemplatedApp;
   portOf(socket: ListenSocket): number;
-  /** No new connections; those that are there are still served. */
+  /** Existing connections are still served. */
   stopListening(socket: ListenSocket): void;
 }

@@ -59,13 +59,12 @@ const CHECK_EVERY = 8;
 /** Rejections are logged as one count per period: a line each would cost more than they do. */
 const LOG_PERIOD_MS = 1_000;
 
-/** What load shedding needs from its server. */
 export interface LoadSheddingHost {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: FrontMetrics;
   readonly requestIds: RequestIds;
-  /** See `FrontServices`. */
+  /** Sends queued actor calls now, instead of at the end of the iteration. */
   readonly sendAsks: () => void;
 }
 
@@ -78,7 +77,7 @@ export class LoadShedding {
   private acceptsUntilMs = 0;
   private rejectingMs = 0;
   private checkedAtMs = 0;
-  /** Where this iteration's serving time starts, on a clock that stands still during idle time. */
+  /** The start of this iteration's serving time, on a clock that excludes idle time. */
   private beganAtBusyMs = 0;
   private followsRejections = false;
   // The current burst or overload.

@@ -5,13 +5,12 @@ import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { MetricsSnapshot } from './text-format.js';
 
-/** Asked at every scrape; a rejection answers the scrape with 503. */
+/** Called for every scrape. If it rejects, the scrape gets 503. */
 export type CollectMetrics = () => Promise<MetricsSnapshot> | MetricsSnapshot;
 
-/** A request that takes longer to arrive is cut off: a scrape is one packet. */
+/** The timeout for receiving a request, which is normally one packet. */
 const REQUEST_MAX_MS = 10_000;
 
-/** Serves `/metrics` until it is closed. */
 export class MetricsListener {
   private constructor(
     private readonly server: Server,
@@ -19,7 +18,7 @@ export class MetricsListener {
     readonly url: string,
   ) {}
 
-  /** Port 0 means a free one. Rejects when the port cannot be had. */
+  /** Port 0 selects a free port. Rejects if the port cannot be bound. */
   static open(
     { host, port }: { readonly host: string; readonly port: number },
     collect: CollectMetrics,
@@ -41,7 +40,7 @@ export class MetricsListener {
     });
   }
 
-  /** Idempotent; ends open connections too. */
+  /** Also closes open connections. Idempotent. */
   close(): Promise<void> {
     return new Promise((closed) => {
       this.server.close(() => closed());
@@ -53,26 +52,26 @@ export class MetricsListener {
 function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
   return (request, response) => {
     const path = request.url?.split('?')[0];
-    // Most clients read an answer only after they have sent their body.
-    const refuse = (status: number, headers: Record<string, string> = {}): void => {
+    // Most clients read the response only after they have sent their body.
+    const sendError = (status: number, headers: Record<string, string> = {}): void => {
       request.resume().once('end', () => response.writeHead(status, headers).end());
     };
     if (path !== '/metrics' && path !== '/') {
-      refuse(404);
+      sendError(404);
       return;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      refuse(405, { allow: 'GET, HEAD' });
+      sendError(405, { allow: 'GET, HEAD' });
       return;
     }
-    answer(response, collect).catch((error: unknown) => {
+    sendMetrics(response, collect).catch((error: unknown) => {
       log.error({ error: describe(error) }, 'Failed to collect metrics.');
       response.writeHead(503, { 'retry-after': '1' }).end();
     });
   };
 }
 
-async function answer(response: ServerResponse, collect: CollectMetrics): Promise<void> {
+async function sendMetrics(response: ServerResponse, collect: CollectMetrics): Promise<void> {
   const { METRICS_TYPE, renderMetrics } = await import('./text-format.js');
   const text = await renderMetrics(await collect());
   response.writeHead(200, { 'content-type': METRICS_TYPE }).end(text);

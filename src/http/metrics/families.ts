@@ -5,10 +5,8 @@ import type { ConnectionCounts } from '../front/connection-limit.js';
 import type { FrontLibrary } from '../front/front-library.js';
 import type { FrontSnapshot } from './front-metrics.js';
 
-/** Label names and values of one sample. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** One number under its labels. */
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
@@ -29,14 +27,14 @@ export type MetricFamily =
       readonly histograms: readonly {
         readonly labels: Labels;
         readonly histogram: HistogramSnapshot;
-        /** What bounds and sum are multiplied by, such as 0.001 for ms shown as seconds. */
+        /** A factor for the bounds and sum, such as 0.001 to convert milliseconds to seconds. */
         readonly scale: number;
       }[];
     };
 
 const SECONDS_PER_MS = 0.001;
 
-/** The front threads' counts, added up: which thread took a connection is the kernel's choice. */
+/** Sums the HTTP threads' counts, because the kernel assigns connections to threads arbitrarily. */
 export function frontFamilies(fronts: readonly FrontSnapshot[]): MetricFamily[] {
   const requests = new Map<string, { labels: Labels; value: number }>();
   const failures = new Map<string, { labels: Labels; value: number }>();
@@ -76,7 +74,6 @@ export function frontFamilies(fronts: readonly FrontSnapshot[]): MetricFamily[] 
   ];
 }
 
-/** How many connections there are, and what becomes of too many. */
 export function connectionFamilies(fronts: readonly ConnectionCounts[]): MetricFamily[] {
   const all = (pick: (front: ConnectionCounts) => number): Sample[] => [
     { labels: {}, value: sum(fronts, pick) },
@@ -100,13 +97,11 @@ export function connectionFamilies(fronts: readonly ConnectionCounts[]): MetricF
   ];
 }
 
-/** How many threads serve HTTP, and by which library. */
 export function frontThreadFamily(front: FrontLibrary['kind'], threads: number): MetricFamily {
   const help = 'HTTP threads, by front end.';
   return gauge('halo_http_threads', help, [{ labels: { front }, value: threads }]);
 }
 
-/** The actors’ counts, each under its name and, where they differ, its lane. */
 export function actorFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   return [...actorCounts(actors), ...actorHistograms(actors)];
 }
@@ -228,7 +223,7 @@ function sum<T>(items: readonly T[], value: (item: T) => number): number {
   return items.reduce((total, item) => total + value(item), 0);
 }
 
-/** All front threads run the same binary, so that their bounds are the same. */
+/** All HTTP threads run the same code, so their bucket bounds are equal. */
 function addHistograms(a: HistogramSnapshot, b: HistogramSnapshot): HistogramSnapshot {
   return {
     bounds: a.bounds,
@@ -237,9 +232,7 @@ function addHistograms(a: HistogramSnapshot, b: HistogramSnapshot): HistogramSna
   };
 }
 
-/**
- * What the threads' stores say of themselves, under the names in `docs/operations/monitoring.md`.
- */
+/** The metrics are described in `docs/operations/monitoring.md`. */
 export function storeFamilies(store: Readonly<Record<string, number>>): MetricFamily[] {
   const none = { labels: {} };
   return [
@@ -264,14 +257,13 @@ export function storeFamilies(store: Readonly<Record<string, number>>): MetricFa
   ];
 }
 
-/** Whether this machine's clock can be believed. */
 export function clockFamily(aheadMs: number): MetricFamily {
   const help = 'How far this machine’s clock is ahead of the storage clock.';
   const value = aheadMs * SECONDS_PER_MS;
   return gauge('halo_clock_ahead_seconds', help, [{ labels: {}, value }]);
 }
 
-/** What became of the log: lines are lost when nobody reads standard output. */
+/** Log lines are dropped when standard output is not being read. */
 export function logFamilies(droppedLines: number): MetricFamily[] {
   const help = 'Log lines dropped because standard output was full or could not be written.';
   return [counter('halo_log_dropped_lines_total', help, [{ labels: {}, value: droppedLines }])];

@@ -3,7 +3,7 @@
 import { Histogram, type HistogramSnapshot, LATENCY_BOUNDS_MS } from '../../runtime/histogram.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** One count, held by whoever counts often, so that counting is one addition. */
+/** Hot paths keep a reference to their counter, so that counting is a single addition. */
 export interface RequestCounter {
   readonly route: string;
   readonly method: string;
@@ -11,7 +11,7 @@ export interface RequestCounter {
   count: number;
 }
 
-/** All counts of one front thread since it started; times in milliseconds. */
+/** The totals of one HTTP thread since it started. Times are in milliseconds. */
 export interface FrontSnapshot {
   readonly requests: readonly Readonly<RequestCounter>[];
   readonly durationsMs: readonly {
@@ -24,25 +24,24 @@ export interface FrontSnapshot {
   readonly bodyBytes: number;
 }
 
-/** Methods that are told apart; others share a label, since clients could invent any number. */
+/** Other methods share one label, so that clients cannot create unbounded label values. */
 const METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']);
 export const OTHER_METHOD = 'OTHER';
 
-/** The counters of one front thread. */
 export class FrontMetrics {
-  /** HTTP connections that are open; one that became a WebSocket is none any more. */
+  /** Open HTTP connections, excluding those upgraded to WebSocket. */
   connections = 0;
   inFlight = 0;
   aborted = 0;
   bodyBytes = 0;
-  /** Called whenever a connection ended, as each does with its answer during a drain. */
+  /** Called whenever a connection closes. Draining waits on it. */
   onConnectionEnded: (() => void) | undefined;
   private readonly counters = new Map<string, RequestCounter[]>();
   private readonly durations = new Map<string, Histogram>();
-  /** The first internal error is one more than none, which an alert can only see if it was told. */
+  /** `internal_error` starts at 0, so that an alert on its increase sees the first one. */
   private readonly failures = new Map([[httpProblems.internal_error.code as string, 0]]);
 
-  /** A connection was opened (1) or is none any more (-1). */
+  /** `by` is 1 for an opened connection, and -1 for a closed or upgraded one. */
   connectionsChanged(by: number): void {
     this.connections += by;
     if (by < 0) this.onConnectionEnded?.();

@@ -5,22 +5,19 @@ import type { HistogramSnapshot } from '../../runtime/histogram.js';
 import { actorFamilies, frontFamilies, type Labels, type MetricFamily } from './families.js';
 import type { FrontSnapshot } from './front-metrics.js';
 
-/** Everything that is rendered at one scrape. */
 export interface MetricsSnapshot {
   readonly fronts: readonly FrontSnapshot[];
   readonly actors: readonly ActorSnapshot[];
-  /** What else there is to tell: store, leases, push. */
+  /** Additional families, such as storage, leases and push. */
   readonly others: readonly MetricFamily[];
 }
 
-/** Node's own metrics of the process and of the main thread. */
+/** Node's default metrics for the process and the main thread. */
 const own = new Registry();
 collectDefaultMetrics({ register: own });
 
-/** What a scrape is answered as. */
 export const METRICS_TYPE = own.contentType;
 
-/** The text of a scrape: what was collected, then Node's own metrics. */
 export async function renderMetrics(snapshot: MetricsSnapshot): Promise<string> {
   const families = [
     ...frontFamilies(snapshot.fronts),
@@ -29,7 +26,7 @@ export async function renderMetrics(snapshot: MetricsSnapshot): Promise<string> 
   ];
   const rendered = new Registry();
   for (const family of families) {
-    // A metric that was counted elsewhere: all that rendering asks of it is its values.
+    // The values were counted elsewhere, and the registry only needs `get` to render them.
     const metric = { name: family.name, get: async () => ({ ...family, values: values(family) }) };
     rendered.registerMetric(metric as unknown as Metric);
   }
@@ -49,7 +46,7 @@ function values(family: MetricFamily): readonly Value[] {
   );
 }
 
-/** Snapshots count each bucket for itself, Prometheus all up to its bound. */
+/** Snapshot buckets are independent counts, but Prometheus buckets are cumulative. */
 function histogramValues(
   name: string,
   labels: Labels,

@@ -5,7 +5,7 @@ import { httpProblems, problemOfCode } from './problems.js';
 
 export type Catalog = ReadonlyMap<string, Problem>;
 
-/** Throws an Error when two problems have one code. */
+/** Throws if two problems have the same code. */
 export function catalogOf(
   routes: ReadonlyArray<{ readonly problems: readonly Problem[] }>,
 ): Catalog {
@@ -19,7 +19,7 @@ export function catalogOf(
   return catalog;
 }
 
-/** What is answered for a code that an actor failed with; one that no route names is a bug. */
+/** The problem for an actor's error code. An undeclared code is a bug, and maps to a 500. */
 export function problemFor(code: string, catalog: Catalog): Problem {
   return catalog.get(code) ?? problemOfCode(code);
 }

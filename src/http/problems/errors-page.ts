@@ -3,7 +3,7 @@ import type { Problem } from '../../runtime/problem.js';
 import { escaped, htmlPage } from '../response/html-page.js';
 import type { Catalog } from './catalog.js';
 
-/** One heading for each code, which is its anchor. */
+/** Each code is a heading and an anchor. */
 export function errorsPage(catalog: Catalog): string {
   const problems = [...catalog.values()].sort((a, b) => (a.code < b.code ? -1 : 1));
   return htmlPage('Errors', problems.flatMap(entry));
@@ -27,7 +27,7 @@ function entry({
   ];
 }
 
-/** Code stands between backticks in it. */
+/** Renders backtick spans as code. */
 function prose(text: string): string {
   return escaped(text).replace(/`([^`]*)`/g, '<code>$1</code>');
 }

@@ -2,33 +2,35 @@
 import type { Problem } from '../../runtime/problem.js';
 
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
-/** Where `type` points: an anchor for each code. A relative reference, since no host is ours. */
+/**
+ * `type` is a relative URL with one anchor per code, because each installation has its own host.
+ */
 const TYPE_PREFIX = '/docs/errors#';
 
-/** One field that is not as it should be. The received value is never part of it. */
+/** An invalid field. It never includes the received value. */
 export interface FieldError {
   readonly in: 'body' | 'path' | 'query' | 'header';
-  /** JSON pointer (RFC 6901) into it; '' is the whole. */
+  /** A JSON pointer (RFC 6901); '' for the whole value. */
   readonly pointer: string;
   readonly detail: string;
 }
 
-/** What may be said beyond what is declared. */
+/** Details of one occurrence, in addition to the declared problem. */
 export interface ProblemExtras {
   readonly detail?: string;
   readonly retryAfterSeconds?: number;
   readonly errors?: readonly FieldError[];
   /** Why a replica is not ready. */
   readonly reasons?: readonly string[];
-  /** What was decided before. */
+  /** The earlier decision, for `already_decided`. */
   readonly decision?: object;
-  /** Of what is in the way. */
+  /** The ID of the conflicting resource. */
   readonly id?: string;
-  /** Methods of the route, for 405. */
+  /** The path's supported methods, for 405. */
   readonly allow?: string;
 }
 
-/** Thrown by anything in this folder to answer with a problem. */
+/** Throw this to respond with a problem. */
 export class HttpProblem extends Error {
   constructor(
     readonly problem: Problem,
@@ -39,7 +41,7 @@ export class HttpProblem extends Error {
   }
 }
 
-/** The object on the wire, in the order in which it is written. */
+/** The response body, in field order. */
 export interface ProblemDetails {
   readonly type: string;
   readonly title: string;
@@ -55,7 +57,6 @@ export interface ProblemDetails {
   readonly id?: string;
 }
 
-/** What a problem is to the caller; only `extras` differ from one occasion to the next. */
 export function problemDetails(
   problem: Problem,
   requestId: string,
@@ -83,14 +84,14 @@ export function isRetryable(problem: Problem): boolean {
   return problem.retryAfterSeconds !== undefined;
 }
 
-/** What to upgrade to, for this connection (RFC 9110 §15.5.22 and §7.8, RFC 6455 §4.4). */
+/** The headers of a 426 response (RFC 9110 §15.5.22 and §7.8, RFC 6455 §4.4). */
 const UPGRADE = {
   upgrade: 'websocket',
   connection: 'upgrade',
   'sec-websocket-version': '13',
 } as const;
 
-/** Headers that go with a problem, beside `content-type` and the request id. */
+/** A problem's headers, other than `content-type` and the request ID. */
 export function problemHeaders(
   problem: Problem,
   extras: ProblemExtras = {},

@@ -41,7 +41,7 @@ function nextStep({ status, retryable }: ProblemDetails): string {
   );
 }
 
-/** The same facts as in the problem's JSON. On an application's host there is no `link`. */
+/** Shows the same details as the JSON. Pages served on an application's host have no `link`. */
 export function problemPage(
   details: ProblemDetails,
   link?: PageLink,

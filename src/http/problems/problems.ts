@@ -8,29 +8,31 @@ import { type Problem, problems } from '../../runtime/problem.js';
 import type { StoreCode } from '../../storage/store-error.js';
 import type { EvidenceCode } from '../../writes/audit-recorder.js';
 
-/** Codes between store and actor that no caller should have to know. */
+/** Maps internal storage error codes to the codes that callers see. */
 export const INTERNAL_CODES = {
-  /** The actor replays and is unready meanwhile: to the caller storage is briefly down. */
+  /** The actor is replaying its journal, which callers see as a brief storage outage. */
   history_changed: 'store_unavailable',
-  /** This replica must be replaced by a newer binary; another one may answer. */
+  /** This replica needs an upgrade, but another one may be able to respond. */
   incompatible: 'store_unavailable',
-  /** Refused at start, with its own exit code; a caller who sees it sees a replica going down. */
+  /**
+   * These stop a server at startup, so a caller sees them only from a replica that is going down.
+   */
   damaged: 'store_unavailable',
   directory_held: 'store_unavailable',
-  /** A statement that should never fail did: a bug, whose cause is in the log. */
+  /** A statement failed that never should. This is a bug, and the log has the cause. */
   write_refused: 'internal_error',
   fenced: 'internal_error',
 } as const satisfies Partial<Record<StoreCode, RuntimeCode | StoreCode>>;
 
-/** Each of these has to have a problem. */
+/** Each of these codes must have an entry in `httpProblems`. */
 type LowerLayerCode = Exclude<RuntimeCode | StoreCode | EvidenceCode, keyof typeof INTERNAL_CODES>;
 
 /**
- * One second: longer than a lost connection's re-dial or an actor's restart usually takes, short
- * enough that a device does not notice. Clients add their own jitter.
+ * Longer than a typical reconnect or actor restart, but too short for a device to notice. Clients
+ * add their own jitter.
  */
 const RETRY_AFTER_SECONDS = 1;
-/** The limiter says how long; the documented value is a whole block. */
+/** The documented value is a full block. The limiter supplies the actual remaining time. */
 const BLOCK_SECONDS = 60;
 
 export const httpProblems = problems({
@@ -255,7 +257,7 @@ export const httpProblems = problems({
   },
 } satisfies Record<LowerLayerCode, object> & Record<string, object>);
 
-/** What a code of the layers below means to the caller; one that nobody foresaw is a bug. */
+/** The problem for a runtime or storage error code. An unknown code maps to `internal_error`. */
 export function problemOfCode(code: string): Problem {
   const known: Readonly<Record<string, Problem>> = httpProblems;
   const shown = Object.hasOwn(INTERNAL_CODES, code)

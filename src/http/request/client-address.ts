@@ -6,36 +6,34 @@ import ipaddr = require('ipaddr.js');
 
 type Address = ipaddr.IPv4 | ipaddr.IPv6;
 type Network = [Address, number];
-/** Before an IPv4 address in an IPv6 one, `::ffff:a.b.c.d`, as systems with both write it. */
+/** The prefix length of an IPv4-mapped IPv6 address, `::ffff:a.b.c.d`. */
 const MAPPED_BITS = 96;
 
-/** More hops than any chain of proxies has; a longer list is somebody's invention. */
+/** More hops than any real proxy chain has. Earlier entries are ignored. */
 const HOPS_MAX = 32;
 
-/** What a request says about where it came from. Empty when the header is absent. */
+/** Each is '' if the header is absent. */
 export interface ForwardedHeaders {
   readonly forwarded: string;
   readonly xForwardedFor: string;
 }
 
-/** Names the client behind a socket; one for each front server, since the proxies are fixed. */
 export class ClientAddresses {
   private readonly trusted: readonly Network[];
 
-  /** `trustedProxies` are addresses or CIDRs; throws an Error that names one that is neither. */
+  /** `trustedProxies` are addresses or CIDRs. Throws an error that names an invalid one. */
   constructor(trustedProxies: readonly string[]) {
     this.trusted = trustedProxies.map(parseNetwork);
   }
 
-  /** Whether the forwarding headers are worth reading at all. */
   get trustsHeaders(): boolean {
     return this.trusted.length > 0;
   }
 
-  /** The address in text, IPv4 never mapped; 'unknown' when the socket has none. */
+  /** Returns IPv4-mapped addresses as IPv4, and 'unknown' if the socket has no address. */
   of(socketAddress: ArrayBuffer, headers: ForwardedHeaders): string {
     if (!this.trustsHeaders && socketAddress.byteLength === 4) {
-      // The common case costs a tenth of what parsing does.
+      // This fast path for the common case costs a tenth of parsing.
       const bytes = new Uint8Array(socketAddress);
       return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
     }
@@ -45,7 +43,7 @@ export class ClientAddresses {
     let client: Address = socket;
     for (const hop of hopsOf(headers).slice(-HOPS_MAX).reverse()) {
       const address = parseHop(hop);
-      // An obfuscated or broken hop ends what can be known: the proxy that told stands for it.
+      // At an obfuscated or malformed hop, the proxy that reported it counts as the client.
       if (address === undefined) break;
       client = address;
       if (!this.isTrusted(address)) break;
@@ -60,12 +58,12 @@ export class ClientAddresses {
   }
 }
 
-/** One host usually controls its whole /64 of IPv6, and could fail from every address in it. */
+/** One host usually controls a whole IPv6 /64, and could use every address in it. */
 const IPV6_BYTES_COUNTED = 8;
 
 /**
- * What failures of a client count against: its IPv4 address, or the /64 of its IPv6 address. Takes
- * what `ClientAddresses.of` returns; anything else counts against itself.
+ * The rate limiting key for a result of `ClientAddresses.of`: an IPv4 address, or the /64 of an
+ * IPv6 address. Any other text is returned unchanged.
  */
 export function addressCounted(client: string): string {
   if (!client.includes(':') || !ipaddr.IPv6.isValid(client)) return client;
@@ -103,8 +101,8 @@ function unmapped(address: Address): Address {
 }
 
 /**
- * The hops that the proxy tells of. Proxies write one of the two headers and pass the other one on
- * as the client sent it: where both came, either may be invented, and neither is believed.
+ * A proxy writes one of the two headers and passes the other through from the client. If both are
+ * present, either could be forged, so neither is trusted.
  */
 function hopsOf({ forwarded, xForwardedFor }: ForwardedHeaders): string[] {
   if (forwarded === '') return xForwardedFor.split(',').map((hop) => hop.trim());
@@ -122,7 +120,7 @@ function forwardedHops(header: string): string[] {
   });
 }
 
-/** An address, an address and a port, or a bracketed IPv6 address with or without one. */
+/** Accepts an address with or without a port, including bracketed IPv6. */
 function parseHop(hop: string): Address | undefined {
   const bracketed = /^\[([^\]]*)\](?::\d{1,5})?$/.exec(hop);
   const withPort = /^(\d{1,3}(?:\.\d{1,3}){3}):\d{1,5}$/.exec(hop);

@@ -1,8 +1,8 @@
 /** Parses the `Cookie` header (RFC 6265 §5.4). */
 
 /**
- * By name. Of two with one name the first counts, which is the one of the longer path. Proxies that
- * speak HTTP/2 may send one header for each cookie.
+ * If a name is repeated, the first cookie wins, which is the one with the longer path. HTTP/2
+ * proxies may send one header per cookie.
  */
 export function cookiesIn(
   headers: readonly (readonly [name: string, value: string])[],

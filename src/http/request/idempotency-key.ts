@@ -5,7 +5,7 @@ import type { Idempotency } from '../../writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** As long as any key in use; it becomes part of a row's key in the store. */
+/** Fits the key formats in common use. The key becomes part of a storage key. */
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 const VISIBLE_ASCII = /^[!-~]+$/;
 
@@ -20,12 +20,12 @@ export function checkedIdempotencyKey(header: string | undefined): string | unde
   return header;
 }
 
-/** One mutation as it came in; `path` is canonical, with its parameters encoded. */
+/** A write request with an idempotency key. `path` is canonical, with its parameters encoded. */
 export interface KeyedCall {
   readonly method: string;
   readonly path: string;
   readonly key: string;
-  /** The body as it was received, parsed; undefined for none. */
+  /** The parsed body before validation; undefined if there is none. */
   readonly body: unknown;
 }
 

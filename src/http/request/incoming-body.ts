@@ -21,32 +21,27 @@ import {
   writeResponse,
 } from '../response/response.js';
 
-/** A body of which nothing came for so long does not flow: some is announced and never sent. */
-const FLOW_MS = 50;
-/** An answer waits for so many of these, two seconds: the shipped proxies wait for three. */
-const FLOWS_MAX = 40;
-/**
- * What is read and dropped after an answer: a thousand times what any route takes, for whoever
- * sends a whole file to the wrong address …
- */
+/** A body counts as stalled after this long without data. Some are announced but never sent. */
+const STALL_MS = 50;
+/** A response waits at most this many intervals: 2 s, since the bundled proxies time out at 3 s. */
+const WAIT_INTERVALS_MAX = 40;
+/** The most bytes to discard after an early response, as when a file goes to the wrong route. */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
-/** … and for how long. Whoever sends less than 16 KB a second the library cuts off by then. */
+/** The longest time to keep discarding. By then the library drops clients slower than 16 KB/s. */
 const DROPPING_MAX_MS = 10_000;
-/** What the library sees to itself, if it is spelt so. */
+/** The library handles `Expect` itself, but only in this exact spelling. */
 const CONTINUE = '100-continue';
 
-/** What it shares with the rest of its front server. */
 export interface IncomingBodyHost {
   readonly clock: Clock;
   readonly metrics: FrontMetrics;
 }
 
-/** Whether a body follows, by the values of these headers; '' where there is none. */
+/** Pass '' for an absent header. */
 export function announcesBody(contentLength: string, transferEncoding: string): boolean {
   return transferEncoding !== '' || (contentLength !== '' && Number(contentLength) !== 0);
 }
 
-/** The error for a body above the route's limit. */
 export function bodyTooLarge(bytesMax: number): HttpProblem {
   return new HttpProblem(httpProblems.body_too_large, {
     detail: `The limit is ${bytesMax} bytes.`,
@@ -54,16 +49,16 @@ export function bodyTooLarge(bytesMax: number): HttpProblem {
 }
 
 /**
- * One request's. Made in the request's own handler; whoever makes it answers by it, and tells it
- * when the client is gone.
+ * Create this inside the request's handler. The owner must respond through it, and call `abort`
+ * when the client disconnects.
  */
 export class IncomingBody {
-  private isOver = false;
-  private isGone = false;
+  private isComplete = false;
+  private isAborted = false;
   private receivedBytes = 0;
   private collect: ((chunk: ArrayBuffer, isLast: boolean) => void) | undefined;
-  /** What is to be done, in a turn of its own, when all of it has come. */
-  private whenOver: (() => void) | undefined;
+  /** Runs, outside the library's callback, once the whole body has arrived. */
+  private onComplete: (() => void) | undefined;
   private closeAtBytes = Number.POSITIVE_INFINITY;
   private timer: Timer | undefined;
   private readonly isContinued: boolean;
@@ -73,10 +68,10 @@ export class IncomingBody {
     private readonly host: IncomingBodyHost,
     expect: string,
   ) {
-    // Java's HttpClient writes `100-Continue`, and waits for ever.
+    // Java's HttpClient sends `100-Continue`, and would otherwise wait forever.
     this.isContinued = expect !== CONTINUE && expect.toLowerCase() === CONTINUE;
     if (this.isContinued) res.writeStatus('100 Continue\r\n');
-    res.onData((chunk, isLast) => this.take(chunk, isLast));
+    res.onData((chunk, isLast) => this.onChunk(chunk, isLast));
   }
 
   /**
@@ -98,37 +93,40 @@ export class IncomingBody {
     };
   }
 
-  /** Once only. `onSent` is not called when the client is gone. */
+  /** Call this only once. `onSent` is not called if the client has disconnected. */
   answer(response: Response, onSent: () => void): void {
-    if (this.isOver && !this.isContinued) {
+    if (this.isComplete && !this.isContinued) {
       writeResponse(this.res, response, onSent);
       return;
     }
-    const ahead = (): void => {
+    const sendEarly = (): void => {
       this.respondEarly(closingText(response, this.host.clock.wallMs()), onSent);
     };
-    this.whenOver = this.isContinued ? ahead : () => writeResponse(this.res, response, onSent);
-    if (this.isOver) ahead();
-    else this.waitForBody(ahead, FLOWS_MAX);
+    this.onComplete = this.isContinued
+      ? sendEarly
+      : () => writeResponse(this.res, response, onSent);
+    if (this.isComplete) sendEarly();
+    else this.waitForBody(sendEarly, WAIT_INTERVALS_MAX);
   }
 
-  /** The client went away, or the connection was closed. */
+  /** Call this when the connection has closed. */
   abort(): void {
-    this.isGone = true;
+    this.isAborted = true;
     this.timer?.cancel();
   }
 
-  private waitForBody(ahead: () => void, flows: number): void {
+  private waitForBody(sendEarly: () => void, intervalsLeft: number): void {
     const before = this.receivedBytes;
     this.timer = this.host.clock.schedule(() => {
-      if (this.receivedBytes > before && flows > 1) this.waitForBody(ahead, flows - 1);
-      else ahead();
-    }, FLOW_MS);
+      if (this.receivedBytes > before && intervalsLeft > 1)
+        this.waitForBody(sendEarly, intervalsLeft - 1);
+      else sendEarly();
+    }, STALL_MS);
   }
 
   private respondEarly(text: string, onSent: () => void): void {
     this.res.cork(() => {
-      // A second status is not written, but a header's name is, whatever it is.
+      // The library ignores a second status, but writes any header name verbatim.
       const at = text.indexOf(': ');
       if (this.isContinued)
         this.res.writeHeader(`HTTP/1.1 ${text.slice(0, at)}`, text.slice(at + 2));
@@ -138,30 +136,31 @@ export class IncomingBody {
     const close = (): void => void this.res.close();
     this.timer = this.host.clock.schedule(close, DROPPING_MAX_MS);
     this.closeAtBytes = this.receivedBytes + DROPPED_BYTES_MAX;
-    // Of a long answer some may still have to be sent: its client closes, which it is told to do.
-    this.whenOver = text.length > PIECE_BYTES_MAX ? undefined : close;
-    if (this.isOver) this.overSoon();
+    // A long response may still be buffered, so the client closes, as `connection: close` requests.
+    this.onComplete = text.length > PIECE_BYTES_MAX ? undefined : close;
+    if (this.isComplete) this.scheduleCompletion();
   }
 
-  private take(chunk: ArrayBuffer, isLast: boolean): void {
+  private onChunk(chunk: ArrayBuffer, isLast: boolean): void {
     this.host.metrics.bodyBytes += chunk.byteLength;
     this.receivedBytes += chunk.byteLength;
-    this.isOver = isLast;
+    this.isComplete = isLast;
     this.collect?.(chunk, isLast);
-    if (this.whenOver && (isLast || this.receivedBytes > this.closeAtBytes)) this.overSoon();
+    if (this.onComplete && (isLast || this.receivedBytes > this.closeAtBytes))
+      this.scheduleCompletion();
   }
 
-  /** Not within a call of the library, which goes on with the socket after it. */
-  private overSoon(): void {
+  /** Deferred, because the library keeps using the socket after its callback returns. */
+  private scheduleCompletion(): void {
     this.host.clock.afterTurn(() => {
-      if (this.isGone || this.whenOver === undefined) return;
+      if (this.isAborted || this.onComplete === undefined) return;
       this.timer?.cancel();
-      this.whenOver();
+      this.onComplete();
     });
   }
 }
 
-/** Answers a request with a body or without one. */
+/** Responds through `incoming` if the request has a body. */
 export function writeAnswer(
   res: HttpResponse,
   incoming: IncomingBody | undefined,

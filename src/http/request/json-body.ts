@@ -10,7 +10,7 @@ export function parseJsonBody(bytes: Buffer): unknown {
   if (bytes.length === 0) throw invalid('The body is empty.');
   if (!isUtf8(bytes)) throw invalid('The body is not UTF-8.');
   const written = bytes.toString('utf8');
-  // Editors of Windows begin a file with a mark, which parsers may ignore (RFC 8259 §8.1).
+  // Windows editors add a byte-order mark, which parsers may ignore (RFC 8259 §8.1).
   const text = written.charCodeAt(0) === BYTE_ORDER_MARK ? written.slice(1) : written;
   let value: unknown;
   try {
@@ -19,12 +19,12 @@ export function parseJsonBody(bytes: Buffer): unknown {
     // The parser's message quotes the text, which may hold a secret.
     throw invalid('The body is not JSON.');
   }
-  if (membersOf(value) !== colonsOf(text)) rejectAmbiguousKeys(text);
+  if (countMembers(value) !== countColons(text)) rejectAmbiguousKeys(text);
   return value;
 }
 
-/** How many members all objects have together; -1 where one is `__proto__`. */
-function membersOf(value: unknown): number {
+/** The total number of members in all objects; -1 if any is `__proto__`. */
+function countMembers(value: unknown): number {
   const open = [value];
   let count = 0;
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
@@ -48,8 +48,8 @@ const QUOTE = 0x22;
 const COLON = 0x3a;
 const BACKSLASH = 0x5c;
 
-/** Colons outside strings: one for each member as it is written, named twice or not. */
-function colonsOf(text: string): number {
+/** Counts colons outside strings: one per member in the text, including duplicates. */
+function countColons(text: string): number {
   let count = 0;
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
@@ -60,9 +60,8 @@ function colonsOf(text: string): number {
 }
 
 /**
- * Finds the key that makes a body ambiguous. RFC 8259 §4 leaves duplicate keys open, and where
- * `JSON.parse` takes the last a proxy may take the first; `__proto__` is an attack or a mistake.
- * `text` is known to be valid JSON.
+ * Throws for a duplicate key or `__proto__`. RFC 8259 §4 leaves duplicates undefined: `JSON.parse`
+ * keeps the last, but a proxy may use the first. `text` must be valid JSON.
  */
 function rejectAmbiguousKeys(text: string): void {
   const objects: (Set<string> | undefined)[] = [];

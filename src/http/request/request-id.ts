@@ -1,16 +1,16 @@
 /** Request IDs. A well-formed ID from the caller is kept, so that logs can be correlated. */
 import type { Random } from '../../runtime/random.js';
 
-/** Longer than any id in use (a UUID has 36), short enough for a header and a log line. */
+/** Longer than common IDs (a UUID has 36), and short enough for a header and a log line. */
 const REQUEST_ID_LENGTH_MAX = 128;
 const VALID = /^[0-9A-Za-z._:=+/@-]+$/;
 
-/** Whether an inbound id can be repeated in a header and a log without harm. */
+/** Whether an inbound ID is safe to echo in a header and a log. */
 export function isValidRequestId(header: string): boolean {
   return header.length > 0 && header.length <= REQUEST_ID_LENGTH_MAX && VALID.test(header);
 }
 
-/** Ids of one front thread: a random prefix and a counter, which is all that being unique takes. */
+/** One per HTTP thread. A random prefix and a counter make the IDs unique. */
 export class RequestIds {
   private readonly prefix: string;
   private count = 0;
@@ -24,7 +24,7 @@ export class RequestIds {
     return this.prefix + this.count.toString(36);
   }
 
-  /** The caller's id if it is sane, otherwise one of our own. */
+  /** The caller's ID if it is valid, or else a new one. */
   for(header: string): string {
     return isValidRequestId(header) ? header : this.next();
   }

@@ -3,21 +3,20 @@
  * a session cookie must come from this origin. See Fetch Metadata Request Headers (W3C), §2.3.
  */
 
-/** The headers that say it, where they came. */
 export interface OriginHeaders {
-  /** Browsers send it to https and to loopback only. */
+  /** Browsers send this only to https and loopback URLs. */
   readonly secFetchSite: string | undefined;
   readonly origin: string | undefined;
   readonly host?: string | undefined;
 }
 
-/** Any other value is to be taken for none. `none` is a person with no page, who only looks. */
+/** Other values are treated as absent. `none` is a direct navigation, such as the address bar. */
 const SITES = new Set(['same-origin', 'same-site', 'cross-site', 'none']);
 
 /**
- * `own` is this host's origin, such as `https://halo.example.com`; undefined: it is not known, and
- * `Host` tells. A browser's own word counts most; older ones, and those on plain http, send
- * `Origin` with everything but a GET.
+ * `own` is this server's origin, such as `https://halo.example.com`; if undefined, `Host` is used.
+ * `Sec-Fetch-Site` takes precedence. Older browsers, and any on plain http, send `Origin` with
+ * every method but GET.
  */
 export function isSameOrigin(
   { secFetchSite, origin, host = '' }: OriginHeaders,
@@ -27,7 +26,7 @@ export function isSameOrigin(
   if (own !== undefined) return origin === own;
   if (origin === undefined || !URL.canParse(origin)) return false;
   const page = new URL(origin);
-  // The port that is usual for the scheme may stand in one of them and not in the other.
+  // Compares parsed URLs, because only one side may include the scheme's default port.
   const here = `${page.protocol}//${host}`;
   return page.host !== '' && URL.canParse(here) && new URL(here).host === page.host;
 }

@@ -13,9 +13,9 @@ export function decodedSegment(segment: string): string {
 }
 
 /**
- * The fields of a query; a name that comes twice is `url_invalid` (400), as bad encoding is. Some
- * proxies write a page's address into another one as it stands: with a `?` of its own, all that
- * follows belongs to the field `addressField`.
+ * Throws `url_invalid` (400) for bad encoding or a repeated name. Some proxies insert the original
+ * URL unencoded, so if the value of `addressField` contains a `?`, the rest of the query is part of
+ * it.
  */
 export function decodedQuery(query: string, addressField?: string): Map<string, string> {
   const written = addressField === undefined ? null : unencodedField(query, addressField);
@@ -56,7 +56,7 @@ function unencodedField(
   return value.includes('?') ? { field: [[name, value]], rest: query.slice(0, at) } : null;
 }
 
-/** Forms write a space as `+`, and every client encodes a plus. */
+/** Form encoding writes a space as `+`, and a literal plus as `%2B`. */
 function decodedField(text: string): string {
   return decodedSegment(text.replaceAll('+', ' '));
 }

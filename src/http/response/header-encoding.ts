@@ -1,9 +1,9 @@
 /** Encodes arbitrary text, such as a user name, as a header value. */
 
-/** Visible ASCII without `%`: what travels in a header as it is. */
+/** Visible ASCII except `%` needs no encoding. */
 const HEADER_SAFE = /^[!-$&-~]*$/;
 
-/** A name as a header value: UTF-8, percent-encoded outside visible ASCII and for `%`. */
+/** Percent-encodes `%` and all UTF-8 bytes outside visible ASCII. */
 export function headerEncoded(text: string): string {
   if (HEADER_SAFE.test(text)) return text;
   let encoded = '';

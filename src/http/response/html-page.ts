@@ -23,7 +23,7 @@ export const PAGE_STYLE = [
 
 const STYLE_SOURCE = `'sha256-${hash('sha256', PAGE_STYLE, 'base64')}'`;
 
-/** Nothing is loaded, run or framed; and the page's address, which may hold a code, stays here. */
+/** Forbids loading, scripts and framing. No referrer is sent, because the URL may hold a code. */
 export const PAGE_HEADERS = {
   'content-type': 'text/html; charset=utf-8',
   'content-security-policy': [
@@ -44,7 +44,7 @@ const ESCAPED: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** `lines` are HTML already. */
+/** `lines` must already be escaped. */
 export function htmlPage(title: string, lines: readonly string[]): string {
   const page = [
     '<!doctype html>',
@@ -59,7 +59,7 @@ export function htmlPage(title: string, lines: readonly string[]): string {
   return `${page.join('\n')}\n`;
 }
 
-/** A text as it may stand anywhere in a page. */
+/** Safe for both element content and quoted attributes. */
 export function escaped(text: string): string {
   return text.replace(/[&<>"']/g, (character) => ESCAPED[character] ?? '');
 }

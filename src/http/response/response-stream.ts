@@ -7,23 +7,23 @@ import type { Clock } from '../../runtime/time/clock.js';
 import type { HttpResponse } from '../front/front-library.js';
 
 /**
- * Twice the library's cork buffer. What fits into that buffer is said to be taken, whoever takes
- * it; of a larger piece it is told whether the kernel took all, and only the rest of it is kept.
+ * Twice the library's cork buffer. A write that fits that buffer always reports success, so only a
+ * larger one reveals backpressure from the kernel.
  */
 const PIECE_BYTES = 32 * 1024;
-/** How often a client that takes nothing is looked at: whether to go on waiting. */
-const LOOK_MS = 250;
+/** How often a blocked write checks whether to keep waiting. */
+const POLL_MS = 250;
 /**
- * A client that takes nothing for so long keeps a place from one that would. Before the library
- * loses patience, which it does after some twelve seconds without a word about it.
+ * A client that reads nothing for this long is disconnected. The library would silently do so after
+ * about 12 s.
  */
 const STALL_MAX_MS = 10_000;
 
-/** One answer; whoever made it has written the head. */
+/** The caller must already have written the response head. */
 export class ResponseStream {
-  private gone = false;
+  private isClosed = false;
   private wake: (() => void) | undefined;
-  /** Less than a piece. */
+  /** Buffered bytes, fewer than `PIECE_BYTES`. */
   private rest: Buffer = Buffer.alloc(0);
 
   constructor(
@@ -37,63 +37,63 @@ export class ResponseStream {
     });
   }
 
-  /** The client went away: nothing may be written any more. */
+  /** Call this when the client disconnects. Nothing is written afterward. */
   abort(): void {
-    this.gone = true;
+    this.isClosed = true;
     this.wake?.();
   }
 
-  /** False when there is no use in more: the client is gone or stalls, or the server ends. */
+  /** Returns false if the client has disconnected or stalled, or the server is draining. */
   async write(added: Buffer): Promise<boolean> {
     const bytes = this.rest.length === 0 ? added : Buffer.concat([this.rest, added]);
     let at = 0;
     for (; at + PIECE_BYTES <= bytes.length; at += PIECE_BYTES) {
-      if (this.isOver()) return false;
+      if (this.shouldStop()) return false;
       const piece = bytes.subarray(at, at + PIECE_BYTES);
-      let isTaken = false;
+      let isAccepted = false;
       this.res.cork(() => {
-        isTaken = this.res.write(piece);
+        isAccepted = this.res.write(piece);
       });
-      if (!isTaken && !(await this.isWritable())) return false;
+      if (!isAccepted && !(await this.isWritable())) return false;
     }
     this.rest = bytes.subarray(at);
-    return !this.isOver();
+    return !this.shouldStop();
   }
 
   end(): void {
-    if (this.gone) return;
-    this.gone = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.res.cork(() => {
       if (this.rest.length > 0) this.res.write(this.rest);
       this.res.end();
     });
   }
 
-  /** Without the last chunk: nobody takes what there is for the whole. */
+  /** Closes without the final chunk, so that the client can detect the truncation. */
   cut(): void {
-    if (this.gone) return;
-    this.gone = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.res.close();
   }
 
-  private isOver(): boolean {
-    return this.gone || this.isDraining();
+  private shouldStop(): boolean {
+    return this.isClosed || this.isDraining();
   }
 
   private async isWritable(): Promise<boolean> {
     const endMs = this.clock.monotonicMs() + STALL_MAX_MS;
     for (;;) {
-      const isWoken = await this.nextLook();
-      if (this.isOver()) return false;
+      const isWoken = await this.waitForWake();
+      if (this.shouldStop()) return false;
       if (isWoken) return true;
       if (this.clock.monotonicMs() >= endMs) return false;
     }
   }
 
-  /** True when the library says that there is room. */
-  private async nextLook(): Promise<boolean> {
+  /** True if the socket became writable or was aborted; false after `POLL_MS`. */
+  private async waitForWake(): Promise<boolean> {
     const isWoken = await new Promise<boolean>((resolve) => {
-      const timer = this.clock.schedule(() => resolve(false), LOOK_MS);
+      const timer = this.clock.schedule(() => resolve(false), POLL_MS);
       this.wake = () => {
         timer.cancel();
         resolve(true);

@@ -2,25 +2,24 @@
 import type { HttpResponse } from '../front/front-library.js';
 import { statusLine } from '../problems/problem-details.js';
 
-/** By name; a list is written as several headers of that name, as `Set-Cookie` has to be. */
+/** An array is written as repeated headers, as `Set-Cookie` requires. */
 export type ResponseHeaders = Readonly<Record<string, string | readonly string[]>>;
 
-/** An answer that is complete: nothing of it is decided while it is written. */
 export interface Response {
   readonly status: number;
   /** As `headerText` returns them. */
   readonly headers: string;
-  /** '' for none. A Buffer is UTF-8. Undefined: of a HEAD request, whose length nobody knows. */
+  /** '' for none. A Buffer is UTF-8. Undefined for a HEAD response of unknown length. */
   readonly body: string | Buffer | undefined;
-  /** A HEAD request: the headers, and the length the body would have. */
+  /** For a HEAD request: sends only the headers and the body's length. */
   readonly head: boolean;
-  /** Close the connection afterwards. */
+  /** Close the connection afterward. */
   readonly close: boolean;
 }
 
-/** The library's cork buffer: larger pieces are copied and buffered without bound. */
+/** The size of the library's cork buffer. Larger writes are copied and buffered without limit. */
 export const PIECE_BYTES_MAX = 16 * 1024;
-/** The library lets CR and LF through, with which a value could become another header. */
+/** The library allows CR and LF in values, which would permit header injection. */
 const HEADER_VALUE = /^[\t -~]*$/;
 
 /** Calls `onSent` when the library has accepted the whole response. */
@@ -64,8 +63,9 @@ export function writeHead(res: HttpResponse, response: Pick<Response, 'status' |
 }
 
 /**
- * A whole answer that closes its connection, for `writeStatus`, which adds `HTTP/1.1 ` and one line
- * end. That ends the head of an answer to HEAD; otherwise it belongs to the body: JSON may end so.
+ * The raw text of a complete closing response, for `writeStatus`, which adds `HTTP/1.1 ` and a
+ * final CRLF. For HEAD, that CRLF ends the headers; otherwise it is trailing whitespace in the
+ * body.
  */
 export function closingText(response: Response, wallMs: number): string {
   const { status, headers, head, body } = response;
@@ -76,14 +76,14 @@ export function closingText(response: Response, wallMs: number): string {
   return `${statusLine(status)}${lines}${length}${head ? '' : `\r\n${body ?? ''}`}`;
 }
 
-/** Nor may they say how long one would be (RFC 9110 §8.6). */
+/** These responses must not have a `content-length` either (RFC 9110 §8.6). */
 function hasNoBody(status: number): boolean {
   return status === 204 || status === 304;
 }
 
 /**
- * `endWithoutBody(length)` of this build leaves the response open, and the next request on the
- * connection is cut off; without a length it ends. So the length is written by hand, here only.
+ * In this uWebSockets.js build, `endWithoutBody(length)` leaves the response open and breaks the
+ * connection's next request. So the length is written as a header instead.
  */
 function endWithoutBody(res: HttpResponse, response: Response): void {
   if (response.close) res.writeHeader('connection', 'close');

@@ -6,7 +6,7 @@ import type { Route } from './route.js';
 
 export const AUDIT_REF_HEADER = 'x-halo-evidence';
 
-/** Frequent calls are left out: they return their ref in the body, or record nothing. */
+/** Excludes frequent calls, which return their ref in the body or record nothing. */
 export function reportsAuditRef({ method, callers, isFrequent }: Route): boolean {
   return method !== 'GET' && isFrequent !== true && acceptsSessions(callers);
 }

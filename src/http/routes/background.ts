@@ -4,7 +4,7 @@ import type { Route } from './route.js';
 
 const PARAMETER = 'background=1';
 
-/** Every read that a session can make accepts it, in addition to the route's own query. */
+/** Every read that accepts sessions also accepts this parameter. */
 export function acceptsBackground({ method, callers, writes }: Route): boolean {
   return method === 'GET' && writes !== true && acceptsSessions(callers);
 }

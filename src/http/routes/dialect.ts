@@ -1,15 +1,13 @@
 /** The wire format of routes that follow another standard, such as SCIM, instead of RFC 9457. */
 import type { ProblemDetails } from '../problems/problem-details.js';
 
-/** An error response in a dialect. */
 export interface DialectProblem {
   readonly status: number;
   readonly body: object;
 }
 
-/** See `Route.dialect`. */
 export interface Dialect {
-  /** Of every response. JSON request bodies may use it or `application/json`. */
+  /** The type of every response. JSON request bodies may use it or `application/json`. */
   readonly mediaType: string;
   problem(details: ProblemDetails): DialectProblem;
   /** Paths with this prefix use the dialect even when they match no route. */

@@ -28,7 +28,7 @@ import { ResponseStream } from '../response/response-stream.js';
 import type { Dialect } from './dialect.js';
 import type { AnswerStream } from './route.js';
 
-/** What exchanges share. */
+/** State shared by the requests of one HTTP thread. */
 export interface ExchangeHost {
   readonly metrics: FrontMetrics;
   readonly log: Log;
@@ -36,19 +36,21 @@ export interface ExchangeHost {
   readonly requestIds: RequestIds;
   readonly addresses: ClientAddresses;
   readonly shedding: LoadShedding;
-  /** Whether successes of frequent routes are logged too: a line costs as much as one. */
+  /** Whether to log successes of frequent routes. A log line costs as much as such a request. */
   readonly logAllowed: boolean;
   readonly catalog: Catalog;
-  /** While draining, and while places for connections run out, every answer closes its own. */
+  /**
+   * True while draining or near the connection limit. Every response then closes its connection.
+   */
   readonly draining: boolean;
 }
 
-/** The label of paths that no route has. */
+/** The route label for unmatched paths. */
 const NO_ROUTE = '(unknown)';
-/** What an upgrade is counted as (RFC 9110 §15.2.2). */
+/** The status under which an upgrade is counted (RFC 9110 §15.2.2). */
 const SWITCHING_PROTOCOLS = 101;
 
-/** Each of these decides something, and a proxy might pick the other copy of a repeated one. */
+/** These must not be repeated, because a proxy might act on a different copy. */
 const SINGLE_HEADERS = new Map(
   [
     'authorization',
@@ -64,7 +66,7 @@ const CONTROL = /[^\t -~\xa0-\uffff]/;
 const START_PAGE: PageLink = { href: '/', text: 'Go to the start page' };
 const NO_HEADERS: ResponseHeaders = {};
 
-/** Created for each request; who does so sees that `answer`, `stream` or `refuse` is called. */
+/** The creator must eventually call `answer`, `stream` or `refuse`. */
 export class Exchange {
   readonly method: string;
   /** As received, still percent-encoded, without the query. */
@@ -74,9 +76,10 @@ export class Exchange {
   readonly headers: readonly (readonly [string, string])[];
   readonly requestId: string;
   /**
-   * Whoever is in front may take the other length for where the next request begins (RFC 9112 §6.3)
-   * and what follows for an answer to somebody else. To be refused in a later turn: what has come
-   * with it then closes the connection, where an answer in the same turn would let it be answered.
+   * With two `content-length` headers, a proxy may disagree about where the next request starts
+   * (RFC 9112 §6.3), which allows request smuggling. Reject in a later event-loop iteration:
+   * pipelined data then closes the connection, whereas an immediate response would let it be
+   * served.
    */
   hasTwoLengths = false;
   /** Why the headers are invalid, if they are. */
@@ -88,13 +91,11 @@ export class Exchange {
   readonly incoming: IncomingBody | undefined;
   /** The route's template, once it is known. */
   template = NO_ROUTE;
-  /** See `Route.isFrequent`. */
   isFrequent = false;
-  /** Undefined: answers are JSON, and problems as RFC 9457 has them. */
+  /** If undefined, responses are JSON and errors follow RFC 9457. */
   dialect: Dialect | undefined;
-  /** See `Route.problemLink`. */
   problemLink: PageLink | undefined;
-  /** The ref of the evidence of what was asked, where the answer names one. */
+  /** The audit ref that the response reports, if any. */
   ref: string | undefined;
   private about: string | undefined;
   private readonly startedMs: number;
@@ -102,7 +103,7 @@ export class Exchange {
   private readonly address: ArrayBuffer;
   private ended = false;
   private settled = false;
-  /** One of too many: its line in the log would cost as much as serving it. */
+  /** Shed requests are not logged, because a log line costs as much as serving one. */
   private shed = false;
   private sending: ResponseStream | undefined;
 
@@ -155,7 +156,7 @@ export class Exchange {
     return undefined;
   }
 
-  /** What all headers of a name list, in lower case. */
+  /** The comma-separated values of all headers with this name, in lowercase. */
   words(name: string): string[] {
     return this.headers
       .filter(([candidate]) => candidate === name)
@@ -164,7 +165,7 @@ export class Exchange {
       .filter((word) => word !== '');
   }
 
-  /** The client went away: nothing can be answered any more. */
+  /** Call this when the client disconnects. */
   abort(): void {
     this.incoming?.abort();
     if (this.settled) return;
@@ -178,23 +179,23 @@ export class Exchange {
     return this.ended;
   }
 
-  /** Refused for want of time in this turn: counted as any other, but not logged on its own. */
+  /** Rejects with `overloaded`. The request is counted, but not logged individually. */
   refuseShed(): void {
     this.shed = true;
     this.host.shedding.refused();
     this.refuse({ problem: httpProblems.overloaded, extras: {} });
   }
 
-  /** The connection becomes a WebSocket: this exchange is over without an answer. */
+  /** Ends the exchange without a response, because the connection was upgraded to WebSocket. */
   switched(): void {
     if (this.ended) return;
     this.ended = true;
-    // The library does not tell of these when they end.
+    // The library does not report the close of an upgraded connection.
     this.host.metrics.connectionsChanged(-1);
     this.settle(SWITCHING_PROTOCOLS, undefined);
   }
 
-  /** Answers with JSON or, for '', with headers alone. At most one answer is ever written. */
+  /** Sends JSON, or only headers if `body` is ''. At most one response is ever written. */
   answer(status: number, headers = NO_HEADERS, body: string | Buffer = ''): void {
     let text = '';
     if (status !== 204 && !isRedirection(status) && headers['content-type'] === undefined) {
@@ -205,8 +206,8 @@ export class Exchange {
   }
 
   /**
-   * Answers with pieces as they come. Rejects with what the first one rejects with: nothing was
-   * written then. Whatever goes wrong later cuts the connection, as the end of this server does.
+   * Streams the response. If the first piece fails, this rejects and nothing is written. A later
+   * failure, or a server shutdown, closes the connection.
    */
   async stream(status: number, { headers, pieces }: AnswerStream): Promise<void> {
     const text = headerText({ ...headers, 'cache-control': 'no-store' });
@@ -222,9 +223,9 @@ export class Exchange {
       this.ended = true;
       const named = `${text}\r\nx-request-id: ${this.requestId}`;
       this.res.cork(() => writeHead(this.res, { status, headers: named }));
-      const isWhole = await this.sendAll(sending, first, pieces);
-      this.settle(status, isWhole ? undefined : 'aborted');
-      if (isWhole) sending.end();
+      const isComplete = await this.sendAll(sending, first, pieces);
+      this.settle(status, isComplete ? undefined : 'aborted');
+      if (isComplete) sending.end();
       else sending.cut();
     } finally {
       await pieces.return(undefined);
@@ -249,7 +250,7 @@ export class Exchange {
     }
   }
 
-  /** Answers with a problem; `error` is what it was made of, for the log. */
+  /** Responds with a problem. `error` is its cause, for the log. */
   refuse({ problem, extras, about }: ProblemResponse, error?: unknown): void {
     this.about = about;
     const { code } = problem;
@@ -301,8 +302,8 @@ export class Exchange {
     const durationMs = clock.monotonicMs() - this.startedMs;
     metrics.counter(this.template, this.method, status).count += 1;
     metrics.duration(this.template).observe(durationMs);
-    const isUsual = this.isFrequent && code === undefined && !this.host.logAllowed;
-    if (this.shed || isUsual) return;
+    const isRoutine = this.isFrequent && code === undefined && !this.host.logAllowed;
+    if (this.shed || isRoutine) return;
     // Assigned one by one: conditional spreads cost more than writing the line.
     const fields: Record<string, unknown> = { route: this.template, method: this.method, status };
     if (code !== undefined) fields['code'] = code;
@@ -325,21 +326,21 @@ export class Exchange {
   }
 }
 
-/** One that sends the client elsewhere: 304 is about what it has already. */
+/** Excludes 304, which does not redirect. */
 function isRedirection(status: number): boolean {
   return status >= 300 && status < 400 && status !== 304;
 }
 
 /**
- * The problem that an error stands for. Only what a stream refuses is passed on in words: the text
- * of a store's error may name hosts and files.
+ * Maps an error to a problem. Only the message of a domain error reaches the client, because a
+ * storage error's message may name hosts and files.
  */
 export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (error instanceof HttpProblem) return { problem: error.problem, extras: error.extras };
   if (!(error instanceof CodedError)) return { problem: httpProblems.internal_error, extras: {} };
   const problem = problemFor(error.code, catalog);
-  const isOfStream = !Object.hasOwn(httpProblems, problem.code);
-  const detailed = isOfStream && error.message !== error.code;
+  const isDomainError = !Object.hasOwn(httpProblems, problem.code);
+  const detailed = isDomainError && error.message !== error.code;
   return {
     problem,
     ...(error.about === undefined ? {} : { about: error.about }),

@@ -15,13 +15,11 @@ import { type AuthenticationRoute, problemsOf, type Route } from './route.js';
 
 type Json = { readonly [key: string]: unknown };
 
-/** All that is served. */
 export interface Interface {
   readonly routes: readonly Route[];
   readonly authentications: readonly AuthenticationRoute[];
 }
 
-/** `version` is the server's. */
 export function openApiDocument({ routes, authentications }: Interface, version: string): Json {
   const paths: Record<string, Record<string, Json>> = {};
   for (const route of routes) {

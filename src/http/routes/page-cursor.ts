@@ -5,29 +5,28 @@
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** An epoch, the largest safe integer and an id take 73 characters, in base64url 98. */
+/** An epoch, the largest safe integer and an ID take 73 characters, or 98 in base64url. */
 export const CURSOR_LENGTH_MAX = 128;
-const INSIDE = /^([0-9a-f]{16})\.([1-9]\d{0,15})(?:\.([\w-]{1,48}))?$/;
+const CURSOR_PATTERN = /^([0-9a-f]{16})\.([1-9]\d{0,15})(?:\.([\w-]{1,48}))?$/;
 
-/** What a cursor says: which history, and where in it. */
+/** A position within one storage epoch. */
 export interface Cursor {
   readonly epoch: string;
-  /** The number to go on after: an ordinal, or a time. */
+  /** The ordinal or time after which to continue. */
   readonly after: number;
-  /** Of those with that number the last one, where several may share it. */
+  /** Breaks ties between items with the same `after`. */
   readonly id?: string;
 }
 
-/** The text that a client hands back unread. */
 export function cursorText({ epoch, after, id }: Cursor): string {
-  const inside = id === undefined ? `${epoch}.${after}` : `${epoch}.${after}.${id}`;
-  return Buffer.from(inside, 'latin1').toString('base64url');
+  const decoded = id === undefined ? `${epoch}.${after}` : `${epoch}.${after}.${id}`;
+  return Buffer.from(decoded, 'latin1').toString('base64url');
 }
 
-/** Throws `cursor_invalid` (400) for what `cursorText` did not make. */
+/** Throws `cursor_invalid` (400) unless `cursorText` produced the text. */
 export function parseCursor(text: string): Cursor {
-  const inside = Buffer.from(text, 'base64url').toString('latin1');
-  const [, epoch, digits, id] = INSIDE.exec(inside) ?? [];
+  const decoded = Buffer.from(text, 'base64url').toString('latin1');
+  const [, epoch, digits, id] = CURSOR_PATTERN.exec(decoded) ?? [];
   if (epoch === undefined || digits === undefined)
     throw new HttpProblem(httpProblems.cursor_invalid);
   const cursor = { epoch, after: Number(digits), ...(id === undefined ? {} : { id }) };

@@ -8,17 +8,17 @@ import { httpProblems } from '../problems/problems.js';
 import { integerBetween, type Leaf, opaque } from '../schema/schema.js';
 import { CURSOR_LENGTH_MAX, type Cursor, cursorText, parseCursor } from './page-cursor.js';
 
-/** How a place in a list is written. */
-export interface CursorFormat<Place> {
+/** Encodes a position in a list as a cursor. */
+export interface CursorFormat<Position> {
   readonly lengthMax: number;
-  readonly write: (place: Place) => string;
-  /** Undefined for what `write` did not make. */
-  readonly read: (text: string) => Place | undefined;
+  readonly write: (place: Position) => string;
+  /** Undefined unless `write` produced the text. */
+  readonly read: (text: string) => Position | undefined;
 }
 
-/** A name or an id, for lists in the order of their keys. */
+/** For lists that are sorted by a name or ID. */
 export const BY_KEY: CursorFormat<string> = {
-  // A name of full length, in base64url: NFC makes up to three characters of four bytes of one.
+  // Fits a full-length name in base64url. NFC can expand a character to three of four bytes each.
   lengthMax: 4_096,
   write: (key) => Buffer.from(key).toString('base64url'),
   read: (text) => {
@@ -27,54 +27,52 @@ export const BY_KEY: CursorFormat<string> = {
   },
 };
 
-/** A part of a list in the order of its keys. */
+/** A page of a list that is sorted by key. */
 export interface KeyPage {
-  /** The last key before it; '' for the beginning. */
+  /** The last key of the previous page; '' for the first page. */
   readonly after: string;
   readonly limit: number;
 }
 
-/** A place in one history: a cursor of another one is to be refused. */
+/** A position within one storage epoch. Cursors from another epoch must be rejected. */
 export const IN_HISTORY: CursorFormat<Cursor> = {
   lengthMax: CURSOR_LENGTH_MAX,
   write: cursorText,
   read: parseCursor,
 };
 
-/** What the query has of it, once checked. */
 export interface PageQuery {
   readonly limit?: number | undefined;
   readonly cursor?: string | undefined;
 }
 
-/** The pages of one list. */
-export interface Paging<Place> {
+export interface Paging<Position> {
   readonly query: {
     readonly limit: Struct<number | undefined, Leaf>;
     readonly cursor: Struct<string | undefined, Leaf>;
   };
   readonly next: { readonly next: Struct<string | undefined, Leaf> };
-  /** Where to go on, and for how many. Throws `cursor_invalid`. */
-  asked(query: PageQuery): { readonly limit: number; readonly after: Place | undefined };
-  /** The answer's `next`, of the last place on the page; undefined without another page. */
-  nextOf(last: Place | undefined): string | undefined;
-  /** The page out of what was found; one more than `limit` was looked for. */
+  /** Returns the page size and start position. Throws `cursor_invalid`. */
+  asked(query: PageQuery): { readonly limit: number; readonly after: Position | undefined };
+  /** The `next` cursor for the page's last position. Pass undefined on the final page. */
+  nextOf(last: Position | undefined): string | undefined;
+  /** `found` must come from a query for `limit + 1` items, which reveals whether more exist. */
   pageOf<Item>(
     found: readonly Item[],
     limit: number,
-    placeOf: (item: Item) => Place,
+    positionOf: (item: Item) => Position,
   ): { readonly items: readonly Item[]; readonly next: string | undefined };
 }
 
 /**
- * `what`: what is listed, in the plural. By default a page has 100 of them and at most 500, which
- * stays well under a megabyte even with names of full length.
+ * `what` is the plural name of the items. The default page size is 100 and the maximum 500, which
+ * stays well under a megabyte even with full-length names.
  */
-export function paging<Place>(
+export function paging<Position>(
   what: string,
-  { lengthMax, write, read }: CursorFormat<Place>,
+  { lengthMax, write, read }: CursorFormat<Position>,
   { standard, most } = { standard: 100, most: 500 },
-): Paging<Place> {
+): Paging<Position> {
   return {
     query: {
       limit: optional(integerBetween(1, most, `${what} per page.`, standard)),
@@ -89,17 +87,16 @@ export function paging<Place>(
       return { limit, after };
     },
     nextOf: (last) => (last === undefined ? undefined : write(last)),
-    pageOf: (found, limit, placeOf) => {
+    pageOf: (found, limit, positionOf) => {
       const last = found.length > limit ? found[limit - 1] : undefined;
       return {
         items: found.slice(0, limit),
-        next: last === undefined ? undefined : write(placeOf(last)),
+        next: last === undefined ? undefined : write(positionOf(last)),
       };
     },
   };
 }
 
-/** The refusal of a cursor that says nothing here. */
 export function cursorInvalid(): HttpProblem {
   return new HttpProblem(httpProblems.cursor_invalid);
 }

@@ -8,7 +8,7 @@ import { defineRoute, type Route } from './route.js';
 /** Whether this replica should get traffic, and if not, why. */
 export interface Readiness {
   readonly ready: boolean;
-  /** Short phrases for people, without secrets; empty when ready. */
+  /** Short human-readable phrases without secrets. Empty when ready. */
   readonly reasons: readonly string[];
 }
 
@@ -43,5 +43,4 @@ const readyz = defineRoute({
   },
 });
 
-/** Of every program that serves. */
 export const probeRoutes: readonly Route[] = [healthz, readyz];

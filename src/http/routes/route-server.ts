@@ -31,7 +31,6 @@ import { BODY_BYTES_MAX, type Call, type Route, type RouteContext } from './rout
 import { RouteCall } from './route-call.js';
 import { Router } from './router.js';
 
-/** What a program supplies to serve its routes. */
 export interface RouteServerOptions {
   readonly routes: readonly Route[];
   readonly host: ExchangeHost;
@@ -75,8 +74,8 @@ export class RouteServer {
   }
 
   /**
-   * Handles a GET under `/api/`. Reads cannot end an overload, so they are shed before they are
-   * parsed: rejecting must cost a fraction of serving. Never throws.
+   * Handles a GET under `/api/`. Reads cannot end an overload, so they are shed before parsing,
+   * which keeps rejection much cheaper than serving. Never throws.
    */
   serveRead(res: HttpResponse, req: HttpRequest): void {
     const { shedding, draining } = this.options.host;
@@ -92,7 +91,7 @@ export class RouteServer {
     shedding.refuse(res, req.getHeader('x-request-id'), draining);
   }
 
-  /** `isTaken` is the verdict of load shedding, if it was consulted already. */
+  /** `isTaken` is the load shedding decision, if it has already been made. */
   private start(res: HttpResponse, req: HttpRequest, isTaken: boolean | undefined): void {
     const { host } = this.options;
     let exchange: Exchange | undefined;
@@ -201,17 +200,17 @@ export class RouteServer {
   /** Responds with the error; an invalid credential is first counted as a failed attempt. */
   private reject(exchange: Exchange, error: unknown): void {
     const { host, failures } = this.options;
-    const send = (refusal: ProblemResponse): void => {
+    const send = (response: ProblemResponse): void => {
       try {
-        exchange.refuse(refusal, error);
+        exchange.refuse(response, error);
       } catch (fault) {
         host.log.error({ error: describe(fault) }, 'Failed to send an error response.');
       }
     };
-    const refusal = problemOf(error, host.catalog);
-    const failureClass = failureClassOf(refusal.problem, error);
-    if (failureClass === undefined) send(refusal);
-    else countFailure(failures, failureClass, exchange.client, refusal, send);
+    const response = problemOf(error, host.catalog);
+    const failureClass = failureClassOf(response.problem, error);
+    if (failureClass === undefined) send(response);
+    else countFailure(failures, failureClass, exchange.client, response, send);
   }
 }
 

@@ -40,90 +40,85 @@ export type RouteCaller =
   | { readonly kind: 'device'; readonly credentialDigest: string }
   | { readonly kind: 'gateway'; readonly id: string; readonly tokenDigest?: string };
 
-/** Somebody who is signed in, judged before the handler is called. */
+/** A signed-in user, authenticated before the handler runs. */
 export interface UserCaller {
   readonly kind: 'person';
   /** The canonical name. */
   readonly user: string;
   readonly roles: readonly Role[];
-  /** The session's id. */
+  /** The session ID. */
   readonly session: string;
   readonly temporary?: TemporaryRoles;
 }
 
-/** A request with everything checked that can be checked without asking an actor. */
+/** A request that has passed every check that needs no actor. */
 export interface Call<Path, Query, Body> {
   readonly path: Path;
   readonly query: Query;
   readonly body: Body;
   readonly caller: RouteCaller;
-  /** The request's `Idempotency-Key` as the actor takes it; undefined without one. */
+  /** The `Idempotency-Key` in the form that actors take; undefined if there is none. */
   idempotency(principal: string): Idempotency | undefined;
-  /** The first header of that name, which is in lower case. */
+  /** The first value of a header. `name` must be lowercase. */
   header(name: string): string | undefined;
-  /** By name. */
   cookies(): ReadonlyMap<string, string>;
-  /**
-   * Where the page of a problem leads on to, instead of `Route.problemLink`: a path here. Without a
-   * text the link has that of the route.
-   */
+  /** Overrides `Route.problemLink` with a local path. `text` defaults to the route's. */
   setProblemLink(href: string, text?: string): void;
-  /** Whether `If-None-Match` names this entity tag: the body of the answer will not be sent. */
+  /** Whether `If-None-Match` includes this tag, in which case no body will be sent. */
   matches(entityTag: string): boolean;
 }
 
-/** What a handler answers: `view`, `body` or `stream`. */
+/** A handler's result, with one of `view`, `body` or `stream`. */
 export interface Answer {
   readonly status: number;
-  /** As actors tell it: what the answer's struct names is written, with times as text. */
+  /** An actor's data. Only the fields in the response schema are sent, with times as text. */
   readonly view?: unknown;
-  /** Written as JSON, without members that are undefined; a Buffer is JSON already. */
+  /** Serialized as JSON. A Buffer is sent as is. */
   readonly body?: unknown;
-  /** Of routes with `entity-tag`: the tag, quotes included; default: made of the body. */
+  /** For routes with `caching`: the tag, including quotes. Default: a hash of the body. */
   readonly entityTag?: string;
-  /** Beside those that every answer has; visible ASCII. */
+  /** Additional headers, in visible ASCII. */
   readonly headers?: ResponseHeaders;
-  /** Instead of a body. */
   readonly stream?: AnswerStream;
-  /** The ref of its evidence, for its line in the log. */
+  /** The audit ref, for the access log. */
   readonly ref?: string;
 }
 
 /**
- * An answer that is made while it is sent. What its first piece throws is answered as a problem;
- * after that nobody could be told, and the connection is cut.
+ * A streamed response. An error before the first piece is sent as a problem; a later one closes the
+ * connection.
  */
 export interface AnswerStream {
   readonly headers: Readonly<Record<string, string>>;
-  /** Asked for one after another, as the client takes them; told when no more is wanted. */
+  /** Pulled as fast as the client reads, and closed with `return` if the response ends early. */
   readonly pieces: AsyncGenerator<Buffer>;
 }
 
 /**
- * What handlers may use. Streams declare beside their routes what else those need of the front
- * thread (`declare module`), and the front server does not compile without it.
+ * The services available to handlers. Actor modules add their own with `declare module`, and the
+ * HTTP server then fails to compile unless it provides them.
  */
 export interface RouteContext {
-  /** Any actor by its contract, such as `ask(devices).revoke(…)`. */
+  /** Returns an actor's client, as in `ask(devices).revoke(…)`. */
   readonly ask: Ask;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
 }
 
-/** One success a route can answer with; `body` is what tests hold answers against. */
+/** A success response of a route. Tests validate actual responses against `body`. */
 export interface AnswerShape {
   readonly status: number;
   readonly description: string;
-  /** Default: JSON. Anything else is a stream of text. */
+  /** Default: JSON. */
   readonly mediaType?: string;
-  /** Absent: there is none, as where the client is sent elsewhere. */
+  /** Absent if there is no body, as in a redirect. */
   readonly body?: Struct<unknown, unknown>;
-  /** Headers of this route's own, and what they say. */
+  /** Route-specific headers and their descriptions. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** An entry of the route table; `defineRoute` ties its handler to its structs. */
+/** An entry in the route table. Create it with `defineRoute`, which types the handler. */
 export interface Route {
   readonly operationId: string;
   readonly summary: string;
@@ -143,15 +138,15 @@ export interface Route {
    * `token_unknown`. A cached gateway then needs no separate lookup.
    */
   readonly verifiesGatewayToken?: boolean;
-  /** Called once per agent action: successes are logged only when allowed requests are. */
+  /** For routes called once per agent action. Successes are logged only with `logAllowed`. */
   readonly isFrequent?: boolean;
   readonly pathParameters?: Struct<unknown, unknown>;
   readonly query?: Struct<unknown, unknown>;
   readonly body?: {
     readonly struct: Struct<unknown, unknown>;
-    /** A good body, for whoever reads of the interface; tests send it. */
+    /** A valid body, shown in the OpenAPI document and sent by tests. */
     readonly example: unknown;
-    /** An absent body is as `{}`. Default: it has to be there. */
+    /** Treats a missing body as `{}`. Default: the body is required. */
     readonly optional?: boolean;
     /** Default: `BODY_BYTES_MAX`. */
     readonly bytesMax?: number;
@@ -159,16 +154,15 @@ export interface Route {
     readonly isForm?: boolean;
   };
   /**
-   * Fields of the query and of a form that no struct names are left out, where somebody else's
-   * standard may add some. Default: they are refused.
+   * Ignores unknown query and form fields, which external standards may add. Default: rejects them.
    */
   readonly ignoresUnknown?: boolean;
-  /** The field of the query that holds an address, encoded or as it stands; see `decodedQuery`. */
+  /** The query field that holds a URL, which may be unencoded; see `decodedQuery`. */
   readonly addressField?: string;
-  /** People come here with a browser: their problems are a page, from which this leads on. */
+  /** For routes that browsers visit: errors are rendered as a page with this link. */
   readonly problemLink?: PageLink;
   readonly answers: readonly AnswerShape[];
-  /** Beside those that follow from access, parameters and body; see `problemsOf`. */
+  /** In addition to those implied by the callers, parameters and body; see `problemsOf`. */
   readonly problems: readonly Problem[];
   /**
    * Adds an ETag and 304 responses; the tag ignores a top-level `asOf`. With `private-entity-tag`,
@@ -179,25 +173,25 @@ export interface Route {
 }
 
 /**
- * What gateways and proxies ask for every request that they let through. No handler serves it, but
- * the front thread itself, for any method and any path below `path`.
+ * Describes a forward-auth route, which gateways and proxies call for every request. It has no
+ * handler: `ForwardAuth` serves it, for any method and any path under `path`.
  */
 export interface AuthenticationRoute {
   readonly operationId: string;
   readonly summary: string;
   readonly path: string;
-  /** As OpenAPI names the scheme of the credential. */
+  /** The OpenAPI security scheme. */
   readonly credential: 'device' | 'session' | 'agent';
   readonly query?: Struct<unknown, unknown>;
   readonly answer: AnswerShape & Required<Pick<AnswerShape, 'body'>>;
-  /** What each header of the answer says. */
+  /** Descriptions of the response headers. */
   readonly headers: Readonly<Record<string, string>>;
-  /** When a client is sent elsewhere with 302; absent: never. */
+  /** Describes the 302 response, if the route has one. */
   readonly redirect?: string;
   readonly problems: readonly Problem[];
 }
 
-/** Far above any body here (a few fields of 256 characters), far below what hurts. */
+/** Far larger than a typical body (a few 256-character fields), but still cheap to buffer. */
 export const BODY_BYTES_MAX = 64 * 1024;
 
 interface TypedRoute<Path, Query, Body>
@@ -212,29 +206,29 @@ interface TypedRoute<Path, Query, Body>
     readonly isForm?: boolean;
   };
   readonly answers: readonly (Omit<AnswerShape, 'body'> & { readonly body?: object })[];
-  /** What it does to actors. Default: nothing for `anyone`, a read for GET, else a mutation. */
-  readonly asks?: Asks;
-  /** The stream's own; what every question to an actor can come to is added. */
+  /** The kind of actor call. Default: `nothing` for `anyone`, `read` for GET, else `mutation`. */
+  readonly asks?: ActorCallKind;
+  /** The route's own errors. Those of any actor call are added automatically. */
   readonly problems?: readonly Problem[];
   handle(call: Call<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
 }
 
-/** A mutation's outcome may be unknown, and it may be repeated under its `Idempotency-Key`. */
-type Asks = 'nothing' | 'read' | 'mutation';
+/** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
+type ActorCallKind = 'nothing' | 'read' | 'mutation';
 
-/** Ties the handler's types to the structs; the table holds the routes without their types. */
+/** Infers the handler's types from the schemas, then erases them for the route table. */
 export function defineRoute<Path = undefined, Query = undefined, Body = undefined>({
   asks,
   problems = [],
   ...route
 }: TypedRoute<Path, Query, Body>): Route {
   const { callers, method } = route;
-  const usual = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
-  const all = [...ASKED[asks ?? usual], ...problems];
+  const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
+  const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
   return { ...route, problems: all } as unknown as Route;
 }
 
-/** Who administers, as evidence names them; such routes are not reached by anyone else. */
+/** The caller as audit records name it. Throws unless it is an admin token or a user. */
 export function administrator(caller: RouteCaller): Party {
   if (caller.kind === 'admin') return adminParty(caller.name);
   if (caller.kind === 'person') return userParty(caller.user);
@@ -246,7 +240,7 @@ export function temporaryRoles(caller: RouteCaller): { readonly temporary?: Temp
   return caller.kind === 'person' && caller.temporary ? { temporary: caller.temporary } : {};
 }
 
-/** Throws `permanent_role_needed` for an administrator by access request. */
+/** Throws `permanent_role_needed` if the caller's admin role comes from an access request. */
 export function requirePermanentAdmin(caller: RouteCaller): void {
   if (temporaryRoles(caller).temporary?.adminUntilMs === undefined) return;
   throw refused(httpProblems.permanent_role_needed);
@@ -257,12 +251,12 @@ export function onlyUser(caller: RouteCaller): string | undefined {
   return caller.kind === 'person' && !mayActAs(caller.roles, 'admin') ? caller.user : undefined;
 }
 
-/** Whose an `Idempotency-Key` is: a token and a person of one name are two. */
+/** The owner of an `Idempotency-Key`. A token and a user with the same name are distinct. */
 export function principalOf({ type, id }: Party): string {
   return `${type}:${id}`;
 }
 
-/** Who asks, for a write that administrators make. */
+/** The caller and idempotency fields of an administrative write. */
 export function asAdmin(
   call: Pick<Call<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
 ): ByAdmin {
@@ -276,7 +270,7 @@ const ALWAYS: readonly Problem[] = [
   httpProblems.url_invalid,
   httpProblems.internal_error,
 ];
-const ASKING: readonly Problem[] = [
+const ACTOR_CALL_PROBLEMS: readonly Problem[] = [
   httpProblems.overloaded,
   httpProblems.deadline_exceeded,
   httpProblems.actor_restarted,
@@ -287,7 +281,7 @@ const AUTHENTICATING: readonly Problem[] = [
   httpProblems.token_unknown,
   httpProblems.too_many_failures,
   httpProblems.stale,
-  ...ASKING,
+  ...ACTOR_CALL_PROBLEMS,
 ];
 const WITH_BODY: readonly Problem[] = [
   httpProblems.validation_failed,
@@ -300,13 +294,13 @@ const MUTATING: readonly Problem[] = [
   idempotencyProblems.idempotency_in_progress,
 ];
 
-const ASKED: Readonly<Record<Asks, readonly Problem[]>> = {
+const PROBLEMS_BY_CALL_KIND: Readonly<Record<ActorCallKind, readonly Problem[]>> = {
   nothing: [],
-  read: ASKING,
-  mutation: [...ASKING, ...MUTATING],
+  read: ACTOR_CALL_PROBLEMS,
+  mutation: [...ACTOR_CALL_PROBLEMS, ...MUTATING],
 };
 
-/** All that a route can answer, by code: its own and those that follow from what it takes. */
+/** Every error that a route can return, sorted by code. */
 export function problemsOf(route: Route): Problem[] {
   const { callers, method, pathParameters, query, body, problems } = route;
   const writes = method !== 'GET' || route.writes === true;

@@ -14,7 +14,6 @@ interface Template {
   allow: string;
 }
 
-/** A path that exists. */
 export interface Matched {
   /** Undefined if the path does not support the method. */
   readonly route: Route | undefined;
@@ -27,7 +26,7 @@ export interface Matched {
 
 /** A template that ends in this matches every deeper path that no other template matches. */
 const WILDCARD = '{rest}';
-/** Far more paths than there are budgets. */
+/** Far more than the number of budgets, whose paths fill this cache. */
 const CACHED_MAX = 1_024;
 
 /** Built once from the table; throws if two routes have the same method and path. */

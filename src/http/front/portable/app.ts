@@ -20,12 +20,12 @@ import { PortableRequest } from './request.js';
 import { PortableResponse, type Upgrade } from './response.js';
 import { PortableWebSocket } from './web-socket.js';
 
-/** Of an idle connection. As the native library does it: shipped proxies are set for that. */
+/** The native library's idle timeout, for which the bundled proxy configurations are tuned. */
 const KEEP_ALIVE_MS = 12_000;
-/** A whole request may take so long: 256 KB, the most that a route takes, at 22 KB a second. */
+/** The timeout for a whole request, which allows a 256 KB body at 22 KB/s. */
 const REQUEST_MS = 12_000;
-/** How often idle sockets are looked for. */
-const LOOK_SECONDS = 4;
+/** How often to check for idle sockets. */
+const IDLE_CHECK_SECONDS = 4;
 
 interface Route {
   readonly method: string;
@@ -33,14 +33,14 @@ interface Route {
   readonly handler: Handler;
 }
 
-interface Stream {
+interface WebSocketRoute {
   readonly pattern: string;
   readonly behavior: WebSocketBehavior<unknown>;
 }
 
 class PortableApp implements TemplatedApp {
   private readonly routes: Route[] = [];
-  private readonly streams: Stream[] = [];
+  private readonly webSocketRoutes: WebSocketRoute[] = [];
   private readonly sockets = new Set<PortableWebSocket<unknown>>();
   private readonly server: Server;
   private readonly webSockets = new WebSocketServer({
@@ -48,9 +48,9 @@ class PortableApp implements TemplatedApp {
     perMessageDeflate: false,
     handleProtocols: () => this.protocol,
   });
-  /** Of the upgrade that is being done: `ws` asks for it within the call. */
+  /** The subprotocol of the upgrade in progress, which `ws` reads synchronously. */
   private protocol = '';
-  private counted: (res: HttpResponse, change: number) => void = () => undefined;
+  private onConnectionChange: (res: HttpResponse, change: number) => void = () => undefined;
   private readonly idleTimer: Timer;
 
   /** `sharesPort`: whether other threads listen on the same port. */
@@ -59,23 +59,23 @@ class PortableApp implements TemplatedApp {
       keepAliveTimeout: KEEP_ALIVE_MS,
       headersTimeout: REQUEST_MS,
       requestTimeout: REQUEST_MS,
-      connectionsCheckingInterval: LOOK_SECONDS * 1_000,
+      connectionsCheckingInterval: IDLE_CHECK_SECONDS * 1_000,
       maxHeaderSize: headBytesMax(),
       noDelay: true,
     });
-    // Whoever neither sends nor reads for so long, whatever was begun, is cut off.
+    // Closes a connection that makes no progress for this long, even in mid-request.
     this.server.timeout = KEEP_ALIVE_MS;
-    // Whoever has said all (`shutdown`, `nc -N`) still waits for the answer.
+    // A client that half-closes (`shutdown`, `nc -N`) still expects the response.
     Object.assign(this.server, { httpAllowHalfOpen: true });
     this.server.on('connection', (socket: Socket) => {
-      const nobody = undefined as unknown as HttpResponse;
-      this.counted(nobody, 1);
-      socket.once('close', () => this.counted(nobody, -1));
+      const noResponse = undefined as unknown as HttpResponse;
+      this.onConnectionChange(noResponse, 1);
+      socket.once('close', () => this.onConnectionChange(noResponse, -1));
     });
-    this.server.on('request', (message, answer) => this.serve(message, answer));
+    this.server.on('request', (message, response) => this.serve(message, response));
     this.server.on('upgrade', (message, socket, head) => this.serveUpgrade(message, socket, head));
-    this.idleTimer = repeat(systemClock, LOOK_SECONDS * 1_000, () => {
-      for (const socket of this.sockets) socket.passed(LOOK_SECONDS);
+    this.idleTimer = repeat(systemClock, IDLE_CHECK_SECONDS * 1_000, () => {
+      for (const socket of this.sockets) socket.passed(IDLE_CHECK_SECONDS);
     });
   }
 
@@ -89,24 +89,24 @@ class PortableApp implements TemplatedApp {
   any = this.adder('');
 
   ws<Data>(pattern: string, behavior: WebSocketBehavior<Data>): this {
-    this.streams.push({ pattern, behavior: behavior as WebSocketBehavior<unknown> });
+    this.webSocketRoutes.push({ pattern, behavior: behavior as WebSocketBehavior<unknown> });
     return this;
   }
 
-  filter(counted: (res: HttpResponse, change: number) => void): this {
-    this.counted = counted;
+  filter(onConnectionChange: (res: HttpResponse, change: number) => void): this {
+    this.onConnectionChange = onConnectionChange;
     return this;
   }
 
   listen(host: string, port: number, listening: (socket: ListenSocket | false) => void): void {
-    const tell = (socket: ListenSocket | false): void => {
-      this.server.off('error', refused).off('listening', begun);
+    const finish = (socket: ListenSocket | false): void => {
+      this.server.off('error', onError).off('listening', onListening);
       listening(socket);
     };
-    const refused = (): void => tell(false);
-    const begun = (): void => tell(this.server);
-    this.server.on('error', refused).on('listening', begun);
-    // Node's types of the oldest version do not know it yet.
+    const onError = (): void => finish(false);
+    const onListening = (): void => finish(this.server);
+    this.server.on('error', onError).on('listening', onListening);
+    // Node 20's type definitions lack `reusePort`.
     const address: object = { host, port, reusePort: this.sharesPort };
     this.server.listen(address);
   }
@@ -118,7 +118,7 @@ class PortableApp implements TemplatedApp {
     this.server.closeAllConnections();
   }
 
-  /** The longest pattern first, and a method's own handler before one for any. */
+  /** Sorts the longest pattern first, and a specific method before `any`. */
   private adder(method: string): (pattern: string, handler: Handler) => this {
     return (pattern, handler) => {
       this.routes.push({ method, pattern, handler });
@@ -130,35 +130,37 @@ class PortableApp implements TemplatedApp {
     };
   }
 
-  private serve(message: IncomingMessage, answer: ServerResponse, upgrade?: Upgrade): void {
+  private serve(message: IncomingMessage, response: ServerResponse, upgrade?: Upgrade): void {
     const req = new PortableRequest(message);
-    const res = new PortableResponse(message, answer, upgrade);
+    const res = new PortableResponse(message, response, upgrade);
     const [path, method] = [req.getUrl(), req.getMethod()];
-    const isAsked = (route: Route): boolean =>
+    const isMatch = (route: Route): boolean =>
       (route.method === '' || route.method === method) && matches(route.pattern, path);
-    const route = this.routes.find(isAsked);
+    const route = this.routes.find(isMatch);
     if (route === undefined) res.close();
     else route.handler(res, req);
   }
 
-  /** What asks for an upgrade to something else, or where there is none, is a plain request. */
+  /** Treats an upgrade that matches no WebSocket route as a plain request. */
   private serveUpgrade(message: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy());
-    const answer = new ServerResponse(message);
-    answer.shouldKeepAlive = false;
-    answer.assignSocket(socket as Socket);
-    answer.once('finish', () => socket.end());
+    const response = new ServerResponse(message);
+    response.shouldKeepAlive = false;
+    response.assignSocket(socket as Socket);
+    response.once('finish', () => socket.end());
     const req = new PortableRequest(message);
-    const stream = this.streams.find(({ pattern }) => matches(pattern, req.getUrl()));
-    if (stream === undefined || req.getMethod() !== 'get') {
-      this.serve(message, answer);
+    const webSocketRoute = this.webSocketRoutes.find(({ pattern }) =>
+      matches(pattern, req.getUrl()),
+    );
+    if (webSocketRoute === undefined || req.getMethod() !== 'get') {
+      this.serve(message, response);
       return;
     }
     const upgrade: Upgrade = (data, protocol) => {
-      answer.detachSocket(socket as Socket);
-      this.open(stream.behavior, { message, socket, head }, data, protocol);
+      response.detachSocket(socket as Socket);
+      this.open(webSocketRoute.behavior, { message, socket, head }, data, protocol);
     };
-    stream.behavior.upgrade(new PortableResponse(message, answer, upgrade), req, {});
+    webSocketRoute.behavior.upgrade(new PortableResponse(message, response, upgrade), req, {});
   }
 
   private open(
@@ -183,13 +185,12 @@ function matches(pattern: string, path: string): boolean {
   return pattern.endsWith('/*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
 }
 
-/** The library for one front thread. */
 export function portableLibrary(sharesPort: boolean): FrontLibrary {
   return {
     kind: 'portable',
     App: () => new PortableApp(sharesPort),
     portOf: (socket) => ((socket as Server).address() as AddressInfo).port,
-    // `http` would end the idle connections too, on which a request may be on its way.
+    // `http.Server.close` would also close idle connections, on which a request may be in transit.
     stopListening: (socket) => void NetServer.prototype.close.call(socket),
   };
 }

@@ -2,13 +2,15 @@
 import type { IncomingMessage } from 'node:http';
 import type { HttpRequest } from '../front-library.js';
 
-/** Unlike the native one it can be read for ever; nobody may rely on that. */
+/**
+ * Unlike a native request, it stays readable after its handler, but callers must not rely on that.
+ */
 export class PortableRequest implements HttpRequest {
   private readonly url: string;
   private readonly query: string;
 
   constructor(private readonly message: IncomingMessage) {
-    // Proxies may send the whole address (RFC 9112 §3.2.2).
+    // Proxies may send an absolute URL (RFC 9112 §3.2.2).
     const target = (message.url ?? '').replace(/^https?:\/\/[^/?]*/i, '');
     const at = target.indexOf('?');
     this.url = at === -1 ? target || '/' : target.slice(0, at) || '/';

@@ -9,12 +9,12 @@ import ipaddr = require('ipaddr.js');
 
 import type { HttpResponse, Text, UpgradeContext } from '../front-library.js';
 
-/** How an upgrade goes on; only requests for one have it. */
+/** Completes a WebSocket upgrade. */
 export type Upgrade = (data: unknown, protocol: string) => void;
 
 const CONTINUE = '100 Continue';
 
-/** One answer. What it is asked after its end is ignored, as the client may be gone already. */
+/** Calls after the response has ended are ignored, because the client may have disconnected. */
 export class PortableResponse implements HttpResponse {
   private status = '200 OK';
   private readonly lines: string[] = [];
@@ -23,12 +23,12 @@ export class PortableResponse implements HttpResponse {
 
   constructor(
     private readonly message: IncomingMessage,
-    private readonly answer: ServerResponse,
+    private readonly response: ServerResponse,
     private readonly upgraded?: Upgrade,
   ) {}
 
   onAborted(handler: () => void): this {
-    this.answer.once('close', () => {
+    this.response.once('close', () => {
       if (this.isDone) return;
       this.isDone = true;
       handler();
@@ -43,50 +43,50 @@ export class PortableResponse implements HttpResponse {
   }
 
   onWritable(handler: (offset: number) => boolean): this {
-    this.answer.on('drain', () => handler(this.offset));
+    this.response.on('drain', () => handler(this.offset));
     return this;
   }
 
   cork(write: () => void): this {
-    this.answer.cork();
+    this.response.cork();
     try {
       write();
     } finally {
-      this.answer.uncork();
+      this.response.uncork();
     }
     return this;
   }
 
   writeStatus(status: string): this {
-    // Node has sent it, whatever its spelling in the request.
+    // Node has already sent `100 Continue`, however the request capitalized it.
     if (!status.startsWith(CONTINUE)) this.status = status;
-    if (status.includes('\r\n\r\n')) this.writeWhole();
+    if (status.includes('\r\n\r\n')) this.writeRawResponse();
     return this;
   }
 
   writeHeader(name: string, value: string): this {
-    // After a `100 Continue` the status line comes as a header: see `incoming-body.ts`.
+    // After a `100 Continue`, the status line is passed as a header; see `incoming-body.ts`.
     if (name.startsWith('HTTP/1.1 ')) return this.writeStatus(`${name.slice(9)}: ${value}`);
     this.lines.push(`${name}: ${value}`);
     return this;
   }
 
   write(chunk: Text): boolean {
-    if (this.isOver()) return true;
+    if (this.hasEnded()) return true;
     this.writeHead();
-    return this.answer.write(bytesOf(chunk));
+    return this.response.write(bytesOf(chunk));
   }
 
   end(body: Text = '', closeConnection = false): this {
-    if (this.isOver()) return this;
+    if (this.hasEnded()) return this;
     const bytes = bytesOf(body);
     if (closeConnection) this.lines.push('connection: close');
-    if (!this.answer.headersSent) this.writeHead(`content-length: ${bytes.length}`);
+    if (!this.response.headersSent) this.writeHead(`content-length: ${bytes.length}`);
     return this.finish(bytes);
   }
 
   endWithoutBody(reportedLength?: number, closeConnection = false): this {
-    if (this.isOver()) return this;
+    if (this.hasEnded()) return this;
     if (closeConnection) this.lines.push('connection: close');
     if (reportedLength !== undefined) this.lines.push(`content-length: ${reportedLength}`);
     this.writeHead();
@@ -94,15 +94,15 @@ export class PortableResponse implements HttpResponse {
   }
 
   tryEnd(chunk: Text, totalBytes: number): [boolean, boolean] {
-    if (this.isOver()) return [true, true];
-    if (!this.answer.headersSent) this.writeHead(`content-length: ${totalBytes}`);
+    if (this.hasEnded()) return [true, true];
+    if (!this.response.headersSent) this.writeHead(`content-length: ${totalBytes}`);
     const bytes = bytesOf(chunk);
     this.offset += bytes.length;
     if (this.offset >= totalBytes) {
       this.finish(bytes);
       return [true, true];
     }
-    return [this.answer.write(bytes), false];
+    return [this.response.write(bytes), false];
   }
 
   getWriteOffset(): number {
@@ -131,28 +131,28 @@ export class PortableResponse implements HttpResponse {
     this.upgraded?.(data, protocol);
   }
 
-  private isOver(): boolean {
-    return this.isDone || this.answer.destroyed;
+  private hasEnded(): boolean {
+    return this.isDone || this.response.destroyed;
   }
 
   private finish(bytes?: Buffer): this {
     this.isDone = true;
-    this.answer.end(bytes);
+    this.response.end(bytes);
     return this;
   }
 
-  /** A whole answer that came as one text: the connection stays open until it is closed. */
-  private writeWhole(): void {
+  /** Writes a complete response that was passed as status text, and leaves the connection open. */
+  private writeRawResponse(): void {
     const at = this.status.indexOf('\r\n\r\n');
     const body = this.status.slice(at + 4);
     this.status = this.status.slice(0, at);
     this.writeHead();
-    // The line's end that the native library adds to a status, and that its length counts.
-    this.answer.write(`${body}\r\n`);
+    // The native library appends a CRLF to the status text, and `content-length` includes it.
+    this.response.write(`${body}\r\n`);
   }
 
   private writeHead(...more: string[]): void {
-    if (this.answer.headersSent) return;
+    if (this.response.headersSent) return;
     const [status = '', ...lines] = [this.status, ...this.lines, ...more]
       .join('\r\n')
       .split('\r\n');
@@ -161,7 +161,7 @@ export class PortableResponse implements HttpResponse {
       return at === -1 ? [] : [line.slice(0, at), line.slice(at + 1).trim()];
     });
     const [code = '', ...phrase] = status.split(' ');
-    this.answer.writeHead(Number(code), phrase.join(' '), headers);
+    this.response.writeHead(Number(code), phrase.join(' '), headers);
   }
 }
 
@@ -170,7 +170,7 @@ function bytesOf(text: Text): Buffer {
   return text instanceof ArrayBuffer ? Buffer.from(text) : Buffer.from(text);
 }
 
-/** Memory of its own, as the native library hands it over. */
+/** Copies into a separate ArrayBuffer, as the native library provides. */
 function copied(bytes: Buffer): ArrayBuffer {
   return bytes.buffer.slice(bytes.byteOffset, bytes.byteOffset + bytes.length) as ArrayBuffer;
 }

@@ -3,18 +3,17 @@ import type { WebSocket as NodeWebSocket, RawData } from 'ws';
 import type { Text, WebSocket, WebSocketBehavior } from '../front-library.js';
 
 const OPEN = 1;
-/** What uWebSockets.js says of a message. */
+/** The return values of `send` in uWebSockets.js. */
 const SENT = 1;
 const BUFFERED = 0;
 const DROPPED = 2;
-/** A ping goes out so long before an idle socket would be given up. */
+/** A ping is sent this long before the idle timeout. */
 const PING_AHEAD_SECONDS = 8;
 
-/** One open socket. */
 export class PortableWebSocket<Data> implements WebSocket<Data> {
   private silentSeconds = 0;
   private isPinged = false;
-  private isOver = false;
+  private isClosed = false;
 
   constructor(
     private readonly socket: NodeWebSocket,
@@ -22,20 +21,20 @@ export class PortableWebSocket<Data> implements WebSocket<Data> {
     private readonly data: Data,
   ) {
     socket.on('message', (message: RawData, isBinary: boolean) => {
-      if (!this.hears()) return;
+      if (!this.recordActivity()) return;
       const bytes = message as Buffer;
       const own = bytes.buffer.slice(bytes.byteOffset, bytes.byteOffset + bytes.length);
       behavior.message(this, own as ArrayBuffer, isBinary);
     });
     socket.on('ping', () => {
-      if (this.hears()) behavior.ping(this);
+      if (this.recordActivity()) behavior.ping(this);
     });
     socket.on('pong', () => {
-      if (this.hears()) behavior.pong(this);
+      if (this.recordActivity()) behavior.pong(this);
     });
-    // What is wrong with a socket ends in its close.
+    // Every error is followed by a close event.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.over());
+    socket.once('close', () => this.handleClose());
   }
 
   getUserData(): Data {
@@ -69,12 +68,12 @@ export class PortableWebSocket<Data> implements WebSocket<Data> {
 
   end(code?: number, reason?: string): void {
     this.socket.close(code, reason);
-    this.over();
+    this.handleClose();
   }
 
   close(): void {
     this.socket.terminate();
-    this.over();
+    this.handleClose();
   }
 
   subscribe(): boolean {
@@ -86,7 +85,7 @@ export class PortableWebSocket<Data> implements WebSocket<Data> {
     return true;
   }
 
-  /** To be called each so many seconds: gives up whoever says nothing. */
+  /** Call this every `seconds` seconds. Pings, and eventually closes, a silent connection. */
   passed(seconds: number): void {
     const { idleTimeout, sendPingsAutomatically } = this.behavior;
     this.silentSeconds += seconds;
@@ -97,16 +96,16 @@ export class PortableWebSocket<Data> implements WebSocket<Data> {
     }
   }
 
-  /** Whether what came is to be told: nothing is after the end. */
-  private hears(): boolean {
+  /** Resets the idle timer. Returns false after the close, when events must not be delivered. */
+  private recordActivity(): boolean {
     this.silentSeconds = 0;
     this.isPinged = false;
-    return !this.isOver;
+    return !this.isClosed;
   }
 
-  private over(): void {
-    if (this.isOver) return;
-    this.isOver = true;
+  private handleClose(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.behavior.close(this);
   }
 }
