@@ -17,7 +17,7 @@ export interface Console {
   /** Prompts the user. Present only at a terminal. */
   readonly confirm?: (question: string) => Promise<boolean>;
   /** Resolves when `out` has drained, or with false if its reader has gone. */
-  readonly taken?: () => Promise<boolean>;
+  readonly drained?: () => Promise<boolean>;
 }
 
 export interface Column<Row> {
@@ -33,7 +33,7 @@ const READER_CLOSED_CODES = new Set(['EPIPE', 'EIO', 'ECONNRESET']);
  * may be all that the caller wants. Any other write error, such as a full disk, is a failure.
  */
 export function processConsole(): Console {
-  let taken = Promise.resolve(true);
+  let drained = Promise.resolve(true);
   process.stdout.on('error', ({ code = 'unknown' }: NodeJS.ErrnoException) => {
     if (READER_CLOSED_CODES.has(code)) return;
     process.stderr.write(`Cannot write the output: ${code}.\n`);
@@ -45,13 +45,13 @@ export function processConsole(): Console {
   return {
     environment: process.env,
     out: (text) => {
-      taken = new Promise((resolve) => {
+      drained = new Promise((resolve) => {
         process.stdout.write(text, (error) => resolve(!error));
       });
     },
     err: (text) => void process.stderr.write(text),
     isTerminal: process.stderr.isTTY === true,
-    taken: () => taken,
+    drained: () => drained,
     ...(isatty(0) && isatty(2) ? { confirm } : {}),
   };
 }

@@ -222,8 +222,8 @@ type Given = GivenOptions<ServeOptionName>;
 
 /** Throws `UsageError`. */
 export function readServeOptions(given: Given): ServeOptions {
-  const asked = { origin: given.origin('dev'), dataDir: DEV_DATA_DIR };
-  const trial = { hint: '--dev for a trial', ...(given.on('dev') ? { asked } : {}) };
+  const devMode = { origin: given.origin('dev'), dataDir: DEV_DATA_DIR };
+  const trial = { hint: '--dev for a trial', ...(given.on('dev') ? { devMode } : {}) };
   const backend = readBackend(given, trial);
   const listen = parseListenAddress(given.origin('listen'), given.text('listen') ?? DEFAULT_LISTEN);
   const metricsDefault = listen.port === 0 ? FREE_METRICS_LISTEN : DEFAULT_METRICS_LISTEN;

@@ -91,7 +91,7 @@ export interface DevModeDefaults {
   /** Completes the error message that lists the storage options. */
   readonly hint: string;
   /** The option that enabled development mode, and its data directory. Absent if not enabled. */
-  readonly asked?: { readonly origin: string; readonly dataDir: string };
+  readonly devMode?: { readonly origin: string; readonly dataDir: string };
 }
 
 const DATABASE_ONLY = [
@@ -105,7 +105,7 @@ const DATABASE_ONLY = [
 /** Throws `UsageError` for no backend, two backends, or database options without a database. */
 export function readBackend(
   given: GivenOptions<BackendOptionName>,
-  { hint, asked }: DevModeDefaults,
+  { hint, devMode }: DevModeDefaults,
 ): BackendOptions {
   const urlFile = readPath(given, 'database-url-file');
   const dataDir = readPath(given, 'data-dir');
@@ -114,13 +114,13 @@ export function readBackend(
     if (stray !== undefined) {
       throw new UsageError(`${given.origin(stray)} requires --database-url-file`);
     }
-    const found = dataDir ?? asked?.dataDir;
+    const found = dataDir ?? devMode?.dataDir;
     if (found !== undefined) return { kind: 'file', dataDir: found };
     throw new UsageError(
       `specify the storage: --data-dir DIR, --database-url-file FILE, or ${hint}`,
     );
   }
-  const other = dataDir === undefined ? asked?.origin : given.origin('data-dir');
+  const other = dataDir === undefined ? devMode?.origin : given.origin('data-dir');
   if (other !== undefined) {
     const names = `${other} and ${given.origin('database-url-file')}`;
     throw new UsageError(`${names} are mutually exclusive: choose one storage backend`);

@@ -169,7 +169,7 @@ const demo: ShadowCommand = {
 /** Writes with backpressure. Returns false if the reader has gone. */
 async function writeOut(console: Console, text: string): Promise<boolean> {
   console.out(text);
-  return (await console.taken?.()) ?? true;
+  return (await console.drained?.()) ?? true;
 }
 
 /** In help order. */

@@ -295,7 +295,7 @@ function outputTo(console: Console, isJson: boolean): Output {
     err: (text) => console.err(text),
     write: async (text) => {
       console.out(text);
-      if ((await console.taken?.()) === false) throw new OutputClosed();
+      if ((await console.drained?.()) === false) throw new OutputClosed();
     },
   };
 }

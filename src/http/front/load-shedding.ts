@@ -155,7 +155,7 @@ export class LoadShedding {
   };
 
   /** Counts a shed request, and logs the count periodically. */
-  refused(): void {
+  countRejection(): void {
     const { clock, log } = this.host;
     this.unlogged += 1;
     const nowMs = clock.monotonicMs();
@@ -171,7 +171,7 @@ export class LoadShedding {
     res.writeStatus(HEAD + id);
     res.end(BODY_BEGIN + id + BODY_END, close);
     this.host.metrics.failed(httpProblems.overloaded.code);
-    this.refused();
+    this.countRejection();
   }
 }
 

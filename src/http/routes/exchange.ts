@@ -182,7 +182,7 @@ export class Exchange {
   /** Rejects with `overloaded`. The request is counted, but not logged individually. */
   refuseShed(): void {
     this.shed = true;
-    this.host.shedding.refused();
+    this.host.shedding.countRejection();
     this.refuse({ problem: httpProblems.overloaded, extras: {} });
   }
 
