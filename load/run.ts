@@ -101,7 +101,5 @@ try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-  // The message of a failed `fetch` does not say why it failed.
-  if (error instanceof Error && error.cause) process.stderr.write(`${String(error.cause)}\n`);
   process.exitCode = EXIT_FAILED;
 }

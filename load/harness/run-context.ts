@@ -70,5 +70,11 @@ export async function withRunContext<Result>(
 }
 
 function messages(errors: readonly unknown[]): string {
-  return errors.map((error) => (error instanceof Error ? error.message : String(error))).join('\n');
+  return errors.map(messageOf).join('\n');
+}
+
+/** Includes the causes: the message of a failed `fetch` does not specify why it failed. */
+function messageOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause === undefined ? error.message : `${error.message}: ${messageOf(error.cause)}`;
 }

@@ -6,6 +6,7 @@ import { type ActorThreadSpec, Supervisor } from '../../src/runtime/threads/supe
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { heapBytes } from '../fixtures/heap.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import type { AskingControl } from './fixtures/asking-thread.js';
 
@@ -30,11 +31,12 @@ async function start(
   t: Test,
   answers?: PingTimeouts,
   more: ActorThreadSpec[] = [],
+  frontData?: string,
 ): Promise<Running> {
   const fatal: string[] = [];
   const supervisor = new Supervisor<AskingControl>(
     [{ ...spec('actors-0', 'echo-thread', false), actors: ['echo'], heapMaxMib: 64 }, ...more],
-    [spec('front-0', 'asking-thread', true)],
+    [{ ...spec('front-0', 'asking-thread', true), data: () => ({ data: frontData }) }],
     {
       clock: systemClock,
       random: systemRandom,
@@ -49,6 +51,7 @@ async function start(
   const ask = async (kind: string, payload: unknown = 0): Promise<unknown> =>
     (await supervisor.eachFront(async (control) => control.ask(kind, payload), ASKS_MAX_MS))[0];
   await untilAnswered(ask);
+  if (frontData === undefined) await untilHealthy(supervisor);
   return { supervisor, fatal, ask };
 }
 
@@ -58,6 +61,18 @@ const ASKS_MAX_MS = 30_000;
 async function untilAnswered(ask: (kind: string, payload: unknown) => Promise<unknown>) {
   for (let answer: unknown; answer !== 'ping'; ) answer = await ask('read', 'ping');
 }
+
+function untilHealthy(supervisor: Supervisor<AskingControl>): Promise<number> {
+  const isHealthy = async () => (await supervisor.inspect()).problems.length === 0;
+  return eventually(isHealthy, ASKS_MAX_MS, 'no problems');
+}
+
+t.test('a running HTTP thread is a readiness problem until it listens', async (t) => {
+  const { supervisor } = await start(t, undefined, [], 'opens late');
+  t.has((await supervisor.inspect()).problems, ['thread front-0 is not listening yet']);
+  await supervisor.eachFront(async (control) => control.finishOpening(), ASKS_MAX_MS);
+  await untilHealthy(supervisor);
+});
 
 t.test('front threads ask actor threads over ports of their own', async (t) => {
   const { supervisor, ask } = await start(t);

@@ -55,6 +55,8 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   private readonly actorThreads: ActorThread[];
   private readonly fronts: SupervisedThread<FrontControl>[];
   private readonly heard = new Map<string, string>();
+  /** Names of the HTTP threads that have opened their port since they last started. */
+  private readonly opened = new Set<string>();
   private shared: { readonly name: string; readonly value: unknown } | undefined;
   private stopping = false;
 
@@ -151,9 +153,10 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   async inspect(): Promise<Inspection> {
     const actors: PlacedActor[] = [];
     const store: Record<string, number> = {};
-    const problems = this.fronts
-      .filter((front) => front.state !== 'running')
-      .map((front) => `thread ${front.spec.name} is ${front.state}`);
+    const problems = this.fronts.flatMap(({ spec: { name }, state }) => {
+      if (state !== 'running') return `thread ${name} is ${state}`;
+      return this.opened.has(name) ? [] : `thread ${name} is not listening yet`;
+    });
     await Promise.all(
       this.actorThreads.map(async ({ spec, thread }) => {
         const found = await this.snapshotOf(thread);
@@ -261,7 +264,10 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       spec,
       this.environment,
       () => void this.frontStarted(front),
-      () => this.heard.delete(spec.name),
+      () => {
+        this.heard.delete(spec.name);
+        this.opened.delete(spec.name);
+      },
     );
     return front;
   }
@@ -274,6 +280,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       await this.tellShared(front);
       await this.onFrontStarted(front);
       await front.call((control) => control.open() as Promise<void>);
+      this.opened.add(front.spec.name);
     } catch (error) {
       this.report(front.spec.name, error);
       if (!this.stopping)
