@@ -1,6 +1,6 @@
 /**
- * A release without identity binding serves next to this build on one PostgreSQL database. Each
- * enforces what the other revokes, and the release can start again on what this build has written.
+ * An earlier release serves next to this build on one PostgreSQL database. Each enforces what the
+ * other revokes, and the release can start again on what this build has written.
  */
 
 import { execFile } from 'node:child_process';
@@ -16,21 +16,22 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { spendAcrossVersions, UPGRADE_BUDGETS } from './fixtures/mixed-budgets.js';
 import {
-  buildRelease,
-  missingForRelease,
+  LAST_RELEASE,
   RELEASE_BEFORE_BINDINGS,
+  testWithRelease,
 } from './fixtures/released-build.js';
 
 const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
 const WHY = { reason: 'A test.' };
 
-const missing = missingForRelease(RELEASE_BEFORE_BINDINGS);
-if (missing === undefined) t.test('a rolling upgrade and rollback keep revocations', upgrade);
-else t.not(missing, 'the history lacks it', `the release was not tried: ${missing}`);
+for (const commit of [LAST_RELEASE, RELEASE_BEFORE_BINDINGS]) {
+  testWithRelease(t, commit, 'a rolling upgrade and rollback keep revocations', (t, released) =>
+    upgrade(t, released, commit === LAST_RELEASE),
+  );
+}
 
-async function upgrade(t: Test): Promise<void> {
-  const released = buildRelease(RELEASE_BEFORE_BINDINGS);
-  const { start, ownerUrl, site } = await install(t, released);
+async function upgrade(t: Test, released: string, hasAgentTokens: boolean): Promise<void> {
+  const { start, ownerUrl, site } = await install(t, released, hasAgentTokens);
   const old = await start(released);
   const ann = await provision(old, 'ann');
   await old.admin('PUT', '/api/v1/kill-list/user/ann', WHY);
@@ -54,6 +55,7 @@ async function upgrade(t: Test): Promise<void> {
     revoked.push(credential);
   }
   await useAgentTokens(t, site, old, next);
+  if (hasAgentTokens) await shareAgentTokens(t, site, old, next);
   const checkBudgets = await spendAcrossVersions(t, old, next);
   const kept = await next.enrol('eve');
   const wanted = { kind: 'role', item: 'viewer', user: 'eve', ...WHY };
@@ -69,7 +71,7 @@ async function upgrade(t: Test): Promise<void> {
   t.equal((await scimOf(back, SCIM_TOKEN)('GET', `/Users/${ann}`)).json.userName, 'anna');
 }
 
-/** The release knows no agent tokens, but stays ready, and its revocations end them. */
+/** Even a release without agent tokens stays ready, and its device revocations end them. */
 async function useAgentTokens(
   t: Test,
   site: AgentSite,
@@ -92,6 +94,26 @@ async function useAgentTokens(
   t.equal((await old.call('GET', '/readyz')).status, 200);
 }
 
+/** Each version accepts the other's tokens, and knows which were exchanged or revoked. */
+async function shareAgentTokens(
+  t: Test,
+  site: AgentSite,
+  old: HaloServer,
+  next: HaloServer,
+): Promise<void> {
+  for (const [one, other] of [
+    [old, next],
+    [next, old],
+  ] as const) {
+    const form = exchangeForm(await site.cluster.token('planner'));
+    const token = await exchanged(one, form);
+    await t.rejects(exchanged(other, form), /already used/);
+    t.equal(await authenticated(other, token), 'allowed');
+    await one.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, WHY);
+    t.equal(await authenticated(other, token), '403 agent_token_revoked');
+  }
+}
+
 /** Returns the SCIM ID. */
 async function provision(server: HaloServer, name: string): Promise<string> {
   const user = { userName: name, externalId: name };
@@ -104,7 +126,7 @@ async function killedIn(server: HaloServer): Promise<string[]> {
 }
 
 /** A database that the release has migrated, and a way to start either version on it. */
-async function install(t: Test, released: string) {
+async function install(t: Test, released: string, hasAgentTokens: boolean) {
   const databases = await openDatabases();
   const servers: HaloServer[] = [];
   t.teardown(async () => {
@@ -126,7 +148,8 @@ async function install(t: Test, released: string) {
   const storage = ['--database-url-file', file('serving', url)];
   const options = ['--scim-token-file', file('scim', `okta:${SCIM_TOKEN}`)];
   const start = async (program?: string): Promise<HaloServer> => {
-    const own = program === undefined ? site.options : ['--policy-dir', site.policyDir];
+    const own =
+      program === undefined || hasAgentTokens ? site.options : ['--policy-dir', site.policyDir];
     const server = await HaloServer.start(installation, storage, [...options, ...own], program);
     servers.push(server);
     return server;

@@ -15,7 +15,11 @@ import {
   newInstallation,
   pause,
 } from '../fixtures/programs/halo-server.js';
-import { buildRelease, missingForRelease, RELEASES } from './fixtures/released-build.js';
+import {
+  LAST_RELEASE,
+  RELEASE_BEFORE_MIGRATIONS,
+  testWithRelease,
+} from './fixtures/released-build.js';
 
 const TODAY = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 /** As long as a balancer may still send requests to a replica that is taken out. */
@@ -65,22 +69,15 @@ class Site {
   private async call(credential: string): Promise<void> {
     for (let turn = 0; !this.closed; turn += 1) {
       const server = this.serving[turn % this.serving.length]!;
-      const send = () => server.authenticate(credential).catch((error) => String(error.cause));
-      let code = await send();
-      // A replica that stalls for a second returns `stale`, with or without an upgrade.
-      if (code === 'stale') code = await send();
+      const code = await server.authenticate(credential).catch((error) => String(error.cause));
       this.answers.set(code, (this.answers.get(code) ?? 0) + 1);
       await pause(CALLS_EVERY_MS);
     }
   }
 }
 
-for (const commit of RELEASES) {
-  const name = `an upgrade from ${commit.slice(0, 7)} is rolled back and done again, unnoticed`;
-  const missing = missingForRelease(commit);
-  if (missing === undefined) t.test(name, (t) => upgrade(t, buildRelease(commit)));
-  else t.not(missing, 'the history lacks it', `${commit} was not tried: ${missing}`);
-}
+for (const commit of [LAST_RELEASE, RELEASE_BEFORE_MIGRATIONS])
+  testWithRelease(t, commit, 'an upgrade, a rollback and another upgrade fail no request', upgrade);
 
 async function upgrade(t: Test, released: string): Promise<void> {
   const cluster = await startCluster();

@@ -1,6 +1,6 @@
 /**
  * One installation's mandates through real programs: on files, then imported into PostgreSQL with
- * three replicas and the previous release. The tests run in order and share that state.
+ * three replicas and earlier releases. The tests run in order and share that state.
  */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,9 +22,9 @@ import { HaloServer, newInstallation } from '../../../../fixtures/programs/halo-
 import { importAndRetire } from '../../../../fixtures/programs/import.js';
 import { runInProcess } from '../../../../fixtures/programs/run-in-process.js';
 import {
-  buildRelease,
-  missingForRelease,
+  LAST_RELEASE,
   RELEASE_BEFORE_BINDINGS,
+  testWithRelease,
 } from '../../../../server/fixtures/released-build.js';
 
 keepAlive(t);
@@ -230,13 +230,27 @@ t.test('arguments: limits, the inbox and the repeated call', async (t) => {
   });
 });
 
-t.test(
-  'the previous release rejects the new fields and cannot use the new approvals',
-  async (t) => {
-    const missing = missingForRelease(RELEASE_BEFORE_BINDINGS);
-    if (missing !== undefined) return void t.not(missing, 'the history lacks it', missing);
+testWithRelease(
+  t,
+  LAST_RELEASE,
+  'both versions share the uses of a mandate',
+  async (t, program) => {
+    const both = [await start(onDatabase, program), replicas[0]!];
+    const { id: mandate } = await json(...SIGN, ...at(both[0]!));
+    const decisions: string[] = [];
+    for (let n = 0; n < 7; n += 1)
+      decisions.push((await decide(both[n % 2]!, { mandate })).json.decision);
+    t.same(decisions, [...Array(5).fill('allow'), 'needs_approval', 'needs_approval']);
+  },
+);
+
+testWithRelease(
+  t,
+  RELEASE_BEFORE_BINDINGS,
+  'a release without mandates rejects their fields and cannot use their approvals',
+  async (t, program) => {
     const [one] = replicas as [HaloServer];
-    const old = await start(onDatabase, buildRelease(RELEASE_BEFORE_BINDINGS));
+    const old = await start(onDatabase, program);
     const call = { arguments: { replicas: 7 } };
     t.equal((await decide(old, { mandate: imported })).status, 422);
     t.equal((await decide(old, call)).status, 422);
