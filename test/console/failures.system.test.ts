@@ -10,9 +10,9 @@ import { requireInstalled } from '../fixtures/installed.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
+  afterOutage,
   HaloServer,
   newInstallation,
-  retried,
 } from '../fixtures/programs/halo-server.js';
 
 const HOME = `https://${HALOS_HOST}`;
@@ -115,7 +115,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
     database.heal();
     // The banner disappears as soon as one replica is back, but the next request may reach either.
     for (const server of halo.servers)
-      await retried(() => server.admin('GET', '/api/v1/kill-list'));
+      await afterOutage(() => server.admin('GET', '/api/v1/kill-list'));
     await page.getByText('Halos is unavailable').waitFor({ state: 'detached' });
     await tab.submit();
     await tab.press('Done');

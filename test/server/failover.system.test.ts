@@ -66,7 +66,7 @@ t.test('after a failover every replica follows the name, and none goes back', as
   t.equal(await refused(), 'store_unavailable', 'rather than what the old one knows');
   name.leadTo(standby);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS);
-  t.equal(await all((server) => server.authenticateWithRetry(lost.credential)), 'device_revoked');
+  t.ok(await isBlocked());
 });
 
 t.test(

@@ -8,7 +8,6 @@ import {
   type HaloAnswer,
   type HaloServer,
   pause,
-  retried,
 } from '../fixtures/programs/halo-server.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
@@ -121,7 +120,9 @@ async function play(round: Round): Promise<void> {
   const minted = await round.call(round.any(), 'POST', '/api/v1/enrollment-tokens', {
     user: round.user,
   });
-  if (minted?.status !== 201) return;
+  // Only a killed replica may leave the round without a token.
+  if (minted === undefined) return;
+  round.t.equal(minted.status, 201, minted.text);
   const { token } = minted.json;
   const [own, other] = [newDeviceKey(), newDeviceKey()];
   const keys = [own, own, own, other, undefined, undefined];
@@ -139,20 +140,18 @@ async function check(round: Round): Promise<void> {
   const { t, halo, user } = round;
   t.ok(round.devices.size <= 1, `${user}: one token, ${round.devices.size} devices`);
   for (const server of halo.servers) {
-    const list = await retried(() => server.admin('GET', `/api/v1/devices?user=${user}`));
+    const list = await server.admin('GET', `/api/v1/devices?user=${user}`);
     t.ok(list.json.items.length <= 1, `${user}: one token, listed ${list.json.items.length} times`);
     const id = list.json.items[0]?.id;
     if (id && round.random.fraction() < 0.5) await round.revoke(id);
     for (const credential of round.credentials) {
-      const { status, json } = await retried(() =>
-        server.call('GET', '/api/v1/auth/device', {
-          token: credential,
-          headers: fromAnotherAddress(),
-        }),
-      );
+      const { status, json } = await server.call('GET', '/api/v1/auth/device', {
+        token: credential,
+        headers: fromAnotherAddress(),
+      });
       const code = status === 200 ? 'in' : json.code;
-      const passed = code === 'in' || code === 'store_unavailable';
-      t.notOk(round.revoked.has(id) && passed, `${user}: revoked, then ${code}`);
+      t.not(status, 503, `${user}: ${code}`);
+      t.notOk(round.revoked.has(id) && code === 'in', `${user}: revoked, then ${code}`);
     }
   }
 }

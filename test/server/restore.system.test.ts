@@ -2,7 +2,12 @@ import t from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { copyTables } from '../fixtures/postgres/backup.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import { eventually, type HaloServer, pause } from '../fixtures/programs/halo-server.js';
+import {
+  afterOutage,
+  eventually,
+  type HaloServer,
+  pause,
+} from '../fixtures/programs/halo-server.js';
 
 t.test(
   'after a restore to an older state: unready, a replay, right answers, no mixture',
@@ -38,9 +43,9 @@ t.test(
         'the replay',
       );
       t.notOk(seen.has('in'), 'a lost device is not let in from the old view');
-      t.equal(await server.authenticateWithRetry(kept.credential), 'in');
+      t.equal(await server.authenticate(kept.credential), 'in');
       t.equal(
-        await server.authenticateWithRetry(revokedLater.credential),
+        await server.authenticate(revokedLater.credential),
         'in',
         'as the restored store says',
       );
@@ -51,7 +56,9 @@ t.test(
       20_000,
       'the same epoch',
     );
+    // Each actor replays separately, and an enrollment needs several.
+    for (const server of [a, b]) await afterOutage(() => server.call('GET', '/readyz'));
     const next = await a.enrol();
-    t.equal(await b.authenticateWithRetry(next.credential), 'in');
+    t.equal(await b.authenticate(next.credential), 'in');
   },
 );

@@ -114,7 +114,7 @@ t.test('a stopped holder still holds, however many ask', async (t) => {
 t.test('process ids and network namespaces play no part', async (t) => {
   const unshare = ['unshare', '--pid', '--fork', '--kill-child', '--net'];
   if (spawnSync(unshare[0] ?? '', [...unshare.slice(1), 'true']).status !== 0) {
-    t.comment('SKIPPED: unshare --pid --net does not work here');
+    t.pass('namespaces', { skip: 'this user cannot create PID and network namespaces' });
     return;
   }
   const dataDir = t.testdir();

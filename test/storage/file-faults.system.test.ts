@@ -186,7 +186,7 @@ t.test('a real file system that is full refuses commits, and takes them again', 
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'none', mountPoint]);
   if (mounted.status !== 0) {
     rmdirSync(mountPoint);
-    t.comment('SKIPPED: a tmpfs cannot be mounted here');
+    t.pass('a full file system', { skip: 'this user cannot mount a tmpfs' });
     return;
   }
   t.teardown(() => {

@@ -438,7 +438,7 @@ function registerRestored(backend: ContractBackend): void {
   t.test(`${name}: a restore takes evidence back with everything else`, async (t) => {
     const opened = await open(t, backend);
     if (opened.rememberForRestore === undefined) {
-      t.comment(`${name} cannot be restored while it is open`);
+      t.pass('restore', { skip: `${name} cannot be restored while it is open` });
       return;
     }
     const { store } = opened;

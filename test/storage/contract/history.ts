@@ -124,7 +124,7 @@ function registerRestore(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     if (opened.rememberForRestore === undefined) {
-      t.comment(`${name} cannot be restored while it is open`);
+      t.pass('restore', { skip: `${name} cannot be restored while it is open` });
       return;
     }
     const two = await View.replay(await opened.another(), ['a']);

@@ -54,15 +54,10 @@ function capturing() {
   return { said, console };
 }
 
-/** Repeats the command after a retryable error, which a busy replica may return. */
 async function halo({ installation }: Site, server: HaloServer, ...args: string[]) {
-  const endMs = Date.now() + 60_000;
-  for (; ; await pause(100)) {
-    const { said, console } = capturing();
-    console.environment = { HALO_URL: server.url, HALO_TOKEN_FILE: installation.tokenFile };
-    const exitCode = await runHalo(['audit', ...args], console);
-    if (!said.err.includes('retrying may help') || Date.now() > endMs) return { exitCode, ...said };
-  }
+  const { said, console } = capturing();
+  console.environment = { HALO_URL: server.url, HALO_TOKEN_FILE: installation.tokenFile };
+  return { exitCode: await runHalo(['audit', ...args], console), ...said };
 }
 
 async function verify(args: readonly string[]) {

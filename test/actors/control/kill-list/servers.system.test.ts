@@ -19,7 +19,6 @@ import {
   HaloServer,
   type Installation,
   newInstallation,
-  retried,
 } from '../../../fixtures/programs/halo-server.js';
 
 const HALO = fileURLToPath(new URL('../../../../src/cli/halo.js', import.meta.url));
@@ -157,7 +156,7 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
   t.ok(far.list.find('agent', 'evil'), 'who acknowledged has it');
   const { version } = JSON.parse(killing.said.out);
   const isAcknowledged = async (): Promise<boolean> => {
-    const { items } = (await retried(() => b.admin('GET', GATEWAYS))).json;
+    const { items } = (await b.admin('GET', GATEWAYS)).json;
     const seen = items.find(({ id }: { id: string }) => id === gateway.id);
     return seen.connections === 2 && seen.ackVersion === version;
   };
@@ -165,9 +164,9 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
   const deaf = await StreamClient.open(b.url, { token: silent.token });
   t.teardown(() => deaf.destroy());
   // The command repeats this kill, so its timeout does not race with the acknowledgments.
-  await retried(() => a.admin('PUT', `${LIST}/agent/worse`, { reason: 'r' }));
+  await a.admin('PUT', `${LIST}/agent/worse`, { reason: 'r' });
   const isOnlySilentBehind = async (): Promise<boolean> => {
-    const { items } = (await retried(() => a.admin('GET', `${GATEWAYS}?behind=true`))).json;
+    const { items } = (await a.admin('GET', `${GATEWAYS}?behind=true`)).json;
     return items.length === 1 && items[0].id === silent.id;
   };
   await eventually(isOnlySilentBehind, 20_000, 'only the silent gateway is behind');

@@ -8,7 +8,7 @@ import { claimsOf, delegationForm, exchangeForm, TOOLS } from '../../../fixtures
 import { agentSite, authenticated, exchanged, postForm } from '../../../fixtures/agents/site.js';
 import { TcpProxy } from '../../../fixtures/http/tcp-proxy.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { HaloServer, retried } from '../../../fixtures/programs/halo-server.js';
+import { afterOutage, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
 const halo = await startHaloCluster(0);
@@ -19,25 +19,20 @@ const site = agentSite(installation.directory, {
   'all.cedar': '@id("none") forbid (principal, action, resource);',
   'halos.yaml': 'principals: [{ type: Agent, id: assistant, owner: { user: ann } }]',
 });
-const network = await TcpProxy.start(halo.cluster.server);
-t.teardown(async () => {
-  await halo.stop();
-  await network.stop();
-});
+t.teardown(() => halo.stop());
 const people = await seedSessions(
   { backend: 'postgres', databaseUrlFile: halo.storage(halo.database.ownerUrl)[1]! },
   3,
 );
-const urls = [undefined, undefined, network.urlOf(halo.database.url)];
 const replicas: HaloServer[] = [];
-for (const url of urls) replicas.push(await halo.add(site.options, url));
+while (replicas.length < 3) replicas.push(await halo.add(site.options));
 const [one, two, three] = replicas as [HaloServer, HaloServer, HaloServer];
 const REASON = { reason: 'Incident.' };
 
 t.test('of 100 concurrent exchanges on three replicas, one succeeds', async (t) => {
   const form = exchangeForm(await site.cluster.token('planner'));
   const responses = await Promise.all(
-    Array.from({ length: 100 }, (_, at) => retried(() => postForm(replicas[at % 3]!, form))),
+    Array.from({ length: 100 }, (_, at) => postForm(replicas[at % 3]!, form)),
   );
   const outcomes = responses.map(({ status, json }) => (status === 200 ? 'issued' : json.code));
   t.strictSame(outcomes.sort(), [...Array(99).fill('exchange_rejected'), 'issued']);
@@ -109,12 +104,21 @@ for (const [cause, kind, request] of CAUSES) {
 }
 
 t.test('a retry after a storage outage succeeds', async (t) => {
+  // A replica of its own: the proxy runs on this thread, so the burst of requests above would
+  // interrupt the database traffic of a replica behind it.
+  const network = await TcpProxy.start(halo.cluster.server);
+  t.teardown(() => network.stop());
+  const proxied = await halo.add(site.options, network.urlOf(halo.database.url));
+  t.teardown(() => proxied.stop('SIGKILL'));
   const form = exchangeForm(await site.cluster.token('planner'));
   network.refuse();
   network.cut();
-  t.match(await postForm(three, form), { status: 503, json: { error: 'temporarily_unavailable' } });
+  t.match(await postForm(proxied, form), {
+    status: 503,
+    json: { error: 'temporarily_unavailable' },
+  });
   network.heal();
-  t.equal((await retried(() => postForm(three, form))).status, 200);
+  t.equal((await afterOutage(() => postForm(proxied, form))).status, 200);
 });
 
 t.test('an import preserves revocations and replay rows', async (t) => {

@@ -5,12 +5,7 @@ import t from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { runHaloServer } from '../../../../src/cli/halo-server/program.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
-import {
-  eventually,
-  HaloServer,
-  newInstallation,
-  retried,
-} from '../../../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../../../fixtures/programs/run-in-process.js';
 import {
   badPointers,
@@ -30,7 +25,7 @@ const policyDir = t.testdir(registry.policy());
 const options = ['--policy-dir', policyDir, '--lease-ttl', '2s'];
 
 const get = async (server: HaloServer, path: string) =>
-  (await retried(() => server.admin('GET', `/api/v1${path}`))).json;
+  (await server.admin('GET', `/api/v1${path}`)).json;
 
 function pointerIs(server: HaloServer, wanted: string | number): Promise<unknown> {
   const isSo = async (): Promise<boolean> => {
@@ -60,7 +55,7 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   const body = { kind: 'device', at: new Date().toISOString(), data };
   await before.call('POST', '/api/v1/fleet/reports', { token: credential, body });
   const admit = (server: HaloServer) =>
-    retried(() => server.call('GET', '/api/v1/auth/compliant-device', { token: credential }));
+    server.call('GET', '/api/v1/auth/compliant-device', { token: credential });
 
   await pointerIs(before, 'unreachable');
   await expiryIs(before, 0);

@@ -21,7 +21,6 @@ import {
   eventually,
   HaloServer,
   newInstallation,
-  retried,
 } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
@@ -49,9 +48,9 @@ t.teardown(() => server.stop('SIGKILL'));
 await postureLoaded(server);
 
 const get = (path: string, options: CallOptions = { token: ADMIN_TOKEN }) =>
-  retried(() => server.call('GET', `/api/v1${path}`, options));
+  server.call('GET', `/api/v1${path}`, options);
 const post = (path: string, body: object, token = ADMIN_TOKEN) =>
-  retried(() => server.call('POST', `/api/v1${path}`, { token, body }));
+  server.call('POST', `/api/v1${path}`, { token, body });
 const gateway = (await post('/gateways', { name: 'edge' })).json;
 const workloadToken = async (audience: string) =>
   exchanged(server, exchangeForm(await site.cluster.token('coder'), { audience }));
@@ -76,18 +75,18 @@ t.test('a cached admission ends with a failing report, a kill or a revocation', 
   t.equal(await enforced(server, credential), '403 posture_unknown');
   await sendReport(server, credential, GOOD);
   await admit();
-  const { headers } = await retried(() =>
-    server.call('DELETE', '/api/v1/auth/compliant-device/a/b', { token: credential }),
-  );
+  const { headers } = await server.call('DELETE', '/api/v1/auth/compliant-device/a/b', {
+    token: credential,
+  });
   t.equal(headers.get('x-halo-device'), id);
   t.match((await sendReport(server, credential, BAD)).json, { reasons: [{ hint: HINT }] });
   t.equal(await enforced(server, credential), '403 posture_noncompliant');
   t.equal((await get('/auth/device', { token: credential })).status, 200);
   await sendReport(server, credential, GOOD);
   await admit();
-  await retried(() => server.admin('PUT', `/api/v1/kill-list/device/${id}`, { reason: 'a test' }));
+  await server.admin('PUT', `/api/v1/kill-list/device/${id}`, { reason: 'a test' });
   t.equal(await enforced(server, credential), '403 device_killed');
-  await retried(() => server.admin('DELETE', `/api/v1/kill-list/device/${id}`));
+  await server.admin('DELETE', `/api/v1/kill-list/device/${id}`);
   await admit();
   await post(`/devices/${id}/revoke`, { reason: 'a test' });
   t.equal(await enforced(server, credential), '403 device_revoked');

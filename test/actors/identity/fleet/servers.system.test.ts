@@ -1,6 +1,6 @@
 /**
  * One fleet through real programs: on files, then imported into PostgreSQL with two replicas and
- * the previous release. The tests run in order and share that state.
+ * the last release. The tests run in order and share that state.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,17 +17,13 @@ import { TcpProxy } from '../../../fixtures/http/tcp-proxy.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import {
+  afterOutage,
   eventually,
   HaloServer,
   newInstallation,
-  retried,
 } from '../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../fixtures/programs/import.js';
-import {
-  buildRelease,
-  missingForRelease,
-  RELEASE_BEFORE_BINDINGS,
-} from '../../../server/fixtures/released-build.js';
+import { LAST_RELEASE, testWithRelease } from '../../../server/fixtures/released-build.js';
 
 keepAlive(t);
 
@@ -51,11 +47,9 @@ t.teardown(async () => {
   await databases.stop();
 });
 
-async function start(storage: readonly string[]): Promise<HaloServer> {
-  const server = await HaloServer.start(installation, storage, [
-    '--policy-dir',
-    join(directory, 'policy'),
-  ]);
+async function start(storage: readonly string[], program?: string): Promise<HaloServer> {
+  const options = ['--policy-dir', join(directory, 'policy')];
+  const server = await HaloServer.start(installation, storage, options, program);
   servers.push(server);
   await postureLoaded(server);
   return server;
@@ -79,7 +73,7 @@ t.test('an import keeps reports with their receipt times', async (t) => {
     start(onDatabase),
     start(['--database-url-file', file('proxied', proxy.urlOf(database.url))]),
   ]);
-  const { json } = await retried(() => one.admin('GET', '/api/v1/fleet/reports'));
+  const { json } = await one.admin('GET', '/api/v1/fleet/reports');
   t.match(json.items, [{ receivedAt, data: GOOD }]);
   t.equal(await enforced(two, device.credential), 'admitted');
 });
@@ -96,27 +90,25 @@ t.test('a report on one replica applies immediately to the other’s cache', asy
   t.equal(Number(row?.['count']), 2, 'one row per device');
 });
 
-t.test('the previous release stays ready and admits nobody through the new route', async (t) => {
-  const missing = missingForRelease(RELEASE_BEFORE_BINDINGS);
-  if (missing !== undefined) return void t.not(missing, 'the history lacks it', missing);
-  const old = await HaloServer.start(
-    installation,
-    onDatabase,
-    [],
-    buildRelease(RELEASE_BEFORE_BINDINGS),
-  );
-  servers.push(old);
-  const { id, credential } = await old.enrol('dan');
-  await sendReport(one, credential, GOOD);
-  t.equal(await enforced(one, credential), 'admitted');
-  t.equal(await enforced(old, credential), '404 route_unknown');
-  const asDevice = (path: string) => retried(() => old.call('GET', path, { token: credential }));
-  t.equal((await asDevice('/api/v1/auth/compliant-device/a')).status, 404);
-  t.equal((await asDevice('/api/v1/auth/device')).status, 200);
-  t.equal((await retried(() => old.call('GET', '/readyz'))).status, 200);
-  await retried(() => old.admin('POST', `/api/v1/devices/${id}/revoke`, { reason: 'a test' }));
-  t.equal(await enforced(one, credential), '403 device_revoked');
-});
+testWithRelease(
+  t,
+  LAST_RELEASE,
+  'each version enforces the other’s reports',
+  async (t, program) => {
+    const old = await start(onDatabase, program);
+    const { credential } = await old.enrol('dan');
+    for (const [reporting, enforcing] of [
+      [old, one],
+      [one, old],
+    ] as const) {
+      await sendReport(reporting, credential, GOOD);
+      t.equal(await enforced(enforcing, credential), 'admitted');
+      await sendReport(reporting, credential, BAD);
+      t.equal(await enforced(enforcing, credential), '403 posture_noncompliant');
+    }
+    t.equal((await old.call('GET', '/readyz')).status, 200);
+  },
+);
 
 t.test('a storage outage never yields compliant', async (t) => {
   const token = device.credential;
@@ -138,5 +130,6 @@ t.test('a storage outage never yields compliant', async (t) => {
   t.match(ofDevice.json, unknown);
   t.match(ofUser.json, unknown);
   proxy.heal();
+  await afterOutage(() => two.call('GET', '/api/v1/auth/compliant-device', { token }));
   t.equal(await enforced(two, token), 'admitted');
 });

@@ -28,11 +28,12 @@ const anyOf = <T>(all: readonly T[]): T => all[Math.floor(random.fraction() * al
 
 type Ask = (server: HaloServer) => Promise<HaloAnswer>;
 
-/** The first answer that settles it, from whichever replica lives. */
+/** Retries a lost connection, which a killed replica causes. A surviving one must not fail. */
 async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloAnswer> {
   for (let attempt = 0; attempt < 200; attempt += 1) {
     const answer = await ask(anyOf(servers())).catch(() => undefined);
-    if (answer !== undefined && answer.status < 500) return answer;
+    if (answer !== undefined && answer.status >= 500) throw new Error(answer.text);
+    if (answer !== undefined) return answer;
     await pause(50);
   }
   throw new Error('no replica answers');

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { checkSession, type LoadUser, seedSessions } from '../../../../load/data/sessions.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+import { afterOutage, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 
 let halo: HaloCluster;
 let people: LoadUser[];
@@ -13,17 +13,11 @@ t.before(async () => {
 });
 t.teardown(() => halo.stop());
 
-/** The user, or the problem's code. Retries a 503, which a busy replica may return. */
+/** The user, or the problem's code. */
 async function whoIs(server: HaloServer, { secret }: LoadUser): Promise<string> {
-  let who = '';
-  const isDecided = async (): Promise<boolean> => {
-    const answer = await checkSession(server.url, secret);
-    const { session, code } = (await answer.json()) as { session?: { user: string }; code: string };
-    who = session?.user ?? code;
-    return answer.status !== 503;
-  };
-  await eventually(isDecided, 30_000, 'a response other than 503');
-  return who;
+  const answer = await checkSession(server.url, secret);
+  const { session, code } = (await answer.json()) as { session?: { user: string }; code: string };
+  return session?.user ?? code;
 }
 
 t.test('nobody gets in anywhere once it is answered that a session is over', async (t) => {
@@ -79,5 +73,6 @@ t.test('while the database is away nobody is signed out', async (t) => {
     t.not(status, 401);
     t.equal(headers.get('set-cookie'), null);
   }
+  await afterOutage(() => checkSession(one.url, person.secret));
   t.equal(await whoIs(one, person), person.user, 'they are still signed in');
 });

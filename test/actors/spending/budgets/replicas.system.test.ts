@@ -7,10 +7,10 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { holdLocks } from '../../../fixtures/postgres/held-locks.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
+  afterOutage,
   eventually,
   type HaloAnswer,
   pause,
-  retried,
 } from '../../../fixtures/programs/halo-server.js';
 
 keepAlive(t);
@@ -33,13 +33,16 @@ function post(replica: number, path: string, body: unknown): Promise<HaloAnswer>
   return servers[replica % 3]!.call('POST', `/api/v1/${path}`, { token, body });
 }
 
-/** As a gateway does: after a 503 the same again, at the next replica. */
+/** Set by the test that kills the database. */
+let hasOutage = false;
+
+/** During the outage, retries a 503 on the next replica, as a gateway does. */
 async function answered(replica: number, path: string, body: unknown) {
   const endMs = Date.now() + WITHIN_MS;
   for (let at = replica; ; at += 1) {
     const { status, json, text } = await post(at, path, body);
     if (status === 200) return json;
-    if (status !== 503 || Date.now() > endMs) throw new Error(text);
+    if (!hasOutage || status !== 503 || Date.now() > endMs) throw new Error(text);
     await pause(250);
   }
 }
@@ -152,6 +155,7 @@ t.test('usage is exact though the database dies, and nothing is granted without 
   const report = (from: number, length: number) =>
     Promise.all(Array.from({ length }, (_, i) => answered(i, 'usage', batch(from + i))));
   await report(0, 100);
+  hasOutage = true;
   // A commit that waits for a standby is on the disk, and nobody has been told: the worst moment.
   await database.sql("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
   await database.sql('SELECT pg_reload_conf()');
@@ -173,8 +177,8 @@ t.test('usage is exact though the database dies, and nothing is granted without 
   t.ok(unanswered > 0, `${unanswered} batches were committed without an answer`);
   t.equal(await usedOf('spend', subject), (199 * 200) / 2);
   const list = (query: string) => first.admin('GET', `/api/v1/budgets/spend?limit=7${query}`);
-  const page = (await retried(() => list(''))).json;
-  const last = (await retried(() => list(`&cursor=${page.next}`))).json;
+  const page = (await afterOutage(() => list(''))).json;
+  const last = (await list(`&cursor=${page.next}`)).json;
   t.equal(last.next, undefined);
   const others = [...page.items, ...last.items].filter((one) => one.subject.startsWith('other-'));
   t.equal(others.length, 7);
