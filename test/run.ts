@@ -57,8 +57,19 @@ const OWN_PROCESS = [
   'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);
 
-/** These test what an idle server can do, so they run last, with no other file. */
-const ALONE = ['server/burst.system.test.js'];
+/** These assert on real time, so they run last, with no other file. */
+const ALONE = [
+  'actors/audit/export/hanging-sink',
+  'actors/control/gateways/hints',
+  'actors/replicas/leader/handover',
+  'deploy/proxy-nginx-limiter',
+  'server/burst',
+  'server/database-load',
+  'server/half-open',
+  'server/shutdown-deadline',
+  'server/unready',
+  'storage/postgres-timing',
+].map((name) => `${name}.system.test.js`);
 
 /** What the portable front end emulates is in these, so they run on both. */
 const ON_BOTH_FRONTS = [

@@ -6,7 +6,6 @@ import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';
-import { quickEnough } from '../fixtures/quick-enough.js';
 import { steppedClock } from './fixtures/stepped-clock.js';
 
 keepAlive(t);
@@ -52,16 +51,14 @@ t.test('a hold whose answer was lost is asked for again, and made once', async (
 });
 
 t.test('without an answer whenAway decides, in the time that was stated', async (t) => {
-  const { server, budgets } = await open(t);
+  const clock = steppedClock();
+  const { server, budgets } = await open(t, { holdTimeoutMs: 1_000 }, clock);
   const hold = async (whenAway?: 'allow' | 'refuse') => {
-    let outcome: boolean[] = [];
-    await quickEnough(t, 1_500, 'it gives up before the default timeout', async () => {
-      const startMs = systemClock.monotonicMs();
-      const { allowed, isAway } = await budgets.hold(ITEMS, whenAway ? { whenAway } : {});
-      outcome = [allowed, isAway];
-      return systemClock.monotonicMs() - startMs;
-    });
-    return outcome;
+    const startMs = clock.monotonicMs();
+    const { allowed, isAway } = await budgets.hold(ITEMS, whenAway ? { whenAway } : {});
+    const tookMs = clock.monotonicMs() - startMs;
+    t.ok(tookMs < 1_500, `it gave up after ${tookMs} ms, before the default timeout`);
+    return [allowed, isAway];
   };
   for (const fault of [
     'silent',

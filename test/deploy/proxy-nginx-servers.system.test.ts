@@ -127,29 +127,6 @@ if (!hasNginx()) {
     }
   });
 
-  t.test('whoever guesses is told to slow down, and nobody else behind nginx is', async (t) => {
-    const { halo, nginx } = await startSite(t);
-    const { credential } = await halo.servers[0]!.enrol();
-    const guess = (from: string) => visit(nginx, '/', { bearer: 'a-guess', from });
-    let failures = 0;
-    let refused = await guess('127.0.0.8');
-    while (refused.status === 401 && failures < 20) {
-      failures += 1;
-      refused = await guess('127.0.0.8');
-    }
-    t.ok(failures >= 10, `${failures} attempts were allowed`);
-    // If the shared counter takes over 300 ms, a replica logs that and allows ten of its own.
-    const hasFallenBack = (): boolean =>
-      halo.servers.some(({ output }) => output.includes('counted on this replica only'));
-    await eventually(() => failures === 10 || hasFallenBack(), 20_000, 'ten for both replicas');
-    t.match(refused, { status: 429, json: { status: 429, retryable: true } });
-    const seconds = Number(refused.headers['retry-after']);
-    t.ok(seconds >= 1 && seconds <= 60, `come back after ${seconds} s`);
-    t.equal((await guess('127.0.0.9')).status, 401);
-    const known = await visit(nginx, '/', { bearer: credential, from: '127.0.0.8' });
-    t.equal(known.status, 200, 'a valid credential passes from anywhere');
-  });
-
   t.test(
     'while the store is away clients are told to come back, and then are let in',
     async (t) => {

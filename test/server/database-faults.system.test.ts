@@ -2,12 +2,7 @@ import t, { type Test } from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import {
-  eventually,
-  type HaloAnswer,
-  type HaloServer,
-  pause,
-} from '../fixtures/programs/halo-server.js';
+import { eventually, type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 
 /** The issue's bound: readiness says so within three seconds. */
@@ -22,52 +17,6 @@ async function start(t: Test, ...args: Parameters<typeof startHaloCluster>): Pro
   t.teardown(() => halo.stop());
   return halo;
 }
-
-t.test('Postgres killed and started again: 503 meanwhile, then service by itself', async (t) => {
-  const { cluster, servers } = await start(t, 1, { fsync: true });
-  const [server] = servers as [HaloServer];
-  const { credential } = await server.enrol();
-  t.equal(await server.authenticate(credential), 'in');
-  // A slow start logs warnings of its own.
-  const loggedBefore = server.output.length;
-  await cluster.server.kill();
-  // Outlasts the read lease of the request above.
-  await pause(COMMIT_WAIT_MS);
-  const seen: HaloAnswer[] = [];
-  const ask = async (): Promise<HaloAnswer> => {
-    const answer = await server.call('GET', '/api/v1/auth/device', { token: credential });
-    seen.push(answer);
-    return answer;
-  };
-  for (let count = 0; count < 20; count += 1) await ask();
-  for (const { status, headers, json } of seen) {
-    t.match({ status, code: json.code }, { status: 503, code: 'store_unavailable' });
-    t.match(headers.get('retry-after'), /^\d+$/);
-  }
-  const tookMs = await eventually(async () => (await readyz(server)) === 503, SAID_WITHIN_MS);
-  t.comment(`unready after ${tookMs} ms`);
-  t.equal((await server.call('GET', '/healthz')).status, 200, 'it lives all the same');
-  const status = async (): Promise<any> => (await server.admin('GET', '/v1/status')).json;
-  t.match((await status()).readiness, { ready: false, reasons: [/storage is not writable/] });
-  const told = () =>
-    server.output
-      .slice(loggedBefore)
-      .split('\n')
-      .filter((line) => /"level":"(warn|error)"/.test(line));
-  const unready = (): number => told().filter((line) => line.includes('"Not ready."')).length;
-  await eventually(() => unready() > 0, BACK_WITHIN_MS, 'the log line');
-  t.equal(unready(), 1);
-  // Background work in flight adds a few lines; logging each request would add over twenty.
-  t.ok(told().length <= 12, `an outage is told when it begins: ${told().join('\n')}`);
-  const isUnknown = async (): Promise<boolean> => (await status()).chain_lag_records === null;
-  await eventually(isUnknown, BACK_WITHIN_MS, 'what waits for the chain is unknown');
-  await cluster.server.start();
-  const backMs = await eventually(async () => (await ask()).status === 200, BACK_WITHIN_MS);
-  t.comment(`service again after ${backMs} ms`);
-  await eventually(async () => (await readyz(server)) === 200, BACK_WITHIN_MS);
-  t.same([...new Set(seen.map(({ status }) => status))].sort(), [200, 503], 'nothing else ever');
-  await server.enrol();
-});
 
 /** Why it is unready; the first reason may be another one, such as of the fault before. */
 async function reasonIs(server: HaloServer, words: RegExp): Promise<void> {

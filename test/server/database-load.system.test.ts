@@ -9,10 +9,10 @@ import {
   pause,
 } from '../fixtures/programs/halo-server.js';
 
-/** The bound. */
+/** The documented recovery time. */
 const BACK_WITHIN_MS = 15_000;
-/** Of the lowest former rate: other test files may take three quarters of the CPU meanwhile. */
-const FORMER = 0.2;
+/** The share of the lowest former rate that must return. This file runs alone. */
+const FORMER = 0.5;
 const WINDOW_MS = 500;
 const AWAY_MS = 2_000;
 const AUTHENTICATIONS = '/api/v1/auth/device';

@@ -1,16 +1,13 @@
-/** Connections that stay open and hear nothing: what stood between has forgotten them. */
-import t, { type Test } from 'tap';
+/** Database connections that a middlebox has dropped without closing them. Runs alone. */
+import t from 'tap';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { proxyOf } from '../fixtures/programs/push-cluster.js';
-import { quickEnough } from '../fixtures/quick-enough.js';
 
-/** The issue's bound. */
+/** The documented bound. */
 const NOTICED_WITHIN_MS = 10_000;
-const WAIT_MAX_MS = 60_000;
 
-/** Returns how long a new replica takes to serve reads and writes again, in ms. */
-async function recoveryMs(t: Test): Promise<number> {
+t.test('half-open connections are noticed and replaced within ten seconds', async (t) => {
   const halo = await startHaloCluster(0);
   t.teardown(() => halo.stop());
   const proxy = await proxyOf(halo);
@@ -32,7 +29,7 @@ async function recoveryMs(t: Test): Promise<number> {
       codes.add(code);
       return code === 'in';
     },
-    WAIT_MAX_MS,
+    NOTICED_WITHIN_MS,
     'authentication',
   );
   const readMs = Math.round(performance.now() - startMs);
@@ -47,14 +44,11 @@ async function recoveryMs(t: Test): Promise<number> {
       t.ok([201, 503].includes(status), `an enrolment is answered ${status}`);
       return status === 201;
     },
-    WAIT_MAX_MS,
+    NOTICED_WITHIN_MS,
     'an enrolment',
   );
   await eventually(async () => (await server.call('GET', '/readyz')).status === 200, 20_000);
-  t.comment(`${known} connections replaced; reads after ${readMs} ms`);
-  return performance.now() - startMs;
-}
-
-t.test('half-open connections are noticed and replaced within ten seconds', async (t) => {
-  await quickEnough(t, NOTICED_WITHIN_MS, 'recovery', () => recoveryMs(t));
+  const tookMs = Math.round(performance.now() - startMs);
+  t.ok(tookMs < NOTICED_WITHIN_MS, `${known} connections were replaced in ${tookMs} ms`);
+  t.comment(`reads after ${readMs} ms`);
 });

@@ -17,7 +17,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { fromAnotherAddress, TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
-import { policyFiles } from '../fixtures/policy-files.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -106,27 +105,6 @@ t.test('what root makes in the directory of another user belongs to them', async
   const files = readdirSync(dataDir, { recursive: true, encoding: 'utf8' });
   t.ok(files.some((name) => name.endsWith('.sock')) && files.some((name) => name.includes('/')));
   for (const name of files) t.equal(lstatSync(join(dataDir, name)).uid, owner, name);
-});
-
-t.test('a policy directory that is not there is named at once, and can come later', async (t) => {
-  const policies = join(t.testdir(), 'polices');
-  const options = ['--policy-dir', policies, '--log-level', 'debug'];
-  const server = HaloServer.spawn(newInstallation(), onFiles(), options);
-  t.teardown(() => server.stop());
-  const isNamed = () =>
-    server.output
-      .split('\n')
-      .some(
-        (line) => line.includes(`"policyDir":"${policies}"`) && !line.includes('"level":"debug"'),
-      );
-  await eventually(isNamed, 60_000, 'its name in the log');
-  const isTold = () => /"url":"http:[^"]+","reasons":\[.*no valid policy/.test(server.output);
-  await eventually(isTold, 60_000, 'where it listens, and why it is not ready');
-  // Only the first report is a warning, and on a slow start it precedes the policy check.
-  t.match(server.output, /"level":"warn".*"url":"http:[^"]+","reasons":\["/);
-  mkdirSync(policies);
-  for (const { name, text } of policyFiles()) writeFileSync(join(policies, name), text);
-  await server.ready();
 });
 
 t.test('a new data directory with other things in it is warned of', async (t) => {

@@ -11,11 +11,13 @@ const REPLACED_WITHIN_MS = 60_000;
 /** How often an actor may crash in a minute before its process gives up. */
 const CRASHES_MAX = 5;
 
+type Death = 'throw' | 'exit' | 'exhaust-memory';
+
 interface Faulty {
   readonly server: HaloServer;
   readonly credential: string;
-  /** Makes a thread fail; resolves when the order is there. */
-  order(thread: string, fault: 'throw' | 'exit' | 'exhaust-memory' | 'bug'): void;
+  /** Makes a thread fail; see `fixtures/faulty-threads.ts`. */
+  order(thread: string, fault: Death | `${Death}-on-list` | 'bug'): void;
   /** 'in', a code, or 'lost' when the connection was. */
   ask(): Promise<string>;
 }
@@ -53,11 +55,9 @@ async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
   const told = new Set<string>();
   await eventually(
     async () => {
-      // The outage may pass between two requests, so the log counts as evidence too.
-      const hasDied = server.output.includes('"A thread died."');
       const said = await ask();
       if (said !== 'in') told.add(said);
-      return (hasDied || told.size > 0) && said === 'in';
+      return told.size > 0 && said === 'in';
     },
     REPLACED_WITHIN_MS,
     'service by another thread',
@@ -73,7 +73,7 @@ async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
 for (const fault of ['throw', 'exit', 'exhaust-memory'] as const) {
   t.test(`an actor thread that ends by ${fault} is replaced, and nobody is kept out`, async (t) => {
     const faulty = await start(t);
-    faulty.order('actors-0', fault);
+    faulty.order('actors-0', `${fault}-on-list`);
     const told = await untilReplaced(faulty);
     for (const code of told) {
       t.ok(['actor_restarted', 'store_unavailable', 'deadline_exceeded'].includes(code), code);
@@ -96,7 +96,7 @@ t.test('the last good policy outlives the thread that decides', async (t) => {
   const isRefused = (times: number) => (): boolean =>
     (server.output.match(refused)?.length ?? 0) >= times;
   await eventually(isRefused(1), REPLACED_WITHIN_MS, 'a bad policy is refused');
-  faulty.order('actors-0', 'exit');
+  faulty.order('actors-0', 'exit-on-list');
   await untilReplaced(faulty);
   await eventually(isRefused(2), REPLACED_WITHIN_MS, 'the next thread refuses it, too');
   t.equal(await digest(), before);
@@ -138,9 +138,8 @@ t.test('an actor that crashes again and again ends its process with 1', async (t
 for (const fault of ['throw', 'exit'] as const) {
   t.test(`a front thread that ends by ${fault} gives back its port and is replaced`, async (t) => {
     const faulty = await start(t);
-    faulty.order('front-0', fault);
-    const responses = (await untilReplaced(faulty)).filter((code) => code !== 'lost');
-    t.same(responses, [], 'nobody else has the port meanwhile');
+    faulty.order('front-0', `${fault}-on-list`);
+    t.same(await untilReplaced(faulty), ['lost'], 'no other thread has the port meanwhile');
     await faulty.server.enrol();
     t.equal(await faulty.server.stop(), 0, 'and it still stops in order');
   });

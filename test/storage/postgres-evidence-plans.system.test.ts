@@ -1,8 +1,5 @@
-/** Reading and draining stay fast when the chain is long and the outbox has seen a lot. */
-import pg from 'pg';
 import t from 'tap';
 import type { EvidenceFilter } from '../../src/audit-format/lookup.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
 import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';
 import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
@@ -12,14 +9,8 @@ const CHAIN_ROWS = 100_000;
 /** More blocks of the index than a search takes at once. */
 const SEARCHED_ROWS = 20_000;
 const WRITER_ROWS = 20_000;
-const BURST = 20_000;
-const BURST_UNIT = 500;
 /** More than the server plans anew before it settles for a plan of any values. */
 const TIMES = 8;
-/** Drains at the end of a burst may take so much longer than those at its beginning. */
-const SLOWER_MAX = 4;
-/** What is lost in the noise of a busy machine. */
-const NOISE_MS = 25;
 
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
@@ -110,54 +101,3 @@ t.test('what is rare is found in the index, unless that is of another chain', as
   const [index] = await database.sql('SELECT count(*) AS blocks FROM halo_audit_blocks');
   t.same(index, { blocks: String(SEARCHED_ROWS / 1_000) });
 });
-
-/** How long each drain took, in ms. */
-async function drainTimes({ evidence }: PostgresStore): Promise<number[]> {
-  const times: number[] = [];
-  for (;;) {
-    const beginMs = systemClock.monotonicMs();
-    const result = await evidence.drain(DRAIN_BATCH_MAX);
-    if (result.kind === 'busy') continue;
-    if (result.events === 0) return times;
-    times.push(systemClock.monotonicMs() - beginMs);
-  }
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
-}
-
-async function burst(one: EvidenceDatabase): Promise<{ first: number; last: number }> {
-  for (let done = 0; done < BURST; done += BURST_UNIT) {
-    await one.record(...Array.from({ length: BURST_UNIT }, (_, n) => String(done + n)));
-  }
-  const times = await drainTimes(one.store);
-  const part = Math.floor(times.length / 10);
-  // Dead rows would slow every late drain, while other load slows only some.
-  return { first: median(times.slice(0, part)), last: Math.min(...times.slice(-part)) };
-}
-
-for (const held of [false, true]) {
-  const whoever = held ? ', nor the rows that an open snapshot keeps' : '';
-  t.test(`rows that have left the outbox slow nothing${whoever}`, async (t) => {
-    const one = openEvidence(t, await cluster.database());
-    const reader = new pg.Client({ connectionString: one.database.url });
-    await reader.connect();
-    t.teardown(() => reader.end());
-    if (held) {
-      await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
-      await reader.query('SELECT count(*) FROM halo_audit');
-    }
-    for (let round = 0; round < 2; round += 1) {
-      const { first, last } = await burst(one);
-      const told = `${first.toFixed(1)} ms at first, ${last.toFixed(1)} ms at last`;
-      t.comment(told);
-      t.ok(last < SLOWER_MAX * first + NOISE_MS, told);
-    }
-    const [left] = await one.database.sql(
-      `SELECT (SELECT count(*) FROM halo_audit) AS chained,
-         (SELECT count(*) FROM halo_evidence_outbox) AS waiting`,
-    );
-    t.same(left, { chained: String(2 * BURST + 1), waiting: '0' });
-  });
-}

@@ -120,23 +120,6 @@ t.test('a half-open connection is noticed and replaced', async (t) => {
   await recovers(t, view);
 });
 
-t.test('a slow network is not a broken one', async (t) => {
-  const { cluster, database } = await open(t);
-  const proxy = await TcpProxy.start(cluster.server);
-  t.teardown(() => proxy.stop());
-  const view = await View.replay(openStore(t, proxy.urlOf(database.url)), ['a']);
-  // Connecting through the delay would use up most of the reader's deadline.
-  await view.catchUp();
-  proxy.delay(400);
-  await quickEnough(t, 2_400, 'two round trips and no third', async () => {
-    const { ms, code } = await timed(() => view.append(unkeyed('a', 'slow')));
-    t.equal(code, undefined);
-    t.ok(ms >= 1_600, `two round trips, each delayed both ways: ${Math.round(ms)} ms`);
-    return ms;
-  });
-  t.same(await view.catchUp(), []);
-});
-
 t.test('a server without free connections is unavailable until there is one', async (t) => {
   const { database, view } = await open(t, { maxConnections: 20 });
   const others: ReturnType<typeof openStore>[] = [];

@@ -285,15 +285,22 @@ t.test(
     await holding.query(`SELECT pg_advisory_xact_lock(${lockNumber('s')})`);
     const store = openStore(t, database.url);
     const view = await View.replay(store, ['s']);
-    const writes = Array.from({ length: 40 }, (_, index) =>
-      codeOf(() =>
-        view.store.commit({ streams: ['s'], position: view.position }, () => ({
-          appends: [unkeyed('s', index)],
-        })),
-      ),
-    );
-    await systemDelay(1.2 * TTL_MS);
-    t.same(ended, [], 'after more than the TTL');
+    let isHeld = true;
+    let committed = 0;
+    // A write gives up on the lock after a few seconds, so each is repeated to keep the pool full.
+    const writes = Array.from({ length: 40 }, async (_, index) => {
+      while (isHeld) {
+        const unit = { streams: ['s'], position: view.position };
+        const code = await codeOf(() =>
+          store.commit(unit, () => ({ appends: [unkeyed('s', index)] })),
+        );
+        if (code === undefined) committed += 1;
+      }
+    });
+    await systemDelay(3 * TTL_MS);
+    isHeld = false;
+    t.equal(committed, 0, 'every write was blocked');
+    t.same(ended, [], 'three TTLs later');
     t.equal(begun.length, 1);
     await holding.query('COMMIT');
     await Promise.all(writes);

@@ -1,27 +1,47 @@
-/** A removed gateway is shut out on other replicas by the hint, wherever its actor runs. */
+/** Notifications reach gateways on other replicas faster than polling would. Runs alone. */
 import t from 'tap';
 import { StreamClient } from '../../../fixtures/http/stream-client.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
-import { newGateway } from '../../../fixtures/programs/push-cluster.js';
+import { kill, newGateway } from '../../../fixtures/programs/push-cluster.js';
 
 const REMOVALS = 15;
-/** The poll comes every 200 ms: without the hint half of the removals take longer than this. */
+/** Replicas poll every 200 ms, so without notifications most changes take longer than this. */
 const MEDIAN_MAX_MS = 60;
 
-t.test('a removal elsewhere ends its streams at once, not at the next poll', async (t) => {
-  const halo = await startHaloCluster(1, {}, ['--front-threads', '1']);
-  t.teardown(() => halo.stop());
-  // Its gateways actor is not on the thread that listens.
-  await halo.add(['--actor-threads', '2']);
-  const [one, two] = halo.servers as [HaloServer, HaloServer];
+const halo = await startHaloCluster(1, {}, ['--front-threads', '1']);
+t.teardown(() => halo.stop());
+// Its gateways actor is not on the thread that listens.
+await halo.add(['--actor-threads', '2']);
+const [one, two] = halo.servers as [HaloServer, HaloServer];
+for (const server of [one, two]) {
+  const isListening = async () => (await server.admin('GET', '/v1/status')).json.push === 'listen';
+  await eventually(isListening, 20_000, 'LISTEN');
+}
+
+t.test('a kill reaches the connections of both replicas before the next poll', async (t) => {
+  const { token } = await newGateway(one);
+  const clients = await Promise.all(
+    [one, one, two, two].map((server) => StreamClient.open(server.url, { token })),
+  );
+  t.teardown(() => {
+    for (const client of clients) client.destroy();
+  });
+  const reached = (version: number) =>
+    eventually(() => clients.every(({ list }) => list.version >= version), 5_000);
+  await reached(0);
+  const tookMs: number[] = [];
+  for (let round = 0; round < 20; round += 1)
+    tookMs.push(await reached(await kill(one, `fast-${round}`)));
+  const median = tookMs.sort((a, b) => a - b)[10]!;
+  t.ok(median < MEDIAN_MAX_MS, `a median of ${median} ms`);
+});
+
+t.test('a removal closes the connections on another replica before the next poll', async (t) => {
   for (const [here, there] of [
     [one, two],
     [two, one],
   ] as const) {
-    await eventually(async () => {
-      return (await there.admin('GET', '/v1/status')).json.push === 'listen';
-    }, 20_000);
     const tookMs: number[] = [];
     for (let count = 0; count < REMOVALS; count += 1) {
       const { id, token } = await newGateway(here);

@@ -84,9 +84,6 @@ t.test('a device, a token and an administrator at a blocked address get in', asy
   t.equal((await server.call('POST', '/api/v1/enroll', { headers, body })).status, 201);
 });
 
-/** Requests that were shed with 503 never reach the limiter. */
-let rejectedInBurst = 0;
-
 t.test('ten thousand addresses that guess at once stop no device', async (t) => {
   const [server] = halo.servers as [HaloServer];
   const device = await server.enrol();
@@ -100,6 +97,8 @@ t.test('ten thousand addresses that guess at once stop no device', async (t) => 
       });
       outgoing.on('error', reject).end();
     });
+  const failures = () => metric(server, 'halo_limiter_failures_total{class="device"}');
+  const before = await failures();
   const guesses: Promise<number>[] = [];
   const valid: Promise<number>[] = [];
   for (let i = 0; i < 10_000; i += 1) {
@@ -109,15 +108,15 @@ t.test('ten thousand addresses that guess at once stop no device', async (t) => 
   const statuses = await Promise.all(guesses);
   t.same([...new Set(await Promise.all(valid))], [200], 'every valid one passed');
   t.ok(statuses.every((got) => got === 401 || got === 503));
-  rejectedInBurst = statuses.filter((got) => got === 401).length;
-  t.ok(rejectedInBurst > 9_000, `${rejectedInBurst} times 401`);
+  const rejected = statuses.filter((got) => got === 401).length;
+  t.ok(rejected > 9_000, `${rejected} times 401`);
+  t.equal((await failures()) - before, rejected, 'the metric counts each 401 exactly once');
 });
 
 t.test('what it counts is in the metrics and on the status page', async (t) => {
   const [server] = halo.servers as [HaloServer];
   await server.call('GET', '/v1/status', { token: 'x', headers: fromAnotherAddress() });
   const value = (sample: string): Promise<number> => metric(server, `halo_${sample}`);
-  t.ok((await value('limiter_failures_total{class="device"}')) >= rejectedInBurst);
   t.ok((await value('limiter_failures_total{class="enrolment"}')) >= 11);
   t.ok((await value('limiter_failures_total{class="admin"}')) >= 1);
   t.equal(await value('limiter_failures_total{class="gateway"}'), 0);
