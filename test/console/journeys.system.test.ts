@@ -1,32 +1,14 @@
-/** Every action and screen of the web console, in Chromium, on both backends. */
+/** Every action and screen of the web console, in Chromium, with the file backend. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type Chromium, hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { ConsoleTab, consolePolicy } from '../fixtures/http/console-tab.js';
-import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { requireInstalled } from '../fixtures/installed.js';
-import { freePort } from '../fixtures/postgres/server.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
-import { decide, JOURNEYS, spend } from './journeys.js';
+import { decide, runJourneys, spend } from './journeys.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>/?#%\u202egpj';
 const POLICY = consolePolicy();
-
-type SignIn = (user: string, group: string) => Promise<ConsoleTab>;
-
-async function journeys(t: Test, server: HaloServer, signIn: SignIn): Promise<void> {
-  const admin = await signIn('olga', 'ops');
-  const employee = await signIn('emma', 'dev');
-  for (const [name, journey] of Object.entries(JOURNEYS)) {
-    await t.test(name, async (t) => {
-      await admin.page.keyboard.press('Escape');
-      await journey(t, { server, admin, employee });
-    });
-  }
-  t.same([...admin.faults, ...employee.faults], []);
-  await Promise.all([admin.close(), employee.close()]);
-}
 
 /** Gives every kind of record the same hostile name, and returns the screens that show it. */
 async function seedMarkup(server: HaloServer): Promise<string[]> {
@@ -111,39 +93,12 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       ['--dev', ...POLICY],
     );
     t.teardown(() => server.stop());
-    await journeys(t, server, (user, group) => ConsoleTab.signIn(chromium, server, user, group));
+    await runJourneys(t, server, (user, group) => ConsoleTab.signIn(chromium, server, user, group));
     await t.test('every screen shows markup as text, is accessible and fits a phone', (t) =>
       screens(t, chromium, server),
     );
     await t.test('a poll keeps the focused row in place; a locked action says why', (t) =>
       steadyRows(t, chromium, server),
     );
-  });
-
-  t.test('the console works with PostgreSQL', async (t) => {
-    // Login links exist only with the file backend, so these users come from an identity provider.
-    const listen = `127.0.0.1:${await freePort()}`;
-    const origin = `http://${listen}`;
-    const groups = new Map<string, string[]>();
-    const provider = await IdentityProvider.start({
-      origin,
-      claims: (email) => ({ email, email_verified: true, groups: groups.get(email) }),
-    });
-    t.teardown(() => provider.stop());
-    const halo = await startHaloCluster(1, {}, [
-      ...provider.serverOptions(t.testdir()),
-      ...POLICY,
-      '--listen',
-      listen,
-    ]);
-    t.teardown(() => halo.stop());
-    await journeys(t, halo.servers[0]!, async (user, group) => {
-      groups.set(user, [group]);
-      provider.account = user;
-      const tab = await ConsoleTab.open(chromium, origin);
-      await tab.page.goto(`${origin}/auth/login?return=/console`);
-      await tab.settled();
-      return tab;
-    });
   });
 }

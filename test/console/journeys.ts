@@ -230,7 +230,7 @@ async function endSessions(t: Test, { server, admin, employee }: Scene): Promise
 }
 
 /** In order: later ones use what earlier ones created, and the last signs everyone out. */
-export const JOURNEYS: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> = {
+const JOURNEYS: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> = {
   'an administrator stops an agent and sees which gateways know': stopAgent,
   'an auditor finds the policy behind a denial': explainDenial,
   'an administrator offboards a user and gets a receipt': offboard,
@@ -241,3 +241,19 @@ export const JOURNEYS: Readonly<Record<string, (t: Test, scene: Scene) => Promis
   'a gateway is rotated and removed': manageGateways,
   'sessions are ended': endSessions,
 };
+
+type SignIn = (user: string, group: string) => Promise<ConsoleTab>;
+
+/** Runs every journey as a subtest. */
+export async function runJourneys(t: Test, server: HaloServer, signIn: SignIn): Promise<void> {
+  const admin = await signIn('olga', 'ops');
+  const employee = await signIn('emma', 'dev');
+  for (const [name, journey] of Object.entries(JOURNEYS)) {
+    await t.test(name, async (t) => {
+      await admin.page.keyboard.press('Escape');
+      await journey(t, { server, admin, employee });
+    });
+  }
+  t.same([...admin.faults, ...employee.faults], []);
+  await Promise.all([admin.close(), employee.close()]);
+}
