@@ -48,10 +48,9 @@ import { budgetsFile } from './settings.js';
 import { useKey } from './state.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
 
-/** A quarter of a second of PostgreSQL, far below its time-outs, however much waits. */
+/** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
 
-/** The definition that a host is given. */
 export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
   const { store, settings } = environment;
   const known = (): KnownBudgets => {
@@ -70,20 +69,20 @@ export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
         apply: followGateways,
         prefetch: (batch) => checkedRows(batch, settings.of(budgetsFile)),
         reads: {
-          check: (state, asked, view) => {
-            validateCaller(state, asked, view.storeTimeMs);
-            return reader.check(asked, view);
+          check: (state, request, view) => {
+            validateCaller(state, request, view.storeTimeMs);
+            return reader.check(request, view);
           },
           list: () => reader.list(),
-          subjects: (_, asked, { storeTimeMs }) => reader.subjects(asked, storeTimeMs),
-          explain: (_, asked, view) => reader.explain(asked, view),
-          ranked: (_, asked, view) => reader.ranked(asked, view),
-          findSubjects: (_, asked, { storeTimeMs }) => reader.findSubjects(asked, storeTimeMs),
+          subjects: (_, request, { storeTimeMs }) => reader.subjects(request, storeTimeMs),
+          explain: (_, request, view) => reader.explain(request, view),
+          ranked: (_, request, view) => reader.ranked(request, view),
+          findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
           summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
-          history: (_, asked, { storeTimeMs }) => reader.history(asked, storeTimeMs),
-          openHolds: (gateways, asked, { storeTimeMs: nowMs }) =>
-            listHolds({ store, gateways, known: known(), nowMs }, asked),
-          subjectNames: (_, asked) => reader.subjectNames(asked),
+          history: (_, request, { storeTimeMs }) => reader.history(request, storeTimeMs),
+          openHolds: (gateways, request, { storeTimeMs: nowMs }) =>
+            listHolds({ store, gateways, known: known(), nowMs }, request),
+          subjectNames: (_, request) => reader.subjectNames(request),
           heldItems: async (state, key, { storeTimeMs }) => {
             validateCaller(state, key, storeTimeMs);
             const [hold] = await store.documents([holdKey(key)]);
@@ -114,23 +113,23 @@ export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
         inspect: () => ({ budgets: settings.of(budgetsFile).size }),
       };
     },
-    { writeBatchMax: ROWS_MAX, writeLane: { ...ACTOR_BOUNDS.writeLane, weigh: rowsMostOf } },
+    { writeBatchMax: ROWS_MAX, writeLane: { ...ACTOR_BOUNDS.writeLane, weigh: maxRowCount } },
   );
 }
 
 /**
- * How many rows it locks at most, apart from a few bitmaps and second spellings of a
- * name. Often it is fewer, since many records are of few subjects.
+ * An upper bound on the rows that a write locks, ignoring bitmaps and alternate subject spellings.
+ * The real number is often lower, because records share subjects.
  */
-function rowsMostOf({ kind, payload }: WriteAsk): number {
+function maxRowCount({ kind, payload }: WriteAsk): number {
   if (kind === 'addUsage') return 1 + 2 * (payload as AddUsage).records.length;
   if (kind === 'acknowledgeUsage') return 1 + (payload as AcknowledgeUsage).batchIds.length;
   if (kind === 'purge') return 1 + (payload as PurgeCounters).subjects.length;
-  if (kind === 'holdEach') return rowsOfHolds((payload as MakeHolds).holds);
-  return kind === 'hold' ? rowsOfHolds([payload as MakeHold]) : 2;
+  if (kind === 'holdEach') return holdRowCount((payload as MakeHolds).holds);
+  return kind === 'hold' ? holdRowCount([payload as MakeHold]) : 2;
 }
 
-/** The rows that a batch's checks read, each once. */
+/** The distinct rows that a batch's `check` calls read. */
 function checkedRows(batch: readonly WriteAsk[], known: KnownBudgets): DocumentKey[] | undefined {
   const rows = new Map<string, DocumentKey>();
   for (const { kind, payload } of batch) {
@@ -141,7 +140,7 @@ function checkedRows(batch: readonly WriteAsk[], known: KnownBudgets): DocumentK
   return rows.size === 0 ? undefined : [...rows.values()];
 }
 
-function rowsOfHolds(holds: MakeHolds['holds']): number {
+function holdRowCount(holds: MakeHolds['holds']): number {
   return holds.reduce((sum, { items }) => sum + 1 + items.length, 0);
 }
 
@@ -180,11 +179,10 @@ function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
   return [newRow(batch), ...bitmapRows(batch), ...rows];
 }
 
-function useRow(asked: BudgetSubject, known: KnownBudgets): DocumentKey[] {
-  return [canonicalUseKey(asked, known)];
+function useRow(request: BudgetSubject, known: KnownBudgets): DocumentKey[] {
+  return [canonicalUseKey(request, known)];
 }
 
-/** The use of the subject as its budget spells it. */
 function canonicalUseKey({ budget, subject }: BudgetSubject, known: KnownBudgets): DocumentKey {
   const definition = known.get(budget);
   return useKey(budget, definition ? canonicalSubject(definition, subject) : subject);

@@ -4,7 +4,8 @@ import type { AlertKind, BudgetUse } from './state.js';
 
 /**
  * The events to record for a subject after a batch. `deniedAmount` is the largest amount that it
- * was denied. Holds are estimates, so an alert that they cause leaves room for one on real usage.
+ * was denied. Holds are estimates, so an alert that they cause does not suppress a later one for
+ * settled usage.
  */
 export function alertOnce(
   use: BudgetUse,
@@ -16,18 +17,18 @@ export function alertOnce(
   if (!isNearlyUsed && deniedAmount === undefined) return [];
   const { held } = use;
   const settled = use.used - held;
-  const told: AlertKind[] = [];
-  if (isNearlyUsed && use.tell('alerted', !isNearly(settled))) told.push('alerted');
+  const due: AlertKind[] = [];
+  if (isNearlyUsed && use.tell('alerted', !isNearly(settled))) due.push('alerted');
   if (deniedAmount !== undefined) {
     const isEstimate = !isNearly(settled) || settled + deniedAmount <= use.limit;
-    if (use.tell('refused', isEstimate)) told.push('refused');
+    if (use.tell('refused', isEstimate)) due.push('refused');
   }
-  return told.map((what) => {
+  return due.map((alert) => {
     const { limit, used, resetAtMs } = use.standing();
     const { name: budget, unit } = use.budget;
     const resetAt = actTime(resetAtMs ?? undefined);
     return {
-      kind: what === 'alerted' ? 'budget.nearly-used' : 'budget.refused',
+      kind: alert === 'alerted' ? 'budget.nearly-used' : 'budget.refused',
       by: SERVER,
       data: { budget, subject: use.subject, unit, limit, used, held, resetAt },
     };

@@ -7,12 +7,12 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from './problems.js';
 
 /**
- * Holds end first: what was granted can then still be settled. A tombstone keeps a late hold from
- * being made, so it is needed only while holds may soon have room.
+ * Fill ratio at which each kind of row is rejected. Holds stop first, so that existing ones can
+ * still be settled. A tombstone only blocks a delayed hold, so it is needed only while holds could
+ * soon be accepted again.
  */
 const FILL_MAX = { hold: 0.9, tombstone: 0.91, usage: 1 } as const;
 
-/** Whether the store takes one more. */
 export function hasRoom({ fill }: OpenUnitOfWork, what: keyof typeof FILL_MAX): boolean {
   return fill < FILL_MAX[what];
 }

@@ -13,77 +13,73 @@ import type {
   usageRecord,
 } from './schemas.js';
 
-/** Whose use of what; the subject as the gateway knows it. */
+/** `subject` is as the gateway sent it, not yet canonical. */
 export interface BudgetSubject {
   readonly budget: string;
   readonly subject: string;
 }
 
-/** Use of a budget, in its unit. */
+/** An amount in the budget's unit. */
 export type BudgetAmount = View<typeof budgetAmount>;
 
-/** How a subject stands. Amounts are in the budget's unit. */
+/** A subject's status. Amounts are in the budget's unit. */
 export interface BudgetStatus {
   readonly limit: number;
   readonly used: number;
-  /** When the oldest use that counts will count no more, ms since the Unix epoch; null: never. */
+  /** When the oldest counted usage expires, in ms since the Unix epoch. Null if it never does. */
   readonly resetAtMs: number | null;
 }
 
-/** Who asks for something: a gateway, or an administrator in place of one. */
+/** A gateway, or an administrator acting as one. */
 export interface BudgetCaller {
-  /** Ids of holds and batches are each asker's own. */
+  /** Also the namespace of the caller's hold and batch IDs. */
   readonly gateway: string;
-  /** Digest of its token, where that is to be judged with what it asks for: `token_unknown`. */
+  /** The token's digest. If set, the actor verifies it and may throw `token_unknown`. */
   readonly gatewayToken?: string | undefined;
 }
 
-/** Asks whether an amount would fit now. */
 export interface CheckBudget extends BudgetAmount, Partial<BudgetCaller> {}
 
-/** Whether an amount would fit now. */
 export interface CheckedBudget extends BudgetStatus {
   readonly allowed: boolean;
-  /** The store's clock. */
+  /** From the storage clock. */
   readonly atMs: number;
-  /** As `budgets.yaml` says it. */
   readonly unit: string;
   /** The length of a rolling period; null for others. */
   readonly rollingMs: number | null;
 }
 
-/** Names a hold. */
 export interface HoldKey extends BudgetCaller {
   readonly id: string;
 }
 
-/** Amounts that are charged now and settled later, all of them or none. */
+/** Amounts to charge atomically now and settle later. */
 export interface MakeHold extends HoldKey {
   readonly items: readonly (BudgetAmount & { readonly unit?: string | null | undefined })[];
   readonly ttlMs: number;
 }
 
-/** A hold that was refused changed nothing. */
+/** A denied hold charges nothing. */
 export type MadeHold =
   | { readonly allowed: true; readonly expiresAtMs: number }
   | { readonly allowed: false; readonly refusedBy: readonly (BudgetSubject & BudgetStatus)[] };
 
-/** Several holds of one asker: each is made or refused by itself. */
+/** Several holds of one caller, each allowed or denied independently. */
 export interface MakeHolds extends BudgetCaller {
   readonly holds: readonly Omit<MakeHold, keyof BudgetCaller>[];
 }
 
-/** Why one of several holds could not be judged; the others were. */
+/** Errors that fail a single hold without failing its batch. */
 export const HOLD_PROBLEMS = ['budget_unknown', 'hold_mismatch', 'unit_mismatch'] as const;
 export type HoldProblem = (typeof HOLD_PROBLEMS)[number];
 
-/** What became of one of several holds. */
+/** The result of one hold in a batch. */
 export type OneMadeHold = { readonly id: string } & (
   | MadeHold
   | { readonly allowed: false; readonly problem: HoldProblem }
 );
 
-/** `items` as `heldItems` has answered them: they say which rows to lock. */
+/** `items` must come from `heldItems`. They determine which rows to lock. */
 export interface ReleaseHold extends HoldKey {
   readonly items: readonly BudgetSubject[];
 }
@@ -134,40 +130,38 @@ export interface PurgedCounters {
   readonly last: string;
 }
 
-/** One use, after it happened; `atMs` by the gateway's clock. */
+/** Usage that already occurred. `atMs` is from the gateway's clock. */
 export type UsageRecord = Omit<View<typeof usageRecord>, 'hold'> & { readonly hold?: string };
 
-/** Uses that count once, however often and to whichever replica they are sent. */
+/** A usage batch. It counts once, even if it is retried on another replica. */
 export interface AddUsage extends BudgetCaller {
   readonly batchId: string;
-  /** Null: there was no record in that place that could be read. */
+  /** Null marks an invalid record and preserves the indexes of the others. */
   readonly records: readonly (UsageRecord | null)[];
 }
 
-/** Why a record did not count; the others of its batch do. */
+/** Errors that reject a single record without failing its batch. */
 export const USAGE_ERROR_CODES = ['record_invalid', 'budget_unknown', 'time_out_of_range'] as const;
 export type UsageErrorCode = (typeof USAGE_ERROR_CODES)[number];
 
-/** What became of a batch; what is not refused is counted. */
+/** The result of a batch. Every record not listed in `refused` is counted. */
 export interface AddedUsage {
-  /** False: it was counted before. */
+  /** False if the batch had already been counted. */
   readonly applied: boolean;
   /** Ids of holds that were settled after their expiry. */
   readonly late: readonly string[];
   readonly refused: readonly { readonly index: number; readonly code: UsageErrorCode }[];
 }
 
-/** What an administrator does to one subject. */
 export interface AdminBudgetChange extends BudgetSubject, ByAdmin {}
 
-/** Another limit for one subject, until then or until it is removed. */
+/** A limit override. Without `untilMs`, it applies until it is removed. */
 export interface SetLimit extends AdminBudgetChange {
   readonly limit: number;
   readonly untilMs?: number;
   readonly reason: string;
 }
 
-/** A limit of a subject's own, and who set it why. */
 export interface LimitOverride {
   readonly limit: number;
   readonly untilMs: number | null;
@@ -178,34 +172,33 @@ export interface LimitOverride {
   readonly revertsTo?: Pick<LimitOverride, 'limit' | 'untilMs'>;
 }
 
-/** Corrects what is counted: up in the slot of now, down from the newest slot on. */
+/** A positive amount goes to the current slot. A negative one reduces slots newest first. */
 export interface AdjustUsage extends AdminBudgetChange {
   readonly amount: number;
   readonly reason: string;
 }
 
-/** A budget as `budgets.yaml` has it. */
 export type BudgetView = View<typeof budget>;
 
-/** Use within one slot, of which `held` was charged by holds that are not settled. */
+/** Usage within one slot. `held` is the part that unsettled holds charged. */
 export interface SlotView {
-  /** Null: it has no beginning, or no end. */
+  /** Null if the slot is unbounded, as is `untilMs`. */
   readonly fromMs: number | null;
   readonly untilMs: number | null;
   readonly used: number;
   readonly held: number;
 }
 
-/** All that there is to say of one subject. */
+/** A subject's full status, including its override and slots. */
 export interface SubjectView extends BudgetStatus {
   readonly subject: string;
   readonly held: number;
   readonly own: LimitOverride | null;
-  /** Those that count, newest first. */
+  /** The slots that count toward the limit, newest first. */
   readonly slots: readonly SlotView[];
 }
 
-/** A page of the subjects of a budget, by their names. */
+/** A page of a budget's subjects, ordered by name. */
 export interface ListSubjects extends KeyPage {
   readonly budget: string;
 }
@@ -237,15 +230,14 @@ export interface ReadHistory {
   readonly to?: string | undefined;
 }
 
-/** See `schemas.ts`. */
 export type BudgetDay = View<typeof budgetDay>;
 
-/** The calls of the budgets actor; `budget_unknown` for a name that no policy has. */
+/** Calls throw `budget_unknown` for a budget that the policy does not define. */
 export const budgets = actor(
   'budgets',
   { place: 3 },
   {
-    /** A reading: nothing is reserved. */
+    /** Reserves nothing. */
     check: read<CheckBudget, CheckedBudget>(),
     list: read<void, readonly BudgetView[]>(),
     subjects: read<ListSubjects, readonly SubjectView[]>(),
@@ -257,11 +249,11 @@ export const budgets = actor(
     summaries: read<void, readonly BudgetSummary[]>(),
     history: read<ReadHistory, View<typeof budgetHistory>>(),
     hold: write<MakeHold, MadeHold>(),
-    /** In their order. */
+    /** Results are in request order. */
     holdEach: write<MakeHolds, readonly OneMadeHold[]>(),
-    /** Whose use a hold has charged; empty for one that is not known. */
+    /** The budgets and subjects that a hold charged. Empty for an unknown hold. */
     heldItems: read<HoldKey, readonly BudgetSubject[]>(),
-    /** Whether there was anything to give back; null: `items` are others. See `release.ts`. */
+    /** Returns whether anything was released, or null if `items` is stale (see `release.ts`). */
     release: write<ReleaseHold, boolean | null>(),
     addUsage: write<AddUsage, AddedUsage>(),
     /** Returns how many batches will expire early. */

@@ -14,17 +14,17 @@ import { budgetProblems } from './problems.js';
 import type { Budget } from './settings.js';
 import { type BudgetUse, Use, useKey } from './state.js';
 
-/** The budgets that there are, by their names. */
+/** Budget definitions by name. */
 export type KnownBudgets = ReadonlyMap<string, Budget>;
 
-/** A subject as its budget spells it. Paths of the API have no white space around a name either. */
+/** Normalizes a subject for its budget. Whitespace is always trimmed, as it is in URL paths. */
 export function canonicalSubject({ subjects }: Budget, subject: string): string {
   return subjects === 'user' ? canonicalUser(subject) : subject.trim();
 }
 
 /**
- * As whom a hold may have charged the subject. Since then `budgets.yaml` may have got
- * `subjects: user` for the budget, or have lost it.
+ * The spellings under which a hold may have charged the subject. The budget may have gained or lost
+ * `subjects: user` since the hold was created.
  */
 export function chargedSubjects(
   known: KnownBudgets,
@@ -36,7 +36,7 @@ export function chargedSubjects(
   return now === plain ? [plain] : [plain, now];
 }
 
-/** The budget and the subject in it. Throws `budget_unknown`. */
+/** Looks up the budget and normalizes the subject. Throws `budget_unknown`. */
 export function found(
   known: KnownBudgets,
   { budget: name, subject }: BudgetSubject,
@@ -55,7 +55,6 @@ export function validateCaller(
   if (gatewayToken !== undefined) requireLiveGateway(state, gateway, gatewayToken, nowMs);
 }
 
-/** The rows of one batch. */
 export class BudgetsDraft {
   readonly holds: HoldRows;
   readonly finished: FinishedIds;
@@ -65,7 +64,7 @@ export class BudgetsDraft {
   /** The largest amount that each subject was denied in this batch. */
   private readonly refused = new Map<BudgetUse, number>();
 
-  /** `known` as when the batch said which rows it needs: others are not locked. */
+  /** `known` must be the snapshot that selected the batch's rows, since only those are locked. */
   constructor(
     readonly unit: OpenUnitOfWork,
     readonly known: KnownBudgets,
@@ -76,11 +75,11 @@ export class BudgetsDraft {
   }
 
   /** Throws `token_unknown` if the caller claims to be a gateway that is not registered. */
-  requireCaller(asking: BudgetCaller): void {
-    validateCaller(this.gateways, asking, this.unit.nowMs);
+  requireCaller(caller: BudgetCaller): void {
+    validateCaller(this.gateways, caller, this.unit.nowMs);
   }
 
-  /** The subject's use, whatever is known of the budget. */
+  /** The subject's usage row. Works without a budget definition. */
   row(budget: string, subject: string): Use {
     const key = useKey(budget, subject);
     const name = documentName(key);
@@ -92,7 +91,7 @@ export class BudgetsDraft {
     return row.use;
   }
 
-  /** The use as its budget counts it. `subject` is canonical. */
+  /** The subject's usage under the budget's definition. `subject` must be canonical. */
   use(budget: Budget, subject: string): BudgetUse {
     const row = this.row(budget.name, subject);
     let use = this.uses.get(row);
@@ -108,7 +107,7 @@ export class BudgetsDraft {
     use.renew();
   }
 
-  /** When all is decided: what has to be told, and the rows that changed. */
+  /** Ends the batch: records due alerts and writes the changed rows. */
   finish(): void {
     const { evidence } = this.unit;
     evidence.recordAll(
@@ -117,7 +116,6 @@ export class BudgetsDraft {
     this.putChanged();
   }
 
-  /** The rows that changed. */
   putChanged(): void {
     this.holds.putChanged();
     this.finished.putChanged();

@@ -8,16 +8,16 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 /** Replicas of the previous release know only the row. It outlives any request in flight. */
 export const FINISHED_ROW_KEPT_MS = 3_600_000;
-/** Longer than usage may be late. */
+/** Exceeds the maximum age of reported usage. */
 const KEPT_MS = 8 * 86_400_000;
 
 /** The bitmap to lock with the row of a hold or batch: none unless its ID is numbered. */
 export function bitmapRows(row: DocumentKey): DocumentKey[] {
-  const place = placeOf(row);
-  return place === undefined ? [] : [place.key];
+  const location = locateBit(row);
+  return location === undefined ? [] : [location.key];
 }
 
-function placeOf({ kind, id }: DocumentKey): { key: DocumentKey; bit: number } | undefined {
+function locateBit({ kind, id }: DocumentKey): { key: DocumentKey; bit: number } | undefined {
   const numbered = parseNumberedId(id);
   if (numbered === undefined) return undefined;
   return { key: { kind: `budget-finished/${kind}`, id: numbered.series }, bit: numbered.number };
@@ -36,16 +36,19 @@ export class FinishedIds {
   constructor(private readonly unit: OpenUnitOfWork) {}
 
   has(row: DocumentKey): boolean {
-    const place = placeOf(row);
-    return place !== undefined && ((this.bitmap(place.key).bits >> BigInt(place.bit)) & 1n) === 1n;
+    const location = locateBit(row);
+    return (
+      location !== undefined &&
+      ((this.bitmap(location.key).bits >> BigInt(location.bit)) & 1n) === 1n
+    );
   }
 
   /** Returns false, and does nothing, unless the ID is numbered. */
   add(row: DocumentKey): boolean {
-    const place = placeOf(row);
-    if (place === undefined) return false;
-    const bitmap = this.bitmap(place.key);
-    bitmap.bits |= 1n << BigInt(place.bit);
+    const location = locateBit(row);
+    if (location === undefined) return false;
+    const bitmap = this.bitmap(location.key);
+    bitmap.bits |= 1n << BigInt(location.bit);
     bitmap.isChanged = true;
     return true;
   }

@@ -13,7 +13,7 @@ import type { Budget } from './settings.js';
 
 const DAY_MS = 86_400_000;
 const DAYS_DEFAULT = 30;
-/** Every commit adds to the budget's total. Several rows keep replicas from waiting for one. */
+/** Every commit adds to the budget's total. Sharding it reduces lock contention among replicas. */
 const TOTAL_ROWS = 4;
 
 type Measure = 'used' | 'adjusted';
@@ -37,7 +37,7 @@ function sumOf(amounts: Iterable<number>): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER));
 }
 
-/** What one write batch adds to the history. */
+/** The history increments of one write batch. */
 export class HistoryDraft {
   /** Amounts by day key, then by subject. */
   private readonly days = new Map<string, Map<string, number>>();

@@ -6,23 +6,23 @@ import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
 import type { Charged } from './state.js';
 
 const DAY_MS = 86_400_000;
-/** Longer than usage may be late, so that whatever settles a hold finds it. */
+/** Exceeds the maximum age of reported usage, so that a settlement always finds its hold. */
 const KEPT_MS = 8 * DAY_MS;
-/** Of one with nothing left to settle: as long as a call may be repeated. */
+/** Retention of a fully settled hold: long enough to recognize retries. */
 const SETTLED_KEPT_MS = DAY_MS;
 
-/** What a hold has charged of one budget, and where. */
+/** The amount that a hold charged to one budget, and the slot that it went to. */
 export interface HeldItem extends BudgetAmount, Charged {
   readonly isSettled?: true;
 }
 
-/** Without items: it was over before it was made. */
+/** A hold without items is a tombstone: it was released or settled before it was created. */
 export interface StoredHold {
   readonly items: readonly HeldItem[];
   readonly expiresAtMs: number;
 }
 
-/** Where a hold stands. Ids of gateways have no slash; paths have no white space around an id. */
+/** Gateway IDs contain no slash. The hold ID is trimmed, as it is in URL paths. */
 export function holdKey({ gateway, id }: HoldKey): DocumentKey {
   return { kind: `budget-hold/${gateway}`, id: id.trim() };
 }
@@ -35,13 +35,13 @@ export function holderRows(gateway: string): DocumentKey[] {
   return gateway.includes(':') ? [{ kind: HOLDERS, id: gateway }] : [];
 }
 
-/** Whose use the hold has charged. */
+/** The budgets and subjects that a stored hold charged. */
 export function itemsOf(body: string): readonly BudgetSubject[] {
   const { items } = JSON.parse(body) as StoredHold;
   return items.map(({ budget, subject }) => ({ budget, subject }));
 }
 
-/** The place of one hold: what is put here is written when the batch is decided. */
+/** A mutable cell for one hold. `putChanged` writes it at the end of the batch. */
 export interface HoldRow {
   hold: StoredHold | undefined;
 }

@@ -25,17 +25,17 @@ import type { BudgetUse } from './state.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 
-/** What a hold asks of one subject's use. */
+/** The amount that a hold requests for one budget and subject. */
 interface WantedItem extends BudgetSubject {
   amount: number;
   readonly use: BudgetUse;
 }
 
 /** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
-export function makeHold(draft: BudgetsDraft, asked: MakeHold): MadeHold {
+export function makeHold(draft: BudgetsDraft, request: MakeHold): MadeHold {
   const { unit } = draft;
-  draft.requireCaller(asked);
-  const stored = draft.holds.of(asked);
+  draft.requireCaller(request);
+  const stored = draft.holds.of(request);
   const before = stored.hold;
   if (before !== undefined) {
     if (before.items.length === 0) {
@@ -45,11 +45,12 @@ export function makeHold(draft: BudgetsDraft, asked: MakeHold): MadeHold {
     if (before.items.some(({ isSettled }) => isSettled)) {
       throw refused(budgetProblems.hold_mismatch, ENDED);
     }
-    if (!isSame(draft, asked.items, before)) throw refused(budgetProblems.hold_mismatch);
+    if (!matchesStoredHold(draft, request.items, before))
+      throw refused(budgetProblems.hold_mismatch);
     return { allowed: true, expiresAtMs: before.expiresAtMs };
   }
-  if (draft.finished.has(holdKey(asked))) throw refused(budgetProblems.hold_mismatch, ENDED);
-  const items = merged(draft, asked.items);
+  if (draft.finished.has(holdKey(request))) throw refused(budgetProblems.hold_mismatch, ENDED);
+  const items = mergeItems(draft, request.items);
   const full = items.filter(({ use, amount }) => !use.fits(amount));
   if (full.length > 0) {
     const refusedBy = full.map(({ budget, subject, amount, use }) => {
@@ -63,13 +64,13 @@ export function makeHold(draft: BudgetsDraft, asked: MakeHold): MadeHold {
     const { of, slot, cuts } = use.hold(amount);
     return { budget, subject, amount, of, slot, cuts };
   });
-  const expiresAtMs = unit.nowMs + asked.ttlMs;
+  const expiresAtMs = unit.nowMs + request.ttlMs;
   stored.hold = { items: held, expiresAtMs };
-  draft.holds.register(asked.gateway);
+  draft.holds.register(request.gateway);
   return { allowed: true, expiresAtMs };
 }
 
-/** One that cannot be judged keeps no other from being made. */
+/** An invalid hold fails alone; the others are still created. */
 export function makeHolds(
   draft: BudgetsDraft,
   { gateway, gatewayToken, holds }: MakeHolds,
@@ -85,18 +86,21 @@ export function makeHolds(
   });
 }
 
-/** Gives back what is not settled, also after the expiry: whoever says so is alive. */
+/**
+ * Releases the unsettled items. Also works after expiration, because the request proves that the
+ * gateway did not crash.
+ */
 export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | null {
   draft.requireCaller(key);
   const stored = draft.holds.of(key);
   const { hold } = stored;
   if (hold === undefined) {
-    forbid(draft, stored);
+    writeTombstone(draft, stored);
     return false;
   }
   const open = hold.items.filter(({ isSettled }) => isSettled === undefined);
   if (open.length === 0) return false;
-  // It was made after its items had been asked for: their rows are not locked.
+  // The hold was created after the caller read its items, so their rows are not locked.
   if (key.items.length === 0) return null;
   for (const item of open) {
     draft.row(item.budget, item.subject).correct(item, 0, item.amount);
@@ -106,9 +110,12 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
 }
 
 /**
- * Counts a use by the hold that it names: the first one for an item replaces what was held, later
- * ones add to its slot. `unknown`: there is no such item, and it counts as any other; nor is there
- * one that was settled where only an open one is wanted, since a batch counts once by its time.
+ * Applies a usage record to its hold. The first record for an item replaces the held amount; later
+ * ones add to the same slot. Returns `unknown` if the hold has no such item, and the caller then
+ * treats the record as ordinary usage.
+ *
+ * With `wanted` set to `open`, a settled item is also `unknown`. This is for records outside the
+ * accepted time range, whose batch may already have been counted and forgotten.
  */
 export function settleHold(
   draft: BudgetsDraft,
@@ -118,8 +125,8 @@ export function settleHold(
 ): 'in time' | 'late' | 'unknown' {
   const stored = draft.holds.of(key);
   const { hold } = stored;
-  if (hold === undefined) forbid(draft, stored);
-  const item = hold && heldFor(draft, hold, use);
+  if (hold === undefined) writeTombstone(draft, stored);
+  const item = hold && findHeldItem(draft, hold, use);
   if (hold === undefined || item === undefined) return 'unknown';
   if (item.isSettled && wanted === 'open') return 'unknown';
   const { amount } = use;
@@ -135,14 +142,15 @@ export function settleHold(
 }
 
 /**
- * Whoever names a hold that is not there may have had no answer when it was made: should that call
- * still be on its way, it must not charge what nobody would settle. A full store refuses it anyway.
+ * The caller referenced a hold that does not exist, perhaps because its create request timed out.
+ * If that request is still in flight, the tombstone stops it from charging an amount that will
+ * never be settled. Full storage needs no tombstone, because it rejects the hold anyway.
  */
-function forbid(draft: BudgetsDraft, stored: HoldRow): void {
+function writeTombstone(draft: BudgetsDraft, stored: HoldRow): void {
   if (hasRoom(draft.unit, 'tombstone')) stored.hold = { items: [], expiresAtMs: draft.unit.nowMs };
 }
 
-function heldFor(
+function findHeldItem(
   draft: BudgetsDraft,
   { items }: StoredHold,
   use: BudgetSubject,
@@ -156,8 +164,8 @@ function settled(item: HeldItem): HeldItem {
   return { isSettled: true, ...item };
 }
 
-/** Two items of one subject are one, and their order says nothing. */
-function merged(draft: BudgetsDraft, items: MakeHold['items']): WantedItem[] {
+/** Sums the items that have the same budget and subject. */
+function mergeItems(draft: BudgetsDraft, items: MakeHold['items']): WantedItem[] {
   const wanted: WantedItem[] = [];
   for (const item of items) {
     const { budget, subject } = found(draft.known, item);
@@ -173,11 +181,15 @@ function merged(draft: BudgetsDraft, items: MakeHold['items']): WantedItem[] {
   return wanted;
 }
 
-/** Also where `budgets.yaml` has changed since, or has not reached this replica yet. */
-function isSame(draft: BudgetsDraft, items: readonly BudgetAmount[], hold: StoredHold): boolean {
+/** Compares a retry with the stored hold. Tolerates a changed or outdated `budgets.yaml`. */
+function matchesStoredHold(
+  draft: BudgetsDraft,
+  items: readonly BudgetAmount[],
+  hold: StoredHold,
+): boolean {
   const sums = new Map<HeldItem | undefined, number>();
   for (const item of items) {
-    const held = heldFor(draft, hold, item);
+    const held = findHeldItem(draft, hold, item);
     sums.set(held, (sums.get(held) ?? 0) + item.amount);
   }
   return !sums.has(undefined) && hold.items.every((held) => sums.get(held) === held.amount);

@@ -5,14 +5,14 @@ import type { LimitOverride } from './contract.js';
 
 const COVERED_MAX = 8;
 
-/** In a unit other than the budget's, only a limit of 0 applies. Without a unit: in any. */
+/** If `unit` differs from the budget's, only a limit of 0 applies. No `unit` matches any. */
 export interface StoredLimit extends Omit<LimitOverride, 'revertsTo'> {
   readonly unit?: string;
   /** In the order in which they apply after this one. Set only on the outermost override. */
   readonly covered?: readonly StoredLimit[];
 }
 
-/** Those that have not expired, in the order in which they apply. */
+/** The unexpired overrides, in the order in which they apply. */
 export function liveOverrides(stored: StoredLimit | undefined, nowMs: number): StoredLimit[] {
   if (stored === undefined) return [];
   const { covered = [], ...outermost } = stored;

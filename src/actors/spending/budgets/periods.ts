@@ -7,7 +7,7 @@ import { Temporal } from 'temporal-polyfill';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Their lengths in ms. */
+/** Period lengths in ms. */
 export const ROLLING_PERIODS = {
   '1m': 60_000,
   '1h': HOUR_MS,
@@ -17,7 +17,7 @@ export const ROLLING_PERIODS = {
   '90d': 90 * DAY_MS,
 } as const;
 export const CALENDAR_PERIODS = ['day', 'week', 'month'] as const;
-/** In the order in which `Temporal` counts them, from 1. */
+/** In `Temporal`'s `dayOfWeek` order, which starts at 1. */
 export const WEEKDAYS = [
   'monday',
   'tuesday',
@@ -29,31 +29,31 @@ export const WEEKDAYS = [
 ] as const;
 const ROLLING_SLOTS = 30;
 
-/** Of a budget: `zone` and `weekStart` matter to calendar periods. */
+/** `zone` and `weekStart` apply only to calendar periods. */
 export interface Period {
   readonly period: string;
   readonly zone: string;
   readonly weekStart: (typeof WEEKDAYS)[number];
 }
 
-/** The slots of a period as they are at one moment; times are ms since the Unix epoch. */
+/** A period's slots at one instant. Times are ms since the Unix epoch. */
 export interface Slots {
-  /** In which what is used now counts. */
+  /** The current slot. */
   readonly now: string;
-  /** When the period that begins or runs now is over; null: never. */
+  /** The end of the current calendar period, or of a rolling one starting now. Null: never. */
   readonly periodEndsAtMs: number | null;
-  /** In which a use at that time counts or did so; undefined when that is over for good. */
+  /** The slot for usage at that time, or undefined if the slot is no longer kept. */
   at(atMs: number): string | undefined;
   counts(slot: string): boolean;
-  /** Whether a correction may still concern it. */
+  /** Whether the slot must stay stored, because a settlement may still correct it. */
   isKept(slot: string): boolean;
-  /** Of a slot that counts; null for one that has no beginning. */
+  /** Valid only for a slot that counts. Null for a `total` period. */
   startsAtMs(slot: string): number | null;
-  /** When a use in that slot, which counts, will count no more; null: never. */
+  /** When the slot's usage expires. Valid only for a slot that counts. Null: never. */
   endsAtMs(slot: string): number | null;
 }
 
-/** What is counted apart: see `isSameCount`. */
+/** Identifies a unit and period. Usage is counted per definition; see `isSameCount`. */
 export function definitionOf(budget: Period & { readonly unit: string }): string {
   const { unit, period, zone, weekStart } = budget;
   const isCalendar = CALENDAR_PERIODS.includes(period as (typeof CALENDAR_PERIODS)[number]);
@@ -96,7 +96,6 @@ export function isCalendarZone(zone: string): boolean {
   return isValid;
 }
 
-/** The slots of the budget's period at that moment. */
 export function slotsAt(budget: Period, nowMs: number): Slots {
   const lengthMs = rollingMs(budget);
   return lengthMs === undefined ? calendarSlots(budget, nowMs) : rollingSlots(lengthMs, nowMs);
@@ -125,7 +124,7 @@ function rollingSlots(lengthMs: number, nowMs: number): Slots {
   };
 }
 
-/** One slot counts; the one before is kept, since a hold made in it may be settled later. */
+/** Only the current slot counts. The previous one is kept so that its holds can be settled. */
 function calendarSlots(budget: Period, nowMs: number): Slots {
   const current = calendarAt(budget, nowMs);
   const { now, startMs, endMs } = current;
@@ -137,7 +136,7 @@ function calendarSlots(budget: Period, nowMs: number): Slots {
     periodEndsAtMs: endMs,
     at: (atMs) => at(atMs)?.now,
     counts: (slot) => slot === now,
-    // A later one too: the store's clock may have been put back.
+    // Keeps future slots too, in case the storage clock was set back.
     isKept: (slot) => slot >= (before ?? current).now,
     startsAtMs: () => startMs,
     endsAtMs: () => endMs,
@@ -150,14 +149,14 @@ interface CalendarSlot {
   readonly endMs: number | null;
 }
 
-const FOR_EVER: CalendarSlot = { now: 'all', startMs: null, endMs: null };
-/** The two newest of each kind of period: to reckon one takes as long as a hundred uses. */
-const reckoned = new Map<string, readonly CalendarSlot[]>();
+const TOTAL_SLOT: CalendarSlot = { now: 'all', startMs: null, endMs: null };
+/** Caches two slots per kind of period. Computing one costs as much as counting 100 records. */
+const slotCache = new Map<string, readonly CalendarSlot[]>();
 
 function calendarAt({ period, zone, weekStart }: Period, atMs: number): CalendarSlot {
-  if (period === 'total') return FOR_EVER;
+  if (period === 'total') return TOTAL_SLOT;
   const kind = [period, zone, weekStart].join();
-  const known = reckoned.get(kind) ?? [];
+  const known = slotCache.get(kind) ?? [];
   const found = known.find(({ startMs, endMs }) => atMs >= Number(startMs) && atMs < Number(endMs));
   if (found !== undefined) return found;
   const date = Temporal.Instant.fromEpochMilliseconds(atMs).toZonedDateTimeISO(zone).toPlainDate();
@@ -170,9 +169,9 @@ function calendarAt({ period, zone, weekStart }: Period, atMs: number): Calendar
   const [startMs = 0, endMs = 0] = [first, next].map(
     (day) => day.toZonedDateTime(zone).epochMilliseconds,
   );
-  const made = { now: first.toString(), startMs, endMs };
-  reckoned.set(kind, [made, ...known].slice(0, 2));
-  return made;
+  const computed = { now: first.toString(), startMs, endMs };
+  slotCache.set(kind, [computed, ...known].slice(0, 2));
+  return computed;
 }
 
 /** The most recently used days of each time zone; usage may be a week late. */

@@ -19,7 +19,7 @@ interface Ranking {
   readonly summary: Omit<BudgetSummary, 'budget'>;
 }
 
-/** The rankings of one actor. A changed definition is another object, and so is ranked again. */
+/** Caches rankings by `Budget` object identity, so a changed definition is ranked again. */
 export class Rankings {
   private readonly kept = new WeakMap<Budget, { ranking: Promise<Ranking>; untilMs: number }>();
 

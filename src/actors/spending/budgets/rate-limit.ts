@@ -8,7 +8,6 @@ import { headerEncoded } from '../../../http/response/header-encoding.js';
 import type { CheckedBudget } from './contract.js';
 import { AMOUNT_MAX } from './schemas.js';
 
-/** What is left to the subject that was checked, and by which policy. */
 export function rateLimitHeaders(budget: string, checked: CheckedBudget): Record<string, string> {
   const { limit, used, resetAtMs, atMs, unit, rollingMs } = checked;
   const name = `"${headerEncoded(budget).replace(/["\\]/g, '\\$&')}"`;
@@ -24,7 +23,7 @@ export function rateLimitHeaders(budget: string, checked: CheckedBudget): Record
   };
 }
 
-/** An integer of a structured field has up to 15 digits, as an amount does. */
+/** Clamps to the 15 digits that a structured-field integer allows. */
 function integer(value: number): number {
   return Math.min(AMOUNT_MAX, Math.max(0, value));
 }

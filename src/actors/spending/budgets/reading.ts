@@ -25,23 +25,23 @@ import { type BudgetUse, Use, useKey } from './state.js';
 
 type View = Omit<ReadView<StorageTypes>, 'position'>;
 
-/** Reads documents; those that are asked for in one turn with one statement. */
+/** Coalesces the document reads of one event-loop iteration into one statement. */
 export class SharedReads {
   private wanted = new Map<string, DocumentKey>();
   private reading: Promise<ReadonlyMap<string, string>> | undefined;
 
   constructor(private readonly store: Pick<Store, 'documents'>) {}
 
-  /** What `look` makes of the body, which is undefined where there is none. */
-  with<Seen>(key: DocumentKey, look: (body: string | undefined) => Seen): Promise<Seen> {
+  /** Reads a document and maps its body, which is undefined if the document does not exist. */
+  with<Result>(key: DocumentKey, map: (body: string | undefined) => Result): Promise<Result> {
     const name = documentName(key);
     this.wanted.set(name, key);
     this.reading ??= this.read();
-    return this.reading.then((bodies) => look(bodies.get(name)));
+    return this.reading.then((bodies) => map(bodies.get(name)));
   }
 
   private async read(): Promise<ReadonlyMap<string, string>> {
-    // Whoever asks in this turn comes before this goes on.
+    // Yield, so that other synchronous callers can add their keys first.
     await undefined;
     const keys = [...this.wanted.values()];
     this.wanted = new Map();
@@ -51,7 +51,6 @@ export class SharedReads {
   }
 }
 
-/** The reads of the budgets actor. */
 export class BudgetReader {
   private readonly reads: SharedReads;
   private readonly rankings: Rankings;
@@ -64,28 +63,28 @@ export class BudgetReader {
     this.rankings = new Rankings(store);
   }
 
-  check(asked: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
-    return this.look(asked, view, (use, { unit, period }) => {
+  check(request: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
+    return this.withUsage(request, view, (use, { unit, period }) => {
       const { limit, used, resetAtMs } = use.standing();
-      const allowed = use.fits(asked.amount);
+      const allowed = use.fits(request.amount);
       const length = rollingMs({ period }) ?? null;
       return { allowed, atMs: view.storeTimeMs, unit, rollingMs: length, limit, used, resetAtMs };
     });
   }
 
-  explain(asked: BudgetSubject, view: View): SubjectView | Promise<SubjectView> {
-    return this.look(asked, view, (use) => use.view());
+  explain(request: BudgetSubject, view: View): SubjectView | Promise<SubjectView> {
+    return this.withUsage(request, view, (use) => use.view());
   }
 
   list(): readonly BudgetView[] {
     return [...this.known().values()].map(budgetView);
   }
 
-  /** By the order of their names. */
-  async subjects(asked: ListSubjects, nowMs: number): Promise<readonly SubjectView[]> {
-    const { budget } = found(this.known(), { budget: asked.budget, subject: '' });
+  /** Ordered by name. */
+  async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectView[]> {
+    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
     const { kind } = useKey(budget.name, '');
-    const documents = await this.store.listDocuments(kind, asked.after, asked.limit);
+    const documents = await this.store.listDocuments(kind, request.after, request.limit);
     return documents.map(({ id, body }) => new Use(id, body, nowMs).of(budget).view());
   }
 
@@ -95,11 +94,11 @@ export class BudgetReader {
   }
 
   async findSubjects(
-    asked: ListSubjects & { prefix: string },
+    request: ListSubjects & { prefix: string },
     nowMs: number,
   ): Promise<readonly SubjectView[]> {
-    const { prefix, after, limit } = asked;
-    const { budget } = found(this.known(), { budget: asked.budget, subject: '' });
+    const { prefix, after, limit } = request;
+    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
     const key = useKey(budget.name, prefix);
     const exact = after === '' ? await this.store.documents([key]) : [];
     const longer = await this.store.listDocuments(key.kind, after || prefix, limit);
@@ -108,9 +107,9 @@ export class BudgetReader {
       .map(({ id, body }) => new Use(id, body, nowMs).of(budget).view());
   }
 
-  async ranked(asked: RankSubjects, view: View): Promise<AnswerOf<typeof budgets, 'ranked'>> {
-    const { budget } = found(this.known(), { budget: asked.budget, subject: '' });
-    const page = await this.rankings.page(budget, asked, view.storeTimeMs);
+  async ranked(request: RankSubjects, view: View): Promise<AnswerOf<typeof budgets, 'ranked'>> {
+    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
+    const page = await this.rankings.page(budget, request, view.storeTimeMs);
     return Promise.all(
       page.map(({ subject, used }) =>
         this.reads.with(useKey(budget.name, subject), (body) => ({
@@ -129,25 +128,25 @@ export class BudgetReader {
     return all;
   }
 
-  async history(asked: ReadHistory, nowMs: number): Promise<AnswerOf<typeof budgets, 'history'>> {
-    const { budget, subject } = found(this.known(), { ...asked, subject: asked.subject ?? '' });
-    const only = asked.subject === undefined ? {} : { subject };
-    const days = await readHistory(this.store, budget, { ...asked, ...only }, nowMs);
+  async history(request: ReadHistory, nowMs: number): Promise<AnswerOf<typeof budgets, 'history'>> {
+    const { budget, subject } = found(this.known(), { ...request, subject: request.subject ?? '' });
+    const only = request.subject === undefined ? {} : { subject };
+    const days = await readHistory(this.store, budget, { ...request, ...only }, nowMs);
     return { budget: budgetView(budget), zone: historyZone(budget), ...only, days };
   }
 
   /** Throws `budget_unknown`. */
-  private look<Seen>(
-    asked: BudgetSubject,
+  private withUsage<Result>(
+    request: BudgetSubject,
     { storeTimeMs, documents }: View,
-    see: (use: BudgetUse, budget: Budget) => Seen,
-  ): Seen | Promise<Seen> {
-    const { budget, subject } = found(this.known(), asked);
+    project: (use: BudgetUse, budget: Budget) => Result,
+  ): Result | Promise<Result> {
+    const { budget, subject } = found(this.known(), request);
     const key = useKey(budget.name, subject);
-    const seen = (body: string | undefined): Seen =>
-      see(new Use(subject, body, storeTimeMs).of(budget), budget);
+    const fromBody = (body: string | undefined): Result =>
+      project(new Use(subject, body, storeTimeMs).of(budget), budget);
     const name = documentName(key);
-    return documents?.has(name) ? seen(documents.get(name)) : this.reads.with(key, seen);
+    return documents?.has(name) ? fromBody(documents.get(name)) : this.reads.with(key, fromBody);
   }
 }
 

@@ -2,12 +2,12 @@
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { budgets, type HoldKey } from './contract.js';
 
-/** Whether there was anything to give back. */
+/** Returns whether anything was released. */
 export async function release(ask: Ask, key: HoldKey): Promise<boolean> {
   for (;;) {
     const items = await ask(budgets).heldItems(key);
     const released = await ask(budgets).release({ ...key, items });
-    // Null: it was made meanwhile, and now its items are there to be read.
+    // Null means that the hold was created between the two calls, so read its items again.
     if (released !== null) return released;
   }
 }

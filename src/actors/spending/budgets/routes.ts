@@ -36,16 +36,16 @@ import {
 } from './schemas.js';
 
 const ITEMS_MAX = 32;
-/** With all their items fewer rows than the actor commits at once. */
+/** Keeps a full batch, including its items, below the actor's rows per commit. */
 const HOLDS_MAX = 100;
-/** Half of what the actor commits at once. */
+/** A full batch locks about half of the actor's rows per commit. */
 const RECORDS_MAX = 1_000;
-/** Records, or holds, of names of full length. */
+/** Fits a batch of records or holds with maximum-length names. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const TTL_SECONDS_DEFAULT = 900;
 const TTL_SECONDS_MAX = 86_400;
 
-/** Of everything that needs to know which budgets there are. */
+/** Possible on every route that needs the budget definitions. */
 const { budgets_awaited } = budgetProblems;
 const { budget, subject } = budgetAmount.schema;
 
@@ -80,7 +80,7 @@ const checkBudget = defineRoute({
   asks: 'read',
   problems: [budgets_awaited, budgetProblems.budget_unknown],
   handle: async ({ path, body: { subject, amount }, caller }, { ask }) => {
-    const { gateway, gatewayToken } = asking(caller);
+    const { gateway, gatewayToken } = budgetCaller(caller);
     const query = { gateway, gatewayToken, budget: path.name, subject, amount: amount ?? 1 };
     const checked = await ask(budgets).check(query);
     const { allowed, limit, used, resetAtMs } = checked;
@@ -133,7 +133,7 @@ const makeHold = defineRoute({
   ],
   handle: async ({ body, caller }, { ask }) => {
     const { id, items, ttlSeconds } = body;
-    const { gateway, gatewayToken } = asking(caller);
+    const { gateway, gatewayToken } = budgetCaller(caller);
     const hold = { gateway, gatewayToken, id, items, ttlMs: ttlMsOf(ttlSeconds) };
     return { status: 200, view: await ask(budgets).hold(hold) };
   },
@@ -172,7 +172,7 @@ const makeHolds = defineRoute({
     const holds = body.holds.map(({ id, items, ttlSeconds }) => {
       return { id, items, ttlMs: ttlMsOf(ttlSeconds) };
     });
-    const { gateway, gatewayToken } = asking(caller);
+    const { gateway, gatewayToken } = budgetCaller(caller);
     const made = await ask(budgets).holdEach({ gateway, gatewayToken, holds });
     return { status: 200, view: { holds: made } };
   },
@@ -196,7 +196,7 @@ const releaseHold = defineRoute({
   ],
   problems: [budgets_awaited],
   handle: async (call, { ask }) => {
-    const key = { ...asking(call.caller), id: call.path.id };
+    const key = { ...budgetCaller(call.caller), id: call.path.id };
     return { status: 200, body: { released: await release(ask, key) } };
   },
 });
@@ -247,8 +247,8 @@ const reportUsage = defineRoute({
   ],
   problems: [budgets_awaited, budgetProblems.usage_mismatch, budgetProblems.store_full],
   handle: async ({ body: { batchId, records }, caller }, { ask }) => {
-    const { gateway, gatewayToken } = asking(caller);
-    const usage = { gateway, gatewayToken, batchId, records: records.map(recordOf) };
+    const { gateway, gatewayToken } = budgetCaller(caller);
+    const usage = { gateway, gatewayToken, batchId, records: records.map(parseRecord) };
     const { applied, late, refused } = await ask(budgets).addUsage(usage);
     const lateHolds = late.length === 0 ? {} : { late };
     return {
@@ -279,17 +279,17 @@ const acknowledgeUsage = defineRoute({
   ],
   problems: [budgets_awaited],
   handle: async ({ body: { batchIds }, caller }, { ask }) => {
-    const { gateway, gatewayToken } = asking(caller);
+    const { gateway, gatewayToken } = budgetCaller(caller);
     const compacted = await ask(budgets).acknowledgeUsage({ gateway, gatewayToken, batchIds });
     return { status: 200, body: { compacted } };
   },
 });
 
 /**
- * Ids that an administrator gives are kept apart from those of gateways. Frequent calls copy it
- * field by field: V8 makes a new shape for each object with a spread before other fields.
+ * Gives each administrator an ID namespace separate from the gateways'. Hot paths copy the result
+ * field by field, because V8 creates a new shape for each object with a leading spread.
  */
-function asking(caller: RouteCaller): BudgetCaller {
+function budgetCaller(caller: RouteCaller): BudgetCaller {
   if (caller.kind !== 'gateway') {
     const { type, id } = administrator(caller);
     return { gateway: `${type}:${encodeURIComponent(id)}` };
@@ -301,8 +301,8 @@ function ttlMsOf(seconds: number | null | undefined): number {
   return (seconds ?? TTL_SECONDS_DEFAULT) * 1_000;
 }
 
-/** In the order in which its fields came: a batch is known again by its digest. */
-function recordOf(given: unknown): UsageRecord | null {
+/** Preserves field order, because a retried batch is recognized by its digest. */
+function parseRecord(given: unknown): UsageRecord | null {
   const record = withoutNullHold(given);
   if (!isUsageRecord(record)) return null;
   const { at, ...use } = record as Omit<UsageRecord, 'atMs'> & { readonly at: string };

@@ -16,7 +16,7 @@ import {
   word,
 } from '../../../http/schema/schema.js';
 
-/** A thousand millions in microusd. Structured fields have 15 digits (RFC 9651 §3.3.1). */
+/** Just under $1 billion in microusd. Structured fields allow 15 digits (RFC 9651 §3.3.1). */
 export const AMOUNT_MAX = 999_999_999_999_999;
 
 const UNITS = ['microusd', 'tokens', 'requests'] as const;
@@ -30,7 +30,7 @@ export function parseDays(text: unknown): number | undefined {
   return days >= 1 && days <= RETAIN_DAYS_MAX ? days : undefined;
 }
 
-/** A budget as `budgets.yaml` has it. */
+/** A budget as defined in `budgets.yaml`. */
 export const budget = fields({
   name: name('The budget name.'),
   unit: enums([...UNITS]),
@@ -43,20 +43,18 @@ export const budget = fields({
   retain: optional(name('How long an unused counter of a `total` budget is kept, such as `30d`.')),
 });
 
-/** Use of a budget. */
 export const budgetAmount = fields({
   budget: name('The budget name.'),
   subject: nameWithText('The subject to charge. Surrounding whitespace is ignored.'),
   amount: integerBetween(0, AMOUNT_MAX, 'In the budget’s unit.'),
 });
 
-/** An amount to hold. */
 export const holdItem = fields({
   ...budgetAmount.schema,
   unit: optional(nullable(word(UNITS, 'If the budget has another unit, the hold fails.'))),
 });
 
-/** One use, after it happened; by the gateway's clock. */
+/** Usage that already occurred. `at` is from the gateway's clock. */
 export const usageRecord = fields({
   ...budgetAmount.schema,
   at: instant('When the usage occurred, at most 7 days ago.'),
@@ -71,14 +69,13 @@ const standing = {
   ),
 };
 
-/** Whether an amount would fit now. */
 export const checkedBudget = fields({
   allowed: boolean(),
   ...standing,
   remaining: count('The remaining amount.'),
 });
 
-/** A hold that was refused changed nothing. */
+/** A denied hold charges nothing. */
 export const madeHold = fields({
   allowed: boolean(),
   expiresAt: optional(time('The deadline for reporting usage.')),
@@ -93,7 +90,7 @@ export const madeHold = fields({
   ),
 });
 
-/** All that there is to say of one subject. */
+/** A subject's full status, including its override and slots. */
 export const explainedSubject = fields({
   subject: nameWithText('The subject to charge. Surrounding whitespace is ignored.'),
   limit: count('The subject’s effective limit.'),

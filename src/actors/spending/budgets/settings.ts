@@ -24,21 +24,21 @@ const budget = object({
   name,
   unit: word('microusd', 'tokens', 'requests'),
   period: word(...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total'),
-  /** Of calendar periods, as `weekStart`. */
+  /** Like `weekStart`, applies only to calendar periods. */
   zone: defaulted(timeZone, 'UTC'),
   weekStart: defaulted(word(...WEEKDAYS), 'monday'),
-  /** In the unit, or in dollars. */
+  /** In the budget's unit, or a dollar amount. */
   limit,
-  /** People have names with one spelling. */
+  /** With `user`, subjects are normalized like user names. */
   subjects: defaulted(word('user', 'any'), 'any'),
-  /** The part of the limit at which somebody is told. */
+  /** The fraction of the limit that triggers an alert. */
   alertAt: defaulted(fraction, 0.8),
   /** How long a `total` counter outlives its last use. Default: permanently. */
   retain: optional(days),
 });
-/** One budget, with what it does not say filled in. */
+/** A budget definition with defaults applied. */
 export interface Budget extends Omit<Infer<typeof budget>, 'limit' | 'retain'> {
-  /** In the unit. */
+  /** In the budget's unit. */
   readonly limit: number;
   readonly retainDays?: number;
 }
@@ -49,7 +49,7 @@ const NO_WEEK = 'weekStart applies only to the period week';
 const BAD_ZONE = 'zone must be an IANA time zone such as Europe/Berlin, not an abbreviation';
 const NO_RETAIN = 'retain applies only to the period total; other counters expire automatically';
 
-/** The file of the budgets stream: budgets by their names. */
+/** Parses `budgets.yaml` into a map by budget name. */
 export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
   name: 'budgets.yaml',
   absent: new Map(),
@@ -58,14 +58,14 @@ export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
     const byName = new Map<string, Budget>();
     for (const [index, one] of budgets.entries()) {
       if (byName.has(one.name)) yaml.atPath(['budgets', index], 'duplicate budget name');
-      byName.set(one.name, checked(yaml, index, one));
+      byName.set(one.name, validateBudget(yaml, index, one));
     }
     return byName;
   },
 };
 
-/** Reports what depends on several fields, and converts dollars and days. */
-function checked(yaml: YamlReader, index: number, written: Infer<typeof budget>): Budget {
+/** Validates cross-field constraints, and converts dollars and days. */
+function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof budget>): Budget {
   const { limit, retain, ...one } = written;
   const at = (field: string): (string | number)[] => ['budgets', index, field];
   if (one.period in ROLLING_PERIODS) yaml.warnAt(at('zone'), NO_ZONE);

@@ -15,41 +15,43 @@ import { definitionOf, isSameCount, type Slots, slotsAt } from './periods.js';
 import type { Budget } from './settings.js';
 
 const DAY_MS = 86_400_000;
-/** Longer than the longest period, whatever a replica's `budgets.yaml` says of it. */
+/** Exceeds the longest period, so it is safe under any replica's version of `budgets.yaml`. */
 const KEPT_DAYS = 95;
 /** How long a hold can be settled. */
 const HOLD_DAYS = 8;
-/** Of a budget whose period changes: until every replica knows, each counts by what it knows. */
+/** While a period change rolls out, replicas count under the old and the new definition. */
 const COUNTS_MAX = 2;
 
 /**
- * What was used in a slot, and which part of it was charged by holds that are not settled. After a
- * correction took from that part: how often that was, and what is left of it, which is the most
- * that holds from before can give back. Else they would give back what others charged since.
+ * A slot's usage. `held` is the part of `used` that unsettled holds charged.
+ *
+ * `cuts` counts the adjustments that reduced `held`. `uncut` is what remains of the amount held at
+ * the last such adjustment, and caps what holds created before it can release. Without the cap,
+ * they would release amounts that newer holds charged.
  */
 type SlotUse = readonly [used: number, held: number, cuts?: number, uncut?: number];
 
-/** What somebody is told of once in a period. */
+/** Alerts that fire once per period. */
 export type AlertKind = 'alerted' | 'refused';
 
-/** Of a limit, until then (ms since the Unix epoch; null: for ever), nobody need be told again. */
-interface Telling {
+/** Suppresses repeat alerts for this limit until `untilMs` (Unix epoch ms; null: permanently). */
+interface SentAlert {
   readonly limit: number;
   readonly untilMs: number | null;
   /** It was caused by holds, not by settled usage. */
   readonly isEstimate?: true;
 }
 
-/** The use that was counted by one definition of the budget. */
+/** The usage counted under one definition of the budget. */
 interface Count {
   /** See `definitionOf`. */
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
-  readonly told: { [What in AlertKind]?: Telling };
+  readonly told: { [What in AlertKind]?: SentAlert };
 }
 
 interface StoredUse {
-  /** The definition in use first. */
+  /** The most recently used definition comes first. */
   readonly counts: readonly Count[];
   readonly own?: StoredLimit | undefined;
   /**
@@ -68,20 +70,20 @@ function hasHolds({ slots }: Count): boolean {
   return Object.values(slots).some(([, held]) => held > 0);
 }
 
-/** In which slot an amount was charged. */
+/** The definition and slot to which an amount was charged. */
 export interface Charged {
   readonly of: string;
   readonly slot: string;
-  /** How often a correction had taken from what was held there; 0 unless said. */
+  /** The slot's `cuts` at the time of the charge. Defaults to 0. */
   readonly cuts?: number | undefined;
 }
 
-/** Where the use of a subject stands. A name cannot reach into another budget. */
+/** The key of a subject's usage row. The budget name is escaped to prevent collisions. */
 export function useKey(budget: string, subject: string): DocumentKey {
   return { kind: `budget-use/${budget.replace(/[%/]/g, encodeURIComponent)}`, id: subject };
 }
 
-/** The use of one subject, to be looked at and changed at one moment. */
+/** A subject's mutable usage row, evaluated at a fixed time. */
 export class Use {
   private counts: Count[];
   private overrides: StoredLimit[];
@@ -110,7 +112,7 @@ export class Use {
     return this.counts.length === 0 && this.overrides.length === 0;
   }
 
-  /** Active now, whatever the budget's own limit is. */
+  /** The active override, if any. */
   ownLimit(budget: Budget): LimitOverride | undefined {
     return this.overrides.length === 0 ? undefined : activeOverride(this.overrides, budget.unit);
   }
@@ -121,7 +123,7 @@ export class Use {
     this.changed = true;
   }
 
-  /** As the budget counts it. */
+  /** Selects or creates the count for the budget's definition, and moves it to the front. */
   of(budget: Budget): BudgetUse {
     let at = this.counts.findIndex((count) => isSameCount(count.of, budget, this.nowMs));
     if (at < 0) at = this.counts.push({ of: definitionOf(budget), slots: {}, told: {} }) - 1;
@@ -162,20 +164,19 @@ export class Use {
     return Math.ceil(this.nowMs / DAY_MS);
   }
 
-  /** Counts what was used where it was charged, and gives back what was held for it. */
-  correct({ of, slot, cuts: cutsThen = 0 }: Charged, used: number, held: number): void {
+  /** Adds `used` to the slot that was originally charged, and releases `held` from it. */
+  correct({ of, slot, cuts: cutsAtCharge = 0 }: Charged, used: number, held: number): void {
     const slots = this.counts.find((count) => count.of === of)?.slots;
     const before = slots?.[slot];
-    // The slot is gone.
+    // The slot has expired.
     if (slots === undefined || before === undefined) return;
     const [usedBefore, heldBefore, cuts = 0, uncut = 0] = before;
-    const isCut = cutsThen < cuts;
-    const back = Math.min(held, isCut ? uncut : heldBefore - uncut);
-    const left = isCut ? uncut - back : uncut;
-    this.put(slots, slot, [usedBefore + used - back, heldBefore - back, cuts, left]);
+    const isCut = cutsAtCharge < cuts;
+    const released = Math.min(held, isCut ? uncut : heldBefore - uncut);
+    const left = isCut ? uncut - released : uncut;
+    this.put(slots, slot, [usedBefore + used - released, heldBefore - released, cuts, left]);
   }
 
-  /** Sets what a slot of one of the counts has. */
   put(
     slots: Record<string, SlotUse>,
     slot: string,
@@ -187,12 +188,12 @@ export class Use {
     this.changed = true;
   }
 
-  /** For what is written beside the slots. */
+  /** Marks the row as changed when something other than a slot changes. */
   touch(): void {
     this.changed = true;
   }
 
-  /** As it is stored, and until when: to the day, so that most writes leave that as it is. */
+  /** Serializes the row. Its expiration is rounded to a day, so most writes do not change it. */
   stored(): { readonly body: string; readonly expiresAtMs: number | null } {
     const { counts, overrides, today, retainDays } = this;
     const own = storedOverrides(overrides);
@@ -210,7 +211,7 @@ export class Use {
   }
 }
 
-/** The use of one subject by one budget's slots and limit. */
+/** A subject's usage, evaluated against one budget's period and limit. */
 export class BudgetUse {
   private readonly slots: Slots;
 
@@ -244,10 +245,10 @@ export class BudgetUse {
 
   /** The part of `used` that is not settled. */
   get held(): number {
-    return this.counting().reduce((sum, slot) => sum + (this.count.slots[slot]?.[1] ?? 0), 0);
+    return this.activeSlots().reduce((sum, slot) => sum + (this.count.slots[slot]?.[1] ?? 0), 0);
   }
 
-  /** Where what is used now is charged. */
+  /** The slot to which new usage is charged. */
   get now(): Charged {
     const { now: slot } = this.slots;
     const cuts = this.count.slots[slot]?.[2];
@@ -258,22 +259,22 @@ export class BudgetUse {
     return this.used + amount <= this.limit;
   }
 
-  /** Counts a use of that time; nothing happens where it is too old to count. */
+  /** Counts usage at that time. Ignores it if its slot has expired. */
   add(amount: number, atMs: number): void {
     const slot = this.slots.at(atMs);
     if (slot !== undefined) this.charge(slot, amount, 0);
   }
 
-  /** Counts what is held from now on. */
+  /** Charges a held amount to the current slot. */
   hold(amount: number): Charged {
     this.charge(this.slots.now, amount, amount);
     return this.now;
   }
 
-  /** Takes it from the newest slots that count, none below 0, and last what is held there. */
+  /** Reduces slots newest first, never below 0, and settled usage before held amounts. */
   lower(amount: number): number {
     let left = amount;
-    for (const slot of this.counting()) {
+    for (const slot of this.activeSlots()) {
       const [used, held, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
       const taken = Math.min(used, left);
       if (taken === 0) continue;
@@ -285,31 +286,30 @@ export class BudgetUse {
     return amount - left;
   }
 
-  /** Whether it has to be told now, as it was not of this limit in this period; now it is. */
-  tell(what: AlertKind, isEstimate: boolean): boolean {
+  /** Marks an alert as sent. Returns false if it already was, for this limit and period. */
+  tell(alert: AlertKind, isEstimate: boolean): boolean {
     const { limit, nowMs } = this;
-    const before = this.count.told[what];
-    const isTold = before?.limit === limit && nowMs < (before.untilMs ?? Number.POSITIVE_INFINITY);
-    if (isTold && (isEstimate || !before.isEstimate)) return false;
+    const before = this.count.told[alert];
+    const wasSent = before?.limit === limit && nowMs < (before.untilMs ?? Number.POSITIVE_INFINITY);
+    if (wasSent && (isEstimate || !before.isEstimate)) return false;
     const untilMs = this.slots.periodEndsAtMs;
-    this.count.told[what] = isEstimate ? { limit, untilMs, isEstimate } : { limit, untilMs };
+    this.count.told[alert] = isEstimate ? { limit, untilMs, isEstimate } : { limit, untilMs };
     this.use.touch();
     return true;
   }
 
-  /** See `Use.renew`. */
   renew(): void {
     this.use.renew();
   }
 
   standing(): BudgetStatus {
     const { limit, used, slots } = this;
-    const oldest = this.counting().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
+    const oldest = this.activeSlots().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
     return { limit, used, resetAtMs: oldest === undefined ? null : slots.endsAtMs(oldest) };
   }
 
   view(): SubjectView {
-    const slots = this.counting().map((slot) => {
+    const slots = this.activeSlots().map((slot) => {
       const [used, held] = this.count.slots[slot] ?? [0, 0];
       const [fromMs, untilMs] = [this.slots.startsAtMs(slot), this.slots.endsAtMs(slot)];
       return { fromMs, untilMs, used, held };
@@ -323,8 +323,8 @@ export class BudgetUse {
     this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
   }
 
-  /** Slots that count, newest first: numbers of rolling periods, or the one of a calendar's. */
-  private counting(): string[] {
+  /** The slots that count toward the limit, newest first. A calendar period has at most one. */
+  private activeSlots(): string[] {
     const slots = Object.keys(this.count.slots).filter((slot) => this.slots.counts(slot));
     return slots.sort((one, other) => Number(other) - Number(one));
   }

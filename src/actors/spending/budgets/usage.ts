@@ -17,23 +17,23 @@ import { settleHold } from './holds.js';
 import { budgetProblems } from './problems.js';
 
 const DAY_MS = 86_400_000;
-/** Usage may come this late, as after an outage of the gateway's way here. */
+/** The maximum age of a record. It allows for a long outage between gateway and server. */
 const AGE_MAX_MS = 7 * DAY_MS;
-/** And so much ahead of the store's clock, when it counts as now. */
+/** The tolerated clock skew. A record from the future is counted at the current time. */
 const AHEAD_MAX_MS = 300_000;
-/** Longer than usage may be late, so that a batch can never count twice. */
+/** Exceeds `AGE_MAX_MS`, so that a batch can never count twice. */
 const BATCH_KEPT_MS = 8 * DAY_MS;
 
-/** Where it stands that a batch was counted. Ids of gateways have no slash. */
+/** The key of a batch's deduplication row. Gateway IDs contain no slash. */
 export function batchKey({ gateway, batchId }: Omit<AddUsage, 'records'>): DocumentKey {
   return { kind: `budget-batch/${gateway}`, id: batchId };
 }
 
-/** What is remembered of a batch: who lost the first answer gets what it said. */
+/** A batch's deduplication row. It lets a retry receive the original response. */
 interface CountedBatch extends Pick<AddedUsage, 'late' | 'refused'> {
-  /** Of its records with their fields in the order in which they came: all releases compare it. */
+  /** Digest of the records with their fields in the order received. All releases compare it. */
   readonly digest: string;
-  /** Of the same in one order, if that is another: a gateway may write them anew for a retry. */
+  /** Digest in canonical field order, if different. A retry may be serialized differently. */
   readonly ordered?: string | undefined;
 }
 
@@ -66,29 +66,29 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
   if (draft.finished.has(key)) return { applied: false, late: [], refused: [] };
   requireRoom(unit, 'usage');
   const late = new Set<string>();
-  const bad: { index: number; code: UsageErrorCode }[] = [];
+  const rejected: { index: number; code: UsageErrorCode }[] = [];
   for (const [index, record] of usage.records.entries()) {
     const result = addRecord(draft, usage.gateway, record);
     if (result === 'late' && record?.hold !== undefined) late.add(record.hold);
-    if (result !== 'late' && result !== 'in time') bad.push({ index, code: result });
+    if (result !== 'late' && result !== 'in time') rejected.push({ index, code: result });
   }
-  const said = { late: [...late], refused: bad };
-  const counted: CountedBatch = { digest, ordered, ...said };
+  const outcome = { late: [...late], refused: rejected };
+  const counted: CountedBatch = { digest, ordered, ...outcome };
   unit.putDocument(key, JSON.stringify(counted), unit.nowMs + BATCH_KEPT_MS);
-  return { applied: true, ...said };
+  return { applied: true, ...outcome };
 }
 
 /** Lets the rows of numbered batches expire early. Returns how many. */
-export function acknowledgeUsage(draft: BudgetsDraft, asked: AcknowledgeUsage): number {
+export function acknowledgeUsage(draft: BudgetsDraft, request: AcknowledgeUsage): number {
   const { unit, finished } = draft;
-  draft.requireCaller(asked);
+  draft.requireCaller(request);
   let compacted = 0;
-  for (const batchId of asked.batchIds) {
-    const key = batchKey({ gateway: asked.gateway, batchId });
+  for (const batchId of request.batchIds) {
+    const key = batchKey({ gateway: request.gateway, batchId });
     const body = unit.document(key);
     // Without a row, as after a restore, the batch is not counted and must not look as if it were.
     if (body === undefined || finished.has(key)) continue;
-    // A repeat has to learn which records were not counted.
+    // Keep the row if records were rejected, because a retry must report them again.
     if ((JSON.parse(body) as CountedBatch).refused.length > 0 || !finished.add(key)) continue;
     unit.putDocument(key, body, unit.nowMs + FINISHED_ROW_KEPT_MS);
     compacted += 1;
@@ -105,26 +105,29 @@ function addRecord(
   const { atMs, amount, hold } = record;
   const budget = draft.known.get(record.budget);
   const use = budget && draft.use(budget, canonicalSubject(budget, record.subject));
-  const refusal = refusalOf(draft, record);
+  const errorCode = validateRecord(draft, record);
   const usedAtMs = Math.min(atMs, draft.unit.nowMs);
   if (hold !== undefined) {
-    // What is held has its slot: neither a wrong clock nor another policy keeps it charged.
-    const wanted = refusal === undefined ? 'any' : 'open';
+    // The hold already has a slot, so clock skew or a policy change must not block settlement.
+    const wanted = errorCode === undefined ? 'any' : 'open';
     const result = settleHold(draft, { gateway, id: hold }, record, wanted);
     if (result !== 'unknown') {
-      const settledAtMs = refusal === undefined ? usedAtMs : draft.unit.nowMs;
+      const settledAtMs = errorCode === undefined ? usedAtMs : draft.unit.nowMs;
       if (use) draft.history.add(use.budget, use.subject, 'used', amount, settledAtMs);
       return result;
     }
   }
-  if (refusal !== undefined) return refusal;
+  if (errorCode !== undefined) return errorCode;
   use?.add(amount, usedAtMs);
   if (use) draft.history.add(use.budget, use.subject, 'used', amount, usedAtMs);
   return 'in time';
 }
 
-/** Why a use that settles nothing cannot be counted. */
-function refusalOf({ known, unit }: BudgetsDraft, record: UsageRecord): UsageErrorCode | undefined {
+/** Why a record cannot be counted, unless it settles a hold. */
+function validateRecord(
+  { known, unit }: BudgetsDraft,
+  record: UsageRecord,
+): UsageErrorCode | undefined {
   if (!known.has(record.budget)) return 'budget_unknown';
   const aheadMs = record.atMs - unit.nowMs;
   return aheadMs < -AGE_MAX_MS || aheadMs > AHEAD_MAX_MS ? 'time_out_of_range' : undefined;

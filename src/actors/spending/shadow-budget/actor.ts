@@ -44,14 +44,13 @@ import {
   spendOf,
 } from './state.js';
 
-/** As of budgets: far below the time-outs of PostgreSQL, however much waits. */
+/** Same bound as the budgets actor: keeps a commit far below PostgreSQL's timeouts. */
 const ROWS_MAX = 4_096;
-/** Until then a call is expected to be settled; no candidate may take as long. */
+/** A reservation's TTL. It exceeds the longest candidate call. */
 export const RESERVATION_MS = 900_000;
-/** So long the same job gets the same answer. */
+/** Idempotency window: a repeated job gets the same response for this long. */
 const JOB_KEPT_MS = 86_400_000;
 
-/** What the actor is given: its thread's store, and which budget it keeps. */
 export interface ShadowBudgetEnvironment {
   readonly store: Store;
   readonly log: Log;
@@ -66,13 +65,12 @@ interface Draft {
   readonly budgets: BudgetsDraft;
 }
 
-/** The definition that a host is given. */
 export function shadowBudgetActor(environment: ShadowBudgetEnvironment): ActorDefinition {
   const { store, log, scope, limit } = environment;
   const known: KnownBudgets = new Map([[scope, budgetOf(scope, limit)]]);
   return streamActor(
     shadowBudget,
-    { store, log, evidence: NOTHING_RECORDED },
+    { store, log, evidence: NO_AUDIT_LOG },
     () => {
       const reader = new BudgetReader(store, () => known);
       return {
@@ -97,11 +95,11 @@ export function shadowBudgetActor(environment: ShadowBudgetEnvironment): ActorDe
               spendKey(scope),
               ...calls.flatMap((call) => ('pair' in call ? newRow(reservationKey(call.pair)) : [])),
             ],
-            decide: (draft, asked) => reserve(draft, scope, asked),
+            decide: (draft, request) => reserve(draft, scope, request),
           },
           settle: {
             rows: ({ pair }) => [reservationKey(pair), spendKey(scope), LAST_POSITION],
-            decide: (draft, asked) => settle(draft, environment, asked),
+            decide: (draft, request) => settle(draft, environment, request),
           },
         },
         decided: ({ budgets }) => budgets.putChanged(),
@@ -125,7 +123,7 @@ function reserve(
   const before = unit.document(key);
   if (before !== undefined) return (JSON.parse(before) as StoredJob).pairs;
   requireRoom(unit, 'hold');
-  const book = (call: WantedCall): JobPair => {
+  const reserveCall = (call: WantedCall): JobPair => {
     if (!('pair' in call)) return call;
     const { candidate, pair, amount } = call;
     const items = [spendOf(scope, amount)];
@@ -133,7 +131,7 @@ function reserve(
     const made = makeHold(budgets, { gateway, id, items, ttlMs: RESERVATION_MS });
     return made.allowed ? { candidate, pair, reserved: amount } : { candidate, reason: 'budget' };
   };
-  const stored: StoredJob = { pairs: calls.map(book) };
+  const stored: StoredJob = { pairs: calls.map(reserveCall) };
   unit.putDocument(key, JSON.stringify(stored), unit.nowMs + JOB_KEPT_MS);
   return stored.pairs;
 }
@@ -149,15 +147,15 @@ function settle(
   return true;
 }
 
-/** Spend on candidates is counted, not recorded: the program has no key to sign with. */
-const NOTHING_RECORDED: EvidenceRecorder = {
-  event: () => refuse(),
+/** Shadow spend is not audited, because this program has no signing key. */
+const NO_AUDIT_LOG: EvidenceRecorder = {
+  event: () => throwNoAuditLog(),
   mask: (_field, text) => text,
   maskData: () => ({}),
-  hmac: () => refuse(),
+  hmac: () => throwNoAuditLog(),
   isHmac: () => false,
 };
 
-function refuse(): never {
+function throwNoAuditLog(): never {
   throw new Error('This program does not write an audit log.');
 }

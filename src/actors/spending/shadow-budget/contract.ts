@@ -2,7 +2,7 @@
 import type { KeyPage } from '../../../http/routes/paging.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 
-/** Why a candidate is not asked. */
+/** Reasons for skipping a candidate. */
 export const NOT_TAKEN = [
   'not_sampled',
   'not_shadowable',
@@ -10,75 +10,72 @@ export const NOT_TAKEN = [
   'budget',
   'rate_limited',
 ] as const;
-/** One of `NOT_TAKEN`. */
 export type NotTaken = (typeof NOT_TAKEN)[number];
 
-/** What one call may cost at most, or why it is not made. */
+/** A candidate call with its maximum cost, or the reason for skipping it. */
 export type WantedCall =
   | { readonly candidate: string; readonly pair: string; readonly amount: number }
   | { readonly candidate: string; readonly reason: NotTaken };
 
-/** The calls of one job: each is booked by itself. */
+/** The calls of one job. Each is reserved independently. */
 export interface Reserve {
-  /** The caller's own; the same again gets the same answer. */
+  /** Idempotency key, chosen by the caller. */
   readonly job: string;
   readonly calls: readonly WantedCall[];
 }
 
-/** What became of one candidate in a job. */
+/** The reservation result for one candidate in a job. */
 export interface JobPair {
   readonly candidate: string;
-  /** Absent with a reason. */
+  /** Absent if `reason` is set. */
   readonly pair?: string;
   readonly reserved?: number;
   readonly reason?: NotTaken;
 }
 
-/** A call that is over, and what is kept of it. */
+/** A finished call and the result to store. */
 export interface Settle {
   readonly pair: string;
-  /** What it cost. */
+  /** The actual cost. */
   readonly charged: number;
-  /** Absent: nothing is. */
+  /** If absent, no result is stored. */
   readonly kept?: KeptPair;
 }
 
-/** A pair as it is stored; both are JSON. */
+/** A stored pair. Both fields are JSON. */
 export interface KeptPair {
-  /** What is compared: short, and nothing that anybody wrote. */
+  /** The values to compare. Contains no prompt or response text. */
   readonly summary: string;
   readonly text: string;
 }
 
-/** How the budget stands. */
 export interface ShadowBudgetStatus {
   readonly scope: string;
   readonly limit: number;
-  /** All that was charged, `held` included. */
+  /** The total charged, including `held`. */
   readonly used: number;
-  /** Booked and not settled: in flight, or of a worker that died. */
+  /** Reserved but not settled: the call is in flight, or its worker died. */
   readonly held: number;
 }
 
 /** A pair without its text. */
 export interface ListedPair {
   readonly id: string;
-  /** Among all pairs, in the order in which they were settled: a later one never comes before. */
+  /** Sort key that increases in settlement order. */
   readonly place: string;
   readonly summary: string;
 }
 
-/** The calls of the shadow-budget actor. */
 export const shadowBudget = actor(
   'shadow-budget',
   { place: 0 },
   {
-    /** Whoever made a pair's id makes its call, and nobody else does. */
+    /** Only the worker that generated a returned pair ID may make that pair's call. */
     reserve: write<Reserve, readonly JobPair[]>(),
-    /** False: it was settled before, and nothing changed. */
+    /** Returns false, and changes nothing, if the pair was already settled. */
     settle: write<Settle, boolean>(),
     standing: read<void, ShadowBudgetStatus>(),
-    /** By their places. */
+    /** Ordered by `place`. */
     pairs: read<KeyPage, readonly ListedPair[]>(),
   },
 );

@@ -123,5 +123,5 @@ async function purge(api: Api, budget: string, body: object): Promise<CommandOut
   return { value, text: factsText(facts) };
 }
 
-/** In the order of the help. */
+/** In help order. */
 export const CLEANUP_COMMANDS: readonly CommandSpec[] = [HOLDS, RELEASE, PURGE];

@@ -44,14 +44,14 @@ const listHolds = defineRoute({
     const { limit, after } = pages.asked(query);
     const { budget, subject, gateway } = query;
     const expired = query.expired === undefined ? undefined : query.expired === 'true';
-    const asked = { budget, subject, gateway, expired, limit, after: holdIn(after) };
-    const { items, next } = await ask(budgets).openHolds(asked);
+    const request = { budget, subject, gateway, expired, limit, after: parseHoldCursor(after) };
+    const { items, next } = await ask(budgets).openHolds(request);
     const cursor = pages.nextOf(next && `${next.gateway}/${next.id}`);
     return { status: 200, view: { items, next: cursor } };
   },
 });
 
-function holdIn(cursor: string | undefined): ListHolds['after'] {
+function parseHoldCursor(cursor: string | undefined): ListHolds['after'] {
   if (cursor === undefined) return undefined;
   const [, gateway, id = ''] = /^([^/\0]+)\/([^\0]*)$/.exec(cursor) ?? [];
   if (gateway === undefined) throw cursorInvalid();
@@ -74,8 +74,8 @@ const releaseAnyHold = defineRoute({
   handle: async (call, { ask }) => {
     const key = { gateway: call.body.gateway, id: call.path.id };
     const items = await ask(budgets).heldItems(key);
-    const asked = { ...asAdmin(call), ...key, items, reason: call.body.reason };
-    return { status: 200, view: { released: await ask(budgets).releaseAsAdmin(asked) } };
+    const request = { ...asAdmin(call), ...key, items, reason: call.body.reason };
+    return { status: 200, view: { released: await ask(budgets).releaseAsAdmin(request) } };
   },
 });
 
@@ -112,8 +112,8 @@ const purgeBudget = defineRoute({
     const { after = '' } = pages.asked(call.body);
     if (after.includes('\0')) throw cursorInvalid();
     const subjects = await ask(budgets).subjectNames({ budget, after, limit: PURGE_PAGE });
-    const asked = { ...asAdmin(call), budget, subjects, idleDays, reason };
-    const { last, ...counts } = await ask(budgets).purge(asked);
+    const request = { ...asAdmin(call), budget, subjects, idleDays, reason };
+    const { last, ...counts } = await ask(budgets).purge(request);
     const isFull = counts.purged + counts.kept === PURGE_PAGE;
     return { status: 200, view: { ...counts, next: pages.nextOf(isFull ? last : undefined) } };
   },

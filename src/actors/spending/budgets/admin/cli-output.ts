@@ -11,14 +11,14 @@ import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../sche
 type Row = Readonly<Record<string, unknown>>;
 
 const PATH = '/api/v1/budgets';
-/** What people read; scripts that want more ask the API for pages. */
+/** Enough for a terminal. Scripts can page through the API. */
 const SUBJECTS_MAX = 100;
 
 const cell = (heading: string, field = heading.toLowerCase()): Column<Row> => ({
   heading,
   value: (row) => String(row[field] ?? '-'),
 });
-/** Without `unit`, the row has its own. */
+/** Without `unit`, uses the row's `unit` field. */
 const amountCell = (heading: string, unit?: string): Column<Row> => ({
   heading,
   value: (row) => amountText(Number(row[heading.toLowerCase()]), unit ?? String(row['unit'])),
@@ -42,7 +42,6 @@ const slotColumns = (unit: string | undefined): Column<Row>[] => [
   ...['USED', 'HELD'].map((heading) => amountCell(heading, unit)),
 ];
 
-/** A budget, and its unit if that is known. */
 interface Target {
   readonly budget: string;
   readonly unit: string | undefined;
@@ -63,7 +62,6 @@ export async function unitOf(api: Api, budget: string): Promise<string | undefin
   }
 }
 
-/** As `budgets.yaml` has them. */
 export async function listBudgets(api: Api): Promise<CommandOutput> {
   const value = readAs(budgetList, await api.get(PATH));
   const rows = value.items;
@@ -72,7 +70,7 @@ export async function listBudgets(api: Api): Promise<CommandOutput> {
   return { value, text };
 }
 
-/** How the subjects of a budget stand, by their names. */
+/** Lists usage per subject, ordered by name. */
 export async function listSubjects(api: Api, budget: string): Promise<CommandOutput> {
   const query = { limit: SUBJECTS_MAX };
   const value = await itemsOf(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
@@ -83,36 +81,35 @@ export async function listSubjects(api: Api, budget: string): Promise<CommandOut
   return { value, text: text + more };
 }
 
-/** All that there is to say of one subject. */
 export async function explainBudget(
   api: Api,
   budget: string,
   subject: string,
 ): Promise<CommandOutput> {
   const explain = new URLSearchParams({ explain: subject });
-  return subjectShown(await api.get(`${budgetPath(budget)}?${explain.toString()}`));
+  return subjectOutput(await api.get(`${budgetPath(budget)}?${explain.toString()}`));
 }
 
-/** Answers how the subject stands with it. */
+/** Sets an override and prints the subject's resulting status. */
 export async function setLimit(
   api: Api,
   { budget, subject, unit }: Target & { readonly subject: string },
   body: Readonly<Record<string, unknown>>,
 ): Promise<CommandOutput> {
-  return subjectShown(await api.put(limitPath(budget, subject), body), unit);
+  return subjectOutput(await api.put(limitPath(budget, subject), body), unit);
 }
 
-/** The budget's limit holds again; without another one nothing changes. */
+/** Restores the budget's default limit. Idempotent. */
 export async function removeLimit(
   api: Api,
   budget: string,
   subject: string,
 ): Promise<CommandOutput> {
   const unit = await unitOf(api, budget);
-  return subjectShown(await api.delete(limitPath(budget, subject)), unit);
+  return subjectOutput(await api.delete(limitPath(budget, subject)), unit);
 }
 
-/** Corrects what is counted; says what was done of it. */
+/** Prints the applied adjustment, which may be smaller than the requested one. */
 export async function adjustBudget(
   api: Api,
   { budget, unit }: Target,
@@ -127,7 +124,7 @@ export async function adjustBudget(
   return { value, text: factsText(facts) };
 }
 
-function subjectShown(value: unknown, knownUnit?: string): CommandOutput {
+function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   const status = readAs(explainedSubject, value);
   const { subject, limit, used, held, remaining, resetAt, ownLimit, slots } = status;
   const unit = readAs(withBudget, value).budget?.unit ?? knownUnit;
@@ -153,7 +150,6 @@ function limitSource(override: Received<typeof explainedSubject>['ownLimit']): s
   return `set by ${by}${until === undefined ? '' : ` until ${until}`}: ${reason}`;
 }
 
-/** The API path of a budget. */
 export function budgetPath(budget: string): string {
   return `${PATH}/${encodeURIComponent(budget)}`;
 }

@@ -24,7 +24,7 @@ import {
   unitOf,
 } from './cli-output.js';
 
-/** A limit that ends after more than a year is one that was forgotten. */
+/** A temporary override lasts at most a year; a longer one would be forgotten. */
 const UNTIL_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
 
 interface TypedAmount {
@@ -96,7 +96,7 @@ const ADJUST: CommandSpec = {
   },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export const BUDGET_COMMANDS: readonly CommandSpec[] = [
   LIST,
   EXPLAIN,
@@ -121,7 +121,7 @@ function forSubject(budget: string, subject: string, work: ServerCommand): Serve
   };
 }
 
-/** An amount as it was typed. Throws `UsageError`. */
+/** Parses an amount argument. Throws `UsageError`. */
 function typedAmount(text: string, isSigned: boolean): TypedAmount {
   const dollars = parseDollars(text);
   const value = dollars ?? (/^-?\d{1,15}$/.test(text) ? Number(text) : undefined);

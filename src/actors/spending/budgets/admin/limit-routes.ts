@@ -42,7 +42,7 @@ const explainedShape = Object.fromEntries(
 );
 const byName = fields({ name: budget.schema.name });
 const bySubject = fields({ ...byName.schema, subject: explainedSubject.schema.subject });
-/** Long enough for people; evidence keeps it. */
+/** Recorded in the audit log. */
 const reason = name('Human-readable reason.');
 
 const listBudgets = defineRoute({
@@ -103,8 +103,8 @@ const getBudget = defineRoute({
     }
     const { limit, after = '' } = pages.asked(call.query);
     if (call.query.sort === 'used') {
-      const asked = { budget: name, after: rankIn(after), limit: limit + 1 };
-      const ranked = await ask(budgets).ranked(asked);
+      const request = { budget: name, after: parseRankCursor(after), limit: limit + 1 };
+      const ranked = await ask(budgets).ranked(request);
       const { items, next } = pages.pageOf(
         ranked,
         limit,
@@ -119,7 +119,7 @@ const getBudget = defineRoute({
 });
 
 /** Parses the cursor of a ranking: the usage and the name of the previous page's last subject. */
-function rankIn(after: string): RankSubjects['after'] {
+function parseRankCursor(after: string): RankSubjects['after'] {
   if (after === '') return undefined;
   const [, used, subject] = /^(\d{1,16}) (.+)$/.exec(after) ?? [];
   if (subject === undefined) throw cursorInvalid();

@@ -5,18 +5,18 @@ import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contr
 import { type BudgetsDraft, found } from '../draft.js';
 import { budgetProblems } from '../problems.js';
 
-/** The same limit again changes nothing. Throws `budget_unknown`, `limit_already_expired`. */
-export function setLimit(draft: BudgetsDraft, asked: SetLimit): SubjectView {
+/** Idempotent. Throws `budget_unknown` or `limit_already_expired`. */
+export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   const { unit, known } = draft;
-  const { limit, untilMs = null, by } = asked;
-  const { budget, subject } = found(known, asked);
+  const { limit, untilMs = null, by } = request;
+  const { budget, subject } = found(known, request);
   if (untilMs !== null && untilMs <= unit.nowMs) {
     throw refused(budgetProblems.limit_already_expired);
   }
   const row = draft.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
   if (replaced?.limit !== limit || replaced.untilMs !== untilMs) {
-    const reason = unit.evidence.mask('reason', asked.reason);
+    const reason = unit.evidence.mask('reason', request.reason);
     unit.evidence.record({
       kind: 'budget.limit-set',
       by,
@@ -25,7 +25,7 @@ export function setLimit(draft: BudgetsDraft, asked: SetLimit): SubjectView {
         subject,
         limit,
         until: actTime(untilMs ?? undefined),
-        reason: asked.reason,
+        reason: request.reason,
         replaced: replacedLimit(replaced),
       },
     });
@@ -37,15 +37,15 @@ export function setLimit(draft: BudgetsDraft, asked: SetLimit): SubjectView {
 /** Removes covered overrides too, so that the budget's default applies. */
 export function removeLimit(
   draft: BudgetsDraft,
-  asked: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
+  request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
 ): SubjectView {
-  const { budget, subject } = found(draft.known, asked);
+  const { budget, subject } = found(draft.known, request);
   const row = draft.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
   if (removed !== null) {
     draft.unit.evidence.record({
       kind: 'budget.limit-removed',
-      by: asked.by,
+      by: request.by,
       data: { budget: budget.name, subject, limit: budget.limit, removed },
     });
     row.limitTo(undefined, budget);
@@ -53,26 +53,26 @@ export function removeLimit(
   return draft.use(budget, subject).view();
 }
 
-/** A negative amount lowers slots from the newest on, none below 0. */
+/** A negative amount reduces slots newest first, never below 0. */
 export function adjustUse(
   draft: BudgetsDraft,
-  asked: AdjustUsage,
+  request: AdjustUsage,
 ): { readonly applied: number; readonly used: number } {
   const { unit, known } = draft;
-  const { budget, subject } = found(known, asked);
+  const { budget, subject } = found(known, request);
   const use = draft.use(budget, subject);
   const before = use.used;
-  const applied = Math.min(Math.max(asked.amount, -before), Number.MAX_SAFE_INTEGER - before);
+  const applied = Math.min(Math.max(request.amount, -before), Number.MAX_SAFE_INTEGER - before);
   unit.evidence.record({
     kind: 'budget.adjusted',
-    by: asked.by,
+    by: request.by,
     data: {
       budget: budget.name,
       subject,
-      amount: asked.amount,
+      amount: request.amount,
       applied,
       used: before + applied,
-      reason: asked.reason,
+      reason: request.reason,
     },
   });
   if (applied < 0) use.lower(-applied);

@@ -9,11 +9,10 @@ import { releaseHold } from '../holds.js';
 import { budgetProblems } from '../problems.js';
 
 const ROWS_PER_READ = 1_000;
-/** Holds have no index, which every call would pay for. One request scans at most this many. */
+/** Holds have no index, because it would slow every write. This bounds one request's scan. */
 const SCANNED_MAX = 100_000;
 const HOLDERS_MAX = 10_000;
 
-/** What a listing reads. */
 export interface HoldSources {
   readonly store: Pick<Store, 'listDocuments'>;
   readonly gateways: GatewaysState;
@@ -22,22 +21,22 @@ export interface HoldSources {
 }
 
 /** Ordered by gateway and ID. A page may be short, or empty, and still have a successor. */
-export async function listHolds(sources: HoldSources, asked: ListHolds): Promise<HoldPage> {
+export async function listHolds(sources: HoldSources, request: ListHolds): Promise<HoldPage> {
   const { store, gateways, nowMs } = sources;
-  const isWanted = filterOf(sources, asked);
+  const isWanted = filterOf(sources, request);
   const items: OpenHold[] = [];
   let scanned = 0;
-  for (const gateway of await holdersOf(sources, asked)) {
+  for (const gateway of await holdersOf(sources, request)) {
     const { kind } = holdKey({ gateway, id: '' });
     const gatewayName = gateways.byId.get(gateway)?.name;
-    let id = gateway === asked.after?.gateway ? asked.after.id : '';
+    let id = gateway === request.after?.gateway ? request.after.id : '';
     for (let isFull = true; isFull; ) {
       const rows = await store.listDocuments(kind, id, ROWS_PER_READ);
       for (const row of rows) {
         const { items: all, expiresAtMs } = JSON.parse(row.body) as StoredHold;
         const open = all.filter(({ isSettled }) => !isSettled);
         if (isWanted({ items: open, expiresAtMs })) {
-          if (items.length === asked.limit) return { items, next: { gateway, id } };
+          if (items.length === request.limit) return { items, next: { gateway, id } };
           const held = open.map((one) => amountOf(one));
           const isExpired = nowMs > expiresAtMs;
           items.push({ gateway, gatewayName, id: row.id, expiresAtMs, isExpired, items: held });
@@ -53,12 +52,12 @@ export async function listHolds(sources: HoldSources, asked: ListHolds): Promise
 }
 
 /** Releases the unsettled items. Throws `hold_unknown`. */
-export function releaseAsAdmin(draft: BudgetsDraft, asked: ReleaseAsAdmin): OpenHold['items'] {
-  const { gateway, id, reason, by } = asked;
-  const { hold } = draft.holds.of(asked);
-  if (hold === undefined || asked.items.length === 0) throw refused(budgetProblems.hold_unknown);
+export function releaseAsAdmin(draft: BudgetsDraft, request: ReleaseAsAdmin): OpenHold['items'] {
+  const { gateway, id, reason, by } = request;
+  const { hold } = draft.holds.of(request);
+  if (hold === undefined || request.items.length === 0) throw refused(budgetProblems.hold_unknown);
   const released = hold.items.filter(({ isSettled }) => !isSettled).map((one) => amountOf(one));
-  releaseHold(draft, asked);
+  releaseHold(draft, request);
   for (const item of released) {
     const data = { gateway, hold: id, ...item, reason };
     draft.unit.evidence.record({ kind: 'budget.hold-released', by, data });
@@ -71,8 +70,11 @@ function amountOf(item: StoredHold['items'][number]): OpenHold['items'][number] 
   return { budget, subject, amount, unit: of.slice(0, of.indexOf(' ')) };
 }
 
-function filterOf({ known, nowMs }: HoldSources, asked: ListHolds): (hold: StoredHold) => boolean {
-  const { budget, subject, expired } = asked;
+function filterOf(
+  { known, nowMs }: HoldSources,
+  request: ListHolds,
+): (hold: StoredHold) => boolean {
+  const { budget, subject, expired } = request;
   return ({ items, expiresAtMs }) =>
     (expired === undefined || expired === nowMs > expiresAtMs) &&
     items.some(
@@ -84,8 +86,8 @@ function filterOf({ known, nowMs }: HoldSources, asked: ListHolds): (hold: Store
 }
 
 /** Removed gateways are included: their holds stay charged. */
-async function holdersOf({ store, gateways }: HoldSources, asked: ListHolds): Promise<string[]> {
-  const { gateway, after } = asked;
+async function holdersOf({ store, gateways }: HoldSources, request: ListHolds): Promise<string[]> {
+  const { gateway, after } = request;
   const admins = gateway === undefined ? await store.listDocuments(HOLDERS, '', HOLDERS_MAX) : [];
   const all =
     gateway === undefined

@@ -3,8 +3,8 @@ import type { PurgeCounters, PurgedCounters } from '../contract.js';
 import type { BudgetsDraft } from '../draft.js';
 
 /** The result names the last subject, so that a repeated request continues at the same place. */
-export function purgeCounters(draft: BudgetsDraft, asked: PurgeCounters): PurgedCounters {
-  const { budget, subjects, idleDays, reason, by } = asked;
+export function purgeCounters(draft: BudgetsDraft, request: PurgeCounters): PurgedCounters {
+  const { budget, subjects, idleDays, reason, by } = request;
   const purged = subjects.filter((subject) => draft.row(budget, subject).purge(idleDays));
   const [first, last] = [purged[0], purged.at(-1)];
   const kept = subjects.length - purged.length;
