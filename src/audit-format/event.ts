@@ -3,7 +3,7 @@
  * entry; the resulting text is what is stored, compared, authenticated and appended.
  */
 
-import { timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import { CodedError } from '../runtime/failure.js';
 import { isRecord } from '../runtime/is-record.js';
 import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
@@ -18,7 +18,6 @@ import {
   REF_PATTERN,
   TIME_PATTERN,
 } from './format.js';
-import type { Hmac } from './hmac.js';
 import type { Masking } from './masking.js';
 
 /** Who did it: a kind of party, and its id or name. */
@@ -165,13 +164,23 @@ export interface OutboxPosition {
  * The MAC over an event in the outbox and over its place there, so that a planted, changed or moved
  * row shows. The HMAC is that of the secret `Keyring.derive('evidence-outbox')`.
  */
-export function outboxMac(hmac: Hmac, { writer, count }: OutboxPosition, text: string): string {
-  return hmac(`${OUTBOX_PREFIX}${canonicalJson([writer, count])}\n${text}`);
+export function outboxMac(
+  secret: Uint8Array,
+  { writer, count }: OutboxPosition,
+  text: string,
+): string {
+  const message = `${OUTBOX_PREFIX}${canonicalJson([writer, count])}\n${text}`;
+  return createHmac('sha256', secret).update(message).digest('hex');
 }
 
 /** Whether the MAC is that of the event at its place, in constant time. */
-export function isOutboxMac(hmac: Hmac, place: OutboxPosition, text: string, mac: string): boolean {
-  const expected = Buffer.from(outboxMac(hmac, place, text));
+export function isOutboxMac(
+  secret: Uint8Array,
+  place: OutboxPosition,
+  text: string,
+  mac: string,
+): boolean {
+  const expected = Buffer.from(outboxMac(secret, place, text));
   const found = Buffer.from(mac);
   return expected.length === found.length && timingSafeEqual(expected, found);
 }

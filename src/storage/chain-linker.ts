@@ -12,7 +12,6 @@ import {
 } from '../audit-format/chain.js';
 import { isOutboxMac } from '../audit-format/event.js';
 import { KIND_KEY_ROTATED } from '../audit-format/format.js';
-import { type Hmac, hmacSha256 } from '../audit-format/hmac.js';
 import type { Keyring, SigningKey } from '../audit-format/keyring.js';
 import type { Masking } from '../audit-format/masking.js';
 import {
@@ -161,14 +160,14 @@ function linked(
   };
   if (tail.seq === -1) append(genesisEvent(statementBy(options, SERVER), key));
   const counts = new Map<string, number>();
-  const hmacOf = hmacsOf(keyring);
+  const secretFor = outboxSecrets(keyring);
   for (const event of events) {
     if (!('writer' in event)) {
       append(event.text);
       continue;
     }
     try {
-      checkQueued(hmacOf(event.keyId), event, counts);
+      checkQueued(secretFor(event.keyId), event, counts);
       append(event.text);
       if (head !== tail && records.at(-1)?.ref !== event.ref)
         throw forged('its ref does not match');
@@ -180,21 +179,21 @@ function linked(
 }
 
 /** Deriving a secret costs more than a MAC with it: once for each key of a batch. */
-function hmacsOf(keyring: Keyring): (keyId: string) => Hmac {
-  const hmacs = new Map<string, Hmac>();
+function outboxSecrets(keyring: Keyring): (keyId: string) => Uint8Array {
+  const secrets = new Map<string, Uint8Array>();
   return (keyId) => {
-    const known = hmacs.get(keyId);
+    const known = secrets.get(keyId);
     if (known !== undefined) return known;
-    const made = hmacSha256(keyring.select(keyId).current.derive(OUTBOX_LABEL));
-    hmacs.set(keyId, made);
+    const made = keyring.select(keyId).current.derive(OUTBOX_LABEL);
+    secrets.set(keyId, made);
     return made;
   };
 }
 
 /** Each writer's events come without gaps, each under a MAC over the text and its place. */
-function checkQueued(hmac: Hmac, event: QueuedEvent, counts: Map<string, number>): void {
+function checkQueued(secret: Uint8Array, event: QueuedEvent, counts: Map<string, number>): void {
   const { writer, count, text, mac, chainedCount } = event;
-  if (!isOutboxMac(hmac, { writer, count }, text, mac)) throw forged('its MAC is invalid');
+  if (!isOutboxMac(secret, { writer, count }, text, mac)) throw forged('its MAC is invalid');
   const expected = (counts.get(writer) ?? chainedCount) + 1;
   if (count < expected) throw forged('it is already in the audit log');
   if (count > expected) {

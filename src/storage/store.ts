@@ -57,6 +57,12 @@ export interface Append {
   readonly stream: string;
   readonly key: string | null;
   readonly body: string;
+  /**
+   * Set on every append to a stream whose keys are all rewritten every few minutes. The file
+   * backend compacts such a stream sooner, and its commits do not change the `SharedRevision` of
+   * views that do not follow it. Not stored.
+   */
+  readonly isShortLived?: boolean;
 }
 
 /** A value with an expiry, judged on the store's clock; an expired one is never seen again. */
@@ -211,12 +217,6 @@ export interface Changes {
    */
   readonly hints?: readonly string[];
 }
-
-/**
- * The stream whose keys are all rewritten every few minutes. The file backend compacts it sooner,
- * and its commits do not change the `SharedRevision` of views that do not follow it.
- */
-export const SHORT_LIVED_STREAM = 'fleet';
 
 /** What electors hear at once, as other replicas hear of a stream: see `Changes.hints`. */
 export const LEASES_HINT = 'leases';

@@ -3,10 +3,9 @@
  * same commit as the change it records (`Changes.evidence`); its ref can be returned as soon as
  * that commit completes. Events are masked and size-limited here, before anything is stored.
  */
-import { timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { JsonObject } from '../audit-format/canonical-json.js';
 import { encodeEvent, type Party } from '../audit-format/event.js';
-import { type Hmac, hmacSha256 } from '../audit-format/hmac.js';
 import type { Keyring, SigningKey } from '../audit-format/keyring.js';
 import type { Masking } from '../audit-format/masking.js';
 import type { Random } from '../runtime/random.js';
@@ -65,12 +64,12 @@ export function evidenceRecorder(options: {
     return time.text;
   };
   // Deriving a secret costs five times as much as using it; there is one for each key and label.
-  const hmacs = new Map<string, Hmac>();
+  const secrets = new Map<string, Uint8Array>();
   const hmacBy = (key: SigningKey, label: string, text: string): string => {
     const name = `${key.id}/${label}`;
-    const hmac = hmacs.get(name) ?? hmacSha256(key.derive(label));
-    hmacs.set(name, hmac);
-    return `${key.id}.${hmac(text)}`;
+    const secret = secrets.get(name) ?? key.derive(label);
+    secrets.set(name, secret);
+    return `${key.id}.${createHmac('sha256', secret).update(text).digest('hex')}`;
   };
   return {
     event: ({ kind, by, atMs, data }) => {

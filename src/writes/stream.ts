@@ -83,7 +83,6 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
     | 'emptyState'
     | 'apply'
     | 'prefetch'
-    | 'ahead'
     | 'background'
     | 'due'
     | 'close'
@@ -208,7 +207,6 @@ function hooksOf<C extends ActorContract, State, Draft, Settings>(
 ): Pick<StreamBehavior<State, StorageTypes>, Hook> {
   return {
     prefetch: (batch) => parts.prefetch?.(batch),
-    ...(parts.ahead === undefined ? {} : { ahead: (ask) => parts.ahead?.(ask) }),
     background: async (state) => parts.background?.(state),
     due: (state, storeTimeMs) => parts.due?.(state, storeTimeMs) ?? [],
     broadcast: (state, view, routine) => parts.broadcast?.(state, view, routine),
@@ -227,15 +225,7 @@ function termName(fence: Fence | undefined): string {
   return fence === undefined ? '' : `${fence.lease} ${fence.holder} ${fence.token}`;
 }
 
-type Hook =
-  | 'prefetch'
-  | 'ahead'
-  | 'background'
-  | 'due'
-  | 'broadcast'
-  | 'close'
-  | 'problem'
-  | 'inspect';
+type Hook = 'prefetch' | 'background' | 'due' | 'broadcast' | 'close' | 'problem' | 'inspect';
 type AnyRead<State> = (state: State, payload: unknown, view: ReadView<StorageTypes>) => unknown;
 type AnyWrite<Draft, Settings> =
   | Decide<Draft, unknown, unknown>

@@ -9,7 +9,6 @@ import {
   outboxMac,
 } from '../../src/audit-format/event.js';
 import { EVENT_BYTES_MAX } from '../../src/audit-format/format.js';
-import { hmacSha256 } from '../../src/audit-format/hmac.js';
 import { edit, refOf, TEST_KEYS, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
 
 const draftOf = (change: Partial<EventDraft> = {}): EventDraft => ({
@@ -135,18 +134,18 @@ t.test('a stored event that nobody can have written is unreadable, never skipped
 });
 
 t.test('a MAC holds an event to its writer and its number', async (t) => {
-  const [hmac, other] = TEST_KEYS.map((key) => hmacSha256(key.derive('evidence-outbox')));
+  const [secret, other] = TEST_KEYS.map((key) => key.derive('evidence-outbox'));
   const text = encodeEvent(draftOf(), TEST_MASKING);
   const place = { writer: 'w1', count: 3 };
-  const mac = outboxMac(hmac!, place, text);
-  t.ok(isOutboxMac(hmac!, place, text, mac));
-  t.notOk(isOutboxMac(hmac!, { ...place, count: 4 }, text, mac), 'another number');
-  t.notOk(isOutboxMac(hmac!, { ...place, writer: 'w2' }, text, mac), 'another writer');
-  t.notOk(isOutboxMac(hmac!, place, text.replace('alice', 'malice'), mac), 'another event');
+  const mac = outboxMac(secret!, place, text);
+  t.ok(isOutboxMac(secret!, place, text, mac));
+  t.notOk(isOutboxMac(secret!, { ...place, count: 4 }, text, mac), 'another number');
+  t.notOk(isOutboxMac(secret!, { ...place, writer: 'w2' }, text, mac), 'another writer');
+  t.notOk(isOutboxMac(secret!, place, text.replace('alice', 'malice'), mac), 'another event');
   t.notOk(isOutboxMac(other!, place, text, mac), 'another key');
-  t.notOk(isOutboxMac(hmac!, place, text, mac.slice(1)), 'a part of it');
+  t.notOk(isOutboxMac(secret!, place, text, mac.slice(1)), 'a part of it');
   t.not(
-    outboxMac(hmac!, { writer: 'w1', count: 12 }, text),
-    outboxMac(hmac!, { writer: 'w11', count: 2 }, text),
+    outboxMac(secret!, { writer: 'w1', count: 12 }, text),
+    outboxMac(secret!, { writer: 'w11', count: 2 }, text),
   );
 });

@@ -3,7 +3,6 @@ import t from 'tap';
 import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
 import { encodeEvent, outboxMac } from '../../src/audit-format/event.js';
 import { KIND_CHECKPOINT, KIND_GENESIS, KIND_KEY_ROTATED } from '../../src/audit-format/format.js';
-import { hmacSha256 } from '../../src/audit-format/hmac.js';
 import { type Keyring, parseKeyring } from '../../src/audit-format/keyring.js';
 import { MASKING_LABEL, prepareMasking } from '../../src/audit-format/masking.js';
 import { seededRandom } from '../../src/runtime/random.js';
@@ -45,10 +44,9 @@ function eventsOf(options: LinkerOptions, count: number): EvidenceEvent[] {
 
 function queued(keyring: Keyring, events: readonly EvidenceEvent[], chainedCount = 0) {
   const { keyId, secret } = keyring.derive(OUTBOX_LABEL);
-  const hmac = hmacSha256(secret);
   return events.map((event, index): QueuedEvent => {
     const place = { writer: 'w', count: chainedCount + index + 1 };
-    const mac = outboxMac(hmac, place, event.text);
+    const mac = outboxMac(secret, place, event.text);
     return { ...event, ...place, id: 100 + index, keyId, mac, chainedCount };
   });
 }

@@ -67,32 +67,6 @@ t.test('a batch has as much as its writes weigh together, and one that is too he
   t.end();
 });
 
-t.test('what waits for a commit is thought of ahead, once each and in order', async (t) => {
-  const toy = await openToy();
-  t.teardown(() => toy.host.close());
-  const gates = [new Gate(), new Gate()];
-  const ahead: unknown[] = [];
-  toy.handlers = {
-    ahead: ({ payload }) => void ahead.push(payload),
-    write: async (batch) => {
-      await gates[toy.events.filter((event) => event.startsWith('write')).length - 1]?.opened;
-      return batch.map((ask) => ask.payload);
-    },
-  };
-  const first = asked(toy.ref, 'write', 0);
-  await until(() => toy.events.includes('write 1'));
-  const next = [1, 2, 3, 4, 5, 6].map((payload) => asked(toy.ref, 'write', payload));
-  await until(() => ahead.length === 6);
-  t.same(ahead, [1, 2, 3, 4, 5, 6], 'not the one that is being committed');
-  gates[0]?.open();
-  await until(() => toy.events.includes('write 6'));
-  const last = asked(toy.ref, 'write', 7);
-  await until(() => ahead.length === 7);
-  gates[1]?.open();
-  t.same(await Promise.all([first, ...next, last]), [0, 1, 2, 3, 4, 5, 6, 7]);
-  t.same(ahead, [1, 2, 3, 4, 5, 6, 7]);
-});
-
 t.test('a full lane answers overloaded at once, and the reserve is for operators', async (t) => {
   const bounds = { writeLane: { depthMax: 2, operatorReserve: 1 } };
   const toy = await openToy({}, bounds);

@@ -1,10 +1,5 @@
-/** The reader of catch-ups: its own messages, answers in pieces, and what it recognises. */
+/** Catch-up reads on their dedicated PostgreSQL connection. */
 import t from 'tap';
-import {
-  encodeArray,
-  readAnswer,
-  readFatalError,
-} from '../../src/storage/postgres/journal/wire.js';
 import type { Position, StoredRecord } from '../../src/storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
@@ -13,65 +8,6 @@ import { body, unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
-
-function message(type: string, ...parts: (Buffer | string)[]): Buffer {
-  const content = Buffer.concat(parts.map((part) => Buffer.from(part as string)));
-  const head = Buffer.alloc(5, type);
-  head.writeUInt32BE(content.length + 4, 1);
-  return Buffer.concat([head, content]);
-}
-
-function int32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return bytes;
-}
-
-const ROW = message('D', Buffer.from([0, 3]), int32(2), 'é', int32(-1), int32(0));
-const READY = message('Z', 'I');
-
-t.test('an answer is read once all of it has come, whatever stands between', async (t) => {
-  const notice = message('N', 'SNOTICE\0C00000\0\0');
-  const bytes = Buffer.concat([
-    message('1'),
-    message('2'),
-    ROW,
-    notice,
-    ROW,
-    message('C', 'x\0'),
-    READY,
-  ]);
-  for (let end = 0; end < bytes.length; end += 1) {
-    t.equal(readAnswer(bytes.subarray(0, end), 0), undefined);
-  }
-  const twice = Buffer.concat([Buffer.from('rest'), bytes, bytes]);
-  const answer = readAnswer(twice, 4);
-  t.same(answer?.rows, [
-    ['é', null, ''],
-    ['é', null, ''],
-  ]);
-  t.equal(answer?.end, 4 + bytes.length);
-  t.same(
-    answer?.firstColumns.map((at) => bytes.toString('utf8', at, at + 2)),
-    ['é', 'é'],
-  );
-  t.equal(answer?.error, undefined);
-});
-
-t.test('what a server says last is read without the end of an answer', async (t) => {
-  const fatal = message('E', 'SFATAL\0VFATAL\0C57P01\0Mterminating\0\0');
-  t.same(readFatalError(Buffer.concat([ROW, fatal])), { code: '57P01', severity: 'FATAL' });
-  t.equal(readFatalError(fatal.subarray(0, 9)), undefined);
-  t.equal(readFatalError(ROW), undefined);
-  const error = message('E', 'SERROR\0C42P01\0\0');
-  t.same(readAnswer(Buffer.concat([error, READY]), 0)?.error, { code: '42P01', severity: 'ERROR' });
-});
-
-t.test('an array of names is what PostgreSQL reads', async (t) => {
-  const names = ['plain', 'a,b', '"quoted"', 'back\\slash', '{}', ' ', 'NULL', 'ü', ''];
-  const literal = encodeArray(names).replaceAll("'", "''");
-  t.same(await cluster.server.sql(`SELECT '${literal}'::text[] AS names`), [{ names }]);
-});
 
 t.test('streams of any name are followed side by side', async (t) => {
   const { url } = await cluster.database();

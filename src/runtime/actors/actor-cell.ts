@@ -30,7 +30,6 @@ import { ActorMetrics, type ActorSnapshot, type CellState } from './actor-metric
 import type { CellEnvironment } from './cell-environment.js';
 import { Lane, type Message } from './lane.js';
 import { splitStale } from './stale-reads.js';
-import { WritePreprocessor } from './write-preprocessor.js';
 
 /** A lane drains in less than the second that the caller is told to wait. */
 const FULL = failure('overloaded', 'The mailbox is full.', 1);
@@ -51,7 +50,6 @@ export class ActorCell {
   private reason: Failure = failure('store_unavailable', 'The actor is still loading.', 1);
   private reading: readonly Message[] | undefined;
   private writing: readonly Message[] | undefined;
-  private readonly preprocessor: WritePreprocessor;
   private backgroundTimer: Timer | undefined;
   private readonly backgroundFaults: FaultSeries;
   /** Asks that were answered by a promise, which no batch waits for. */
@@ -68,9 +66,6 @@ export class ActorCell {
     this.backgroundFaults = new FaultSeries(log, clock, { actor: definition.name });
     this.readLane = new Lane(this.bounds.readLane);
     this.writeLane = new Lane(this.bounds.writeLane);
-    this.preprocessor = new WritePreprocessor(environment.clock, this.writeLane, () =>
-      this.writing ? this.handlers : undefined,
-    );
     this.context = {
       publish: (message) => environment.publish?.(definition.name, message),
       offer: (ask, onAnswer) => this.offerOwn(ask, onAnswer),
@@ -128,7 +123,6 @@ export class ActorCell {
   run(): void {
     this.runReads();
     this.runWrites();
-    this.preprocessor.run();
     if (this.reading || this.writing) return;
     this.batchEnded.release();
     const isEmpty = this.readLane.depth === 0 && this.writeLane.depth === 0;

@@ -61,11 +61,6 @@ export interface ActorHandlers {
    * promise of either, for which the next batch does not wait.
    */
   write(batch: readonly WriteAsk[]): Promise<readonly unknown[]>;
-  /**
-   * Does ahead what deciding this write needs no lock for: called while the batch before it is
-   * being committed, or not at all. Must not throw, nor change what anybody sees; optional.
-   */
-  ahead?(ask: WriteAsk): void;
   /** What an ask that ran out of time while `running` was being written is answered; optional. */
   expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
   /** Called about every `BACKGROUND_PERIOD_MS` while running, never twice at once; optional. */

@@ -42,8 +42,6 @@ const PACED_FROM = 32;
  */
 export class Lane {
   private waiting: Message[] = [];
-  /** How many of them `nextNew` has shown. */
-  private shown = 0;
   /** What each letter of the last batch took; 0: not known. */
   private msEach = 0;
 
@@ -69,21 +67,9 @@ export class Lane {
     this.msEach = count < PACED_FROM ? 0 : ms / count;
   }
 
-  get hasNew(): boolean {
-    return this.shown < this.waiting.length;
-  }
-
-  /** The oldest letter that this has not shown yet, and that goes on waiting. */
-  nextNew(): Message | undefined {
-    const message = this.waiting[this.shown];
-    if (message !== undefined) this.shown += 1;
-    return message;
-  }
-
   /** Takes what waits, oldest first: at most `weightMax`, but always one. */
   take(weightMax: number): Message[] {
     const countMax = this.countWithin(weightMax);
-    this.shown = Math.max(0, this.shown - countMax);
     if (this.waiting.length <= countMax) {
       const all = this.waiting;
       this.waiting = [];
@@ -108,7 +94,6 @@ export class Lane {
     if (!this.waiting.some((message) => message.deadlineMs <= nowMs)) return [];
     const expired = this.waiting.filter((message) => message.deadlineMs <= nowMs);
     this.waiting = this.waiting.filter((message) => message.deadlineMs > nowMs);
-    this.shown = 0;
     return expired;
   }
 }

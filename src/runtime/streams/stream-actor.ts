@@ -47,8 +47,6 @@ const SILENCE_MAX_MS = 1_500;
  * alone is a bug, answered `internal_error`.
  */
 export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
-  /** Only where the behavior has it: to show it the writes that wait takes turns of the loop. */
-  readonly ahead?: (ask: WriteAsk) => void;
   /** Undefined until the first replay is complete, and after `close`. */
   private followed: FollowedStreams<State, T> | undefined;
   private storeTimeMs = 0;
@@ -71,9 +69,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     private readonly store: StreamStore<T>,
     private readonly log: Log,
     private readonly context: ActorContext,
-  ) {
-    if (behavior.ahead) this.ahead = (ask) => behavior.ahead?.(ask);
-  }
+  ) {}
 
   async open(): Promise<void> {
     const { behavior, store, log } = this;

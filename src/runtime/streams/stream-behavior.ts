@@ -54,8 +54,6 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   /** What deciding these writes needs to read under the lock. */
   needs(batch: readonly WriteAsk[], state: State): T['needs'];
   overlay(state: State, locked: T['locked']): Overlay<T>;
-  /** See `ActorHandlers.ahead`. */
-  ahead?(ask: WriteAsk): void;
   expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
   /** Whether a write of this kind may end what others were allowed: see `COMMIT_WAIT_MS`. */
   revokes?(kind: string): boolean;

@@ -8,7 +8,6 @@ import { SIGNATURE_BYTES } from '../../actors/audit/chain/cpu-tasks.js';
 import type { ChainingEnvironment } from '../../actors/audit/chain/environment.js';
 import { DEFAULT_MASKING } from '../../audit-format/default-masking.js';
 import { outboxMac } from '../../audit-format/event.js';
-import { hmacSha256 } from '../../audit-format/hmac.js';
 import type { Keyring } from '../../audit-format/keyring.js';
 import { parseKeyring } from '../../audit-format/keyring.js';
 import { MASKING_LABEL, prepareMasking } from '../../audit-format/masking.js';
@@ -100,8 +99,7 @@ function signaturesIn(bytes: Uint8Array): Uint8Array[] {
 
 function sealOf(keyring: Keyring): StoreEvidence['seal'] {
   const { keyId, secret } = keyring.derive(OUTBOX_LABEL);
-  const hmac = hmacSha256(secret);
-  return { keyId, mac: (place, text) => outboxMac(hmac, place, text) };
+  return { keyId, mac: (place, text) => outboxMac(secret, place, text) };
 }
 
 /** Fails closed: without the audit log's current key, no audited operation may proceed. */

@@ -3,9 +3,9 @@
  * thread writes them before acknowledging a commit, and actor threads read them before each
  * decision, so an empty catch-up read needs no message.
  */
-import { type Cursor, SHORT_LIVED_STREAM, type SharedRevision } from '../store.js';
+import type { Cursor, SharedRevision } from '../store.js';
 
-/** Streams with a place in shared memory; a stream beyond is always asked for. 16 KB. */
+/** Streams with a place in shared memory; a stream beyond is always asked for. 24 KB. */
 export const SHARED_STREAMS_MAX = 1_000;
 
 const EPOCH = 0;
@@ -14,10 +14,11 @@ const REVISION = 2;
 const DOCUMENT_BYTES = 3;
 const DOCUMENT_BYTES_MAX = 4;
 const FIRST_STREAM = 5;
-const WORDS_PER_STREAM = 2;
+const WORDS_PER_STREAM = 3;
 /** Of one stream. */
 const ID = 0;
 const BATCH = 1;
+const IS_SHORT_LIVED = 2;
 
 export const NO_CURSOR: Cursor = { id: 0, batch: '' };
 
@@ -36,7 +37,7 @@ function wordOf(hex: string): bigint {
 /** Counters that change with the epoch and with each commit to a stream; cheap to read. */
 interface Revisions {
   readonly all: Int32Array;
-  /** Ignores `SHORT_LIVED_STREAM`. */
+  /** Ignores commits to streams that are marked as short-lived. */
   readonly quiet: Int32Array;
 }
 
@@ -52,6 +53,7 @@ export class HeadsWriter {
   private readonly revisions: Revisions;
   private readonly slots = new Map<string, number>();
   private readonly heads = new Map<string, Cursor>();
+  private readonly shortLived = new Set<string>();
 
   constructor(shared: SharedArrayBuffer) {
     this.words = new BigInt64Array(shared);
@@ -80,12 +82,15 @@ export class HeadsWriter {
     return this.heads.get(stream) ?? NO_CURSOR;
   }
 
-  set(stream: string, head: Cursor): void {
+  set(stream: string, head: Cursor, isShortLived = false): void {
+    // The commit that marks a stream still changes `quiet`, which its followers have used so far.
+    const isQuiet = this.shortLived.has(stream);
+    if (isShortLived) this.shortLived.add(stream);
     this.heads.set(stream, head);
     const slot = this.slots.get(stream);
-    if (slot !== undefined) this.write(slot, head);
+    if (slot !== undefined) this.write(slot, stream);
     Atomics.add(this.revisions.all, 0, 1);
-    if (stream !== SHORT_LIVED_STREAM) Atomics.add(this.revisions.quiet, 0, 1);
+    if (!isQuiet) Atomics.add(this.revisions.quiet, 0, 1);
   }
 
   all(): ReadonlyMap<string, Cursor> {
@@ -98,12 +103,14 @@ export class HeadsWriter {
     if (known !== undefined || this.slots.size === SHARED_STREAMS_MAX) return known;
     const slot = this.slots.size;
     this.slots.set(stream, slot);
-    this.write(slot, this.get(stream));
+    this.write(slot, stream);
     return slot;
   }
 
-  private write(slot: number, head: Cursor): void {
+  private write(slot: number, stream: string): void {
+    const head = this.get(stream);
     const at = FIRST_STREAM + slot * WORDS_PER_STREAM;
+    if (this.shortLived.has(stream)) Atomics.store(this.words, at + IS_SHORT_LIVED, 1n);
     // Batch first: a reader between the two sees a mismatch, never a false match, and asks.
     Atomics.store(this.words, at + BATCH, wordOf(head.batch));
     Atomics.store(this.words, at + ID, BigInt(head.id));
@@ -127,8 +134,17 @@ export class HeadsReader {
 
   /** To be read before a position is compared: what is committed meanwhile makes it another. */
   revision(cursors: Readonly<Record<string, Cursor>>): SharedRevision {
-    const word = SHORT_LIVED_STREAM in cursors ? this.revisions.all : this.revisions.quiet;
-    return { word, value: Atomics.load(word, 0) };
+    const { all, quiet } = this.revisions;
+    // Loaded before the marks, so that a stream that is marked afterward changes this value.
+    const value = Atomics.load(quiet, 0);
+    const needsAll = Object.keys(cursors).some((stream) => this.mayBeShortLived(stream));
+    return needsAll ? { word: all, value: Atomics.load(all, 0) } : { word: quiet, value };
+  }
+
+  private mayBeShortLived(stream: string): boolean {
+    const slot = this.slots.get(stream);
+    if (slot === undefined) return true;
+    return Atomics.load(this.words, FIRST_STREAM + slot * WORDS_PER_STREAM + IS_SHORT_LIVED) === 1n;
   }
 
   learn(slots: Readonly<Record<string, number>>): void {

@@ -42,7 +42,6 @@ import {
   type Settle,
 } from './contract.js';
 import { type DecidingProcess, DecisionsDraft, decideRequests } from './decide.js';
-import { agentOf } from './decision-flow.js';
 import { verifyMandate } from './mandates/jws.js';
 import { mandateProblems } from './mandates/problems.js';
 import { chainIdOf, listMandates, readMandate } from './mandates/reads.js';
@@ -167,20 +166,6 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   /** What was recorded of the policy is in force from here on. */
   committed({ noted }: DecisionsDraft): void {
     if (noted !== undefined) this.holder.noted(noted);
-  }
-
-  /** The policy remembers what it said. */
-  ahead({ kind, payload }: WriteAsk): void {
-    if (kind !== 'decide') return;
-    const { request, caller, arguments: all } = payload as Decide;
-    const policy = this.holder.inForce;
-    if (policy?.hasPosture(request.principal.type)) return;
-    try {
-      const read = all && policy?.asRead(request, agentOf(payload as Decide), all);
-      policy?.decide(read ?? request, { type: caller.type, id: caller.id });
-    } catch {
-      // The decision itself fails of it again, and says so.
-    }
   }
 
   async background(): Promise<void> {

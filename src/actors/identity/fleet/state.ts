@@ -11,7 +11,7 @@ import {
   encodeFields,
   type Format,
 } from '../../../storage/envelope.js';
-import { type Append, SHORT_LIVED_STREAM, type StoredRecord } from '../../../storage/store.js';
+import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import type { Views } from '../../../writes/storage-types.js';
 import { bindingsView } from '../bindings/shared-views.js';
@@ -28,7 +28,9 @@ import {
   type StoredPointer,
 } from './pointer/record.js';
 
-export const FLEET_STREAM = SHORT_LIVED_STREAM;
+export const FLEET_STREAM = 'fleet';
+/** Every reporter replaces its records every few minutes. */
+const IN_STREAM = { stream: FLEET_STREAM, isShortLived: true } as const;
 
 /** The views that `FleetState` uses. */
 export const FLEET_VIEWS = [devicesView, directoryView, bindingsView];
@@ -106,16 +108,16 @@ function hasSameFacts({ data: one }: Report, { data: other }: Report): boolean {
 export function reportRecord(report: Report, format: Format): Append {
   const { reporter, kind, receivedAtMs, atMs, data } = report;
   const body = encodeFields(format, 'report', { reporter, kind, receivedAtMs, atMs, data });
-  return { stream: FLEET_STREAM, key: `report/${kind}/${reporter}`, body };
+  return { ...IN_STREAM, key: `report/${kind}/${reporter}`, body };
 }
 
 /** The record that replaces the stored pointer, or with null discards it. */
 export function pointerRecord(pointer: StoredPointer | null, format: Format): Append {
-  return { stream: FLEET_STREAM, key: POINTER_RECORD, body: encodePointer(pointer, format) };
+  return { ...IN_STREAM, key: POINTER_RECORD, body: encodePointer(pointer, format) };
 }
 
 /** The record that replaces the pointer's fetch state. */
 export function fetchStateRecord(state: FetchState, format: Format): Append {
   const body = encodeFields(format, FETCH_STATE_RECORD, { state });
-  return { stream: FLEET_STREAM, key: FETCH_STATE_RECORD, body };
+  return { ...IN_STREAM, key: FETCH_STATE_RECORD, body };
 }

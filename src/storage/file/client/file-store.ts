@@ -329,7 +329,13 @@ export class FileStore implements Store {
     const written = await this.calls.call('write', body);
     if (written.restart) return undefined;
     const { firstId, batch, storeTimeMs } = written;
-    const records = body.appends.map((append, i) => ({ ...append, id: firstId + i, batch }));
+    const records = body.appends.map(({ stream, key, body }, i) => ({
+      stream,
+      key,
+      body,
+      id: firstId + i,
+      batch,
+    }));
     return { records, position: advancePosition(granted.position, records), storeTimeMs };
   }
 }

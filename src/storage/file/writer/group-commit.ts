@@ -9,7 +9,7 @@ import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock, Timer } from '../../../runtime/time/clock.js';
 import type { ChainedRecord, ChainTail } from '../../evidence-store.js';
-import { type Append, SHORT_LIVED_STREAM, type StoredRecord } from '../../store.js';
+import type { Append, StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import { type ChainSegments, tailAfter } from '../chain/chain-segments.js';
 import type { HeadsWriter } from '../heads.js';
@@ -171,7 +171,7 @@ export class GroupCommit {
       tail = tailAfter(tail, chained);
       const line = operations.length > 0 ? encodeLine([timeMs, written.batch, ...operations]) : '';
       lines += line;
-      if (evaluated.appends[0]?.stream === SHORT_LIVED_STREAM) shortLivedBytes += line.length;
+      if (evaluated.appends[0]?.isShortLived) shortLivedBytes += line.length;
       decided.push({ write, evaluated, written });
     }
     const failure = lines === '' ? this.broken : this.append(lines);
@@ -238,10 +238,10 @@ export class GroupCommit {
     heads.setDocumentBytes(tables.bytes);
     this.state.chain.append(written.chained);
     const { batch, firstId } = written;
-    for (const [i, { stream, key, body }] of evaluated.appends.entries()) {
+    for (const [i, { stream, key, body, isShortLived }] of evaluated.appends.entries()) {
       const record: StoredRecord = { stream, id: firstId + i, batch, key, body };
       tail.push(record, heads.get(stream).id);
-      heads.set(stream, { id: record.id, batch });
+      heads.set(stream, { id: record.id, batch }, isShortLived);
       this.state.newestId = record.id;
     }
   }

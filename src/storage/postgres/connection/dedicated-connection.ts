@@ -57,12 +57,14 @@ export class DedicatedConnection {
     return this.opening;
   }
 
-  async ask(text: string, values: readonly unknown[] = []): Promise<Row[]> {
+  /** With a `name`, the statement is prepared once, except behind a pooler. */
+  async ask(text: string, values: readonly unknown[] = [], name?: string): Promise<Row[]> {
     await this.open();
-    const { current } = this.options;
+    const { current, pooled } = this.options;
     const server = this.server ?? current.run;
     this.socket.ref();
-    const rows = await this.send({ text, values: values as unknown[] });
+    const prepared = pooled || name === undefined ? {} : { name };
+    const rows = await this.send({ text, values: values as unknown[], ...prepared });
     if (current.is(server)) return rows;
     throw serverMovedError();
   }

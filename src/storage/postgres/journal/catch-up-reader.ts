@@ -10,18 +10,28 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import { CATCH_UP_PAGE_MAX, type DocumentKey, type Position } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import { type CurrentServer, serverMovedError } from '../connection/current-server.js';
+import { DedicatedConnection } from '../connection/dedicated-connection.js';
 import { storeClosedError } from '../connection/pool.js';
 import type { QueryTimeout } from '../connection/query-timeout.js';
 import { toStoreError } from '../database-error.js';
-import { type CatchUpQuery, type CatchUpWithFormat, catchUpQuery } from './journal.js';
-import { openReaderConnection, type ReaderConnection } from './reader-connection.js';
+import type { Row } from '../row.js';
+import { keyColumns } from '../tables/documents.js';
+import {
+  CATCH_UP,
+  CATCH_UP_WITH_DOCUMENTS,
+  type CatchUpWithFormat,
+  catchUpParameters,
+  catchUpQuery,
+  interpretWithDocuments,
+  parseCatchUp,
+} from './journal.js';
 
 /** An answer later than this is of no use: the caller's knowledge would be stale. */
 export const CATCH_UP_MAX_MS = 2_000;
-/** After a failed attempt to connect, catch-ups fail at once for this long, then twice as long. */
-const BACK_OFF_MIN_MS = 50;
-/** A server that came back is noticed within a second. */
-const BACK_OFF_MAX_MS = 1_000;
+/** Reads fail immediately during the backoff. A recovered server is noticed within a second. */
+const RECONNECT_BACKOFF = { backoffMinMs: 100, backoffMaxMs: 1_000 };
+/** The server cancels the statement when the client gives up on it. */
+const SETTINGS = [`statement_timeout=${CATCH_UP_MAX_MS}`];
 
 /** What the reader shares with its store. The configuration is the pool's, without settings. */
 export interface ReaderOptions {
@@ -36,10 +46,8 @@ export interface ReaderOptions {
 /** Catches up on a connection that nothing else uses. It connects when first asked. */
 export class CatchUpReader {
   private readonly options: ReaderOptions;
-  /** A position that did not move is asked for with the same bytes. */
-  private readonly questions = new WeakMap<Position, CatchUpQuery>();
-  private line: ReaderConnection | undefined;
-  private opening: Promise<ReaderConnection> | undefined;
+  private connection: DedicatedConnection | undefined;
+  private opening: Promise<DedicatedConnection> | undefined;
   private closed = false;
   private failures = 0;
   private retryAtMs = 0;
@@ -50,7 +58,7 @@ export class CatchUpReader {
   }
 
   get open(): number {
-    return this.line?.isGood === true ? 1 : 0;
+    return this.connection?.isGood === true ? 1 : 0;
   }
 
   async catchUp(
@@ -58,8 +66,8 @@ export class CatchUpReader {
     documents?: readonly DocumentKey[],
   ): Promise<CatchUpWithFormat> {
     try {
-      const line = this.usable() ?? (await this.connect());
-      return await this.ask(line, position, documents);
+      const connection = this.usable() ?? (await this.connect());
+      return await this.ask(connection, position, documents);
     } catch (error) {
       throw this.failed(error);
     }
@@ -67,42 +75,41 @@ export class CatchUpReader {
 
   close(): void {
     this.closed = true;
-    this.line?.end();
+    void this.connection?.end();
   }
 
-  private usable(): ReaderConnection | undefined {
+  private usable(): DedicatedConnection | undefined {
     if (this.closed) throw storeClosedError();
-    if (this.line?.isGood === true) return this.line;
-    this.line?.destroy();
+    if (this.connection?.isGood === true) return this.connection;
+    this.connection?.destroy();
     return undefined;
   }
 
   private async ask(
-    line: ReaderConnection,
+    connection: DedicatedConnection,
     position: Position,
     documents: readonly DocumentKey[] | undefined,
   ): Promise<CatchUpWithFormat> {
     const { watch } = this.options;
-    const entry = watch.begin(CATCH_UP_MAX_MS, () => line.destroy());
+    const query = catchUpQuery(position, CATCH_UP_PAGE_MAX);
+    const { name, text } = documents === undefined ? CATCH_UP : CATCH_UP_WITH_DOCUMENTS;
+    const values = [...catchUpParameters(query), ...(documents ? keyColumns(documents) : [])];
+    const entry = watch.begin(CATCH_UP_MAX_MS, () => connection.destroy());
+    let rows: Row[];
     try {
-      const caught = await line.ask(this.question(position), documents);
-      if (line.isGood) return caught;
-      throw serverMovedError();
+      rows = await connection.ask(text, values, name);
+    } catch (error) {
+      connection.destroy();
+      throw toStoreError(error);
     } finally {
       watch.end(entry);
     }
+    if (!connection.isGood) throw serverMovedError();
+    if (documents === undefined) return parseCatchUp(query, rows);
+    return interpretWithDocuments(query, documents, rows);
   }
 
-  private question(position: Position): CatchUpQuery {
-    let known = this.questions.get(position);
-    if (known === undefined) {
-      known = catchUpQuery(position, CATCH_UP_PAGE_MAX);
-      this.questions.set(position, known);
-    }
-    return known;
-  }
-
-  private connect(): Promise<ReaderConnection> {
+  private connect(): Promise<DedicatedConnection> {
     const { clock, config, pooled, random, current } = this.options;
     if (this.opening !== undefined) return this.opening;
     if (clock.monotonicMs() < this.retryAtMs) {
@@ -111,19 +118,19 @@ export class CatchUpReader {
         'The database was unreachable on the last attempt.',
       );
     }
-    const opening = openReaderConnection(config, pooled, current).then(
-      (line) => {
-        this.line = line;
+    const connection = new DedicatedConnection({ config, pooled, current, settings: SETTINGS });
+    const opening = connection.open().then(
+      () => {
+        this.connection = connection;
         this.opening = undefined;
         this.failures = 0;
-        if (this.closed) line.destroy();
-        return line;
+        if (this.closed) connection.destroy();
+        return connection;
       },
       (error: unknown) => {
         this.opening = undefined;
         this.failures += 1;
-        const bounds = { backoffMinMs: 2 * BACK_OFF_MIN_MS, backoffMaxMs: BACK_OFF_MAX_MS };
-        this.retryAtMs = clock.monotonicMs() + backoffMs(this.failures, bounds, random);
+        this.retryAtMs = clock.monotonicMs() + backoffMs(this.failures, RECONNECT_BACKOFF, random);
         throw toStoreError(error);
       },
     );

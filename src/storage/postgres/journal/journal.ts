@@ -262,6 +262,6 @@ export function numberAppends(
     if (before === undefined)
       throw new RangeError(`The transaction does not follow stream ${append.stream}.`);
     newest.set(append.stream, before + 1);
-    return { ...append, id: before + 1, batch };
+    return { stream: append.stream, key: append.key, body: append.body, id: before + 1, batch };
   });
 }

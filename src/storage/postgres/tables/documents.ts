@@ -5,8 +5,8 @@
 import type { DocumentChange, DocumentKey, StoredDocument } from '../../store.js';
 import { distinctRows } from '../../store.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
-import { encodeTextArray } from '../journal/wire.js';
 import { flag, integer, integerOrNull, type Row, text } from '../row.js';
+import { encodeTextArray } from '../text-array.js';
 
 const LIVE = '(d.expires_at IS NULL OR d.expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', d.expires_at) * 1000)::int8";

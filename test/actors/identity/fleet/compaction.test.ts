@@ -41,10 +41,15 @@ t.test('a report changes the revision only of views that follow the fleet', asyn
     const position = await store.replay(['devices', FLEET_STREAM], () => undefined);
     const views = [await store.replay(['devices'], () => undefined), position];
     const revisions = views.map((view) => store.revisionOf(view)!);
-    const appends = [{ stream, key: 'a', body: '' }];
+    const report = { reporter: 'device:1', kind: 'device', atMs: 0, receivedAtMs: 0 } as const;
+    const isReport = stream === FLEET_STREAM;
+    const appends = [
+      isReport ? reportRecord({ ...report, data: GOOD }, 2) : { stream, key: 'a', body: '' },
+    ];
     await store.commit({ streams: [stream], position }, () => ({ appends }));
     return revisions.map(({ word, value }) => Atomics.load(word, 0) !== value);
   };
+  t.same(await changedBy(FLEET_STREAM), [true, true], 'the first marks the stream as short-lived');
   t.same(await changedBy(FLEET_STREAM), [false, true]);
   t.same(await changedBy('devices'), [true, true]);
 });
