@@ -7,18 +7,16 @@
 import { CodedError } from '../runtime/failure.js';
 import { DEPTH_MAX } from './format.js';
 
-/** What evidence is made of. Numbers are finite doubles; strings have no lone surrogates. */
+/** Numbers are finite doubles, and strings have no lone surrogates. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 
-/** An object of such values. */
 export interface JsonObject {
   readonly [name: string]: Json;
 }
 
 /**
- * The one text of a value. Throws `CodedError` `evidence_invalid` for what JSON or RFC 8785 §3.2
- * cannot say (undefined, NaN, a lone surrogate, an object with `toJSON`) and for what nests deeper
- * than that: `DEPTH_MAX`, or less for a part of something.
+ * Throws `evidence_invalid` for a value that RFC 8785 §3.2 cannot represent (undefined, NaN, a lone
+ * surrogate, an object with `toJSON`), or that nests deeper than `depthMax`.
  */
 export function canonicalJson(value: Json, depthMax = DEPTH_MAX): string {
   return textOf(value, depthMax);
@@ -26,7 +24,7 @@ export function canonicalJson(value: Json, depthMax = DEPTH_MAX): string {
 
 function textOf(value: unknown, depthMax: number): string {
   if (typeof value === 'string') return quoted(value);
-  // ECMAScript's own form of a double is the one of RFC 8785 §3.2.2.3; −0 is 0.
+  // RFC 8785 §3.2.2.3 uses ECMAScript's number format, in which −0 is 0.
   if (typeof value === 'number' && Number.isFinite(value)) return String(value);
   if (value === null || typeof value === 'boolean') return String(value);
   if (typeof value === 'number') throw invalid('it contains a non-finite number');
@@ -57,7 +55,7 @@ function textOfObject(value: object, depthMax: number): string {
   return `{${text}}`;
 }
 
-/** By UTF-16 code units, as RFC 8785 §3.2.3 wants. What was canonical once is in order already. */
+/** Sorts by UTF-16 code units (RFC 8785 §3.2.3). Keys parsed from canonical text need no sort. */
 function inOrder(names: string[]): string[] {
   for (let at = 1; at < names.length; at += 1) {
     if ((names[at] as string) < (names[at - 1] as string)) return names.sort();
@@ -65,12 +63,12 @@ function inOrder(names: string[]): string[] {
   return names;
 }
 
-/** Longer ones are quicker looked through by the engine. */
-const LOOKED_THROUGH_MAX = 64;
+/** For longer strings, `JSON.stringify` is faster than a scan. */
+const SCANNED_MAX = 64;
 
-/** Most are short and need no escape, which is seen before a call of the engine had returned. */
+/** Most strings are short and need no escaping, and a scan is faster than `JSON.stringify`. */
 function quoted(text: string): string {
-  let plain = text.length <= LOOKED_THROUGH_MAX;
+  let plain = text.length <= SCANNED_MAX;
   for (let at = 0; plain && at < text.length; at += 1) {
     const code = text.charCodeAt(at);
     plain = code >= 0x20 && code < 0x7f && code !== 0x22 && code !== 0x5c;

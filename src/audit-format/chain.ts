@@ -23,7 +23,6 @@ export interface ChainHead {
   readonly hash: string;
 }
 
-/** The head of a chain that has no records yet. */
 export const EMPTY_CHAIN: ChainHead = { seq: -1, hash: GENESIS_PREV_HASH };
 
 /** A record that lacks only its signature. */
@@ -39,18 +38,16 @@ export interface LinkedRecord {
   readonly text: readonly [head: string, middle: string, tail: string];
 }
 
-/** A finished record. */
 export interface ChainRecord {
   readonly seq: number;
   readonly ref: string;
   readonly kind: string;
   readonly prevHash: string;
   readonly hash: string;
-  /** The canonical text, without a line end: what is stored, exported and verified, as it is. */
+  /** The canonical text without a newline. It is stored, exported and verified verbatim. */
   readonly text: string;
 }
 
-/** When and for which key an event is given its place. */
 export interface LinkOptions {
   /** RFC 3339, UTC, milliseconds. */
   readonly chainedAt: string;
@@ -59,9 +56,8 @@ export interface LinkOptions {
 }
 
 /**
- * Gives an encoded event the place after `head`. Pass the result (it has `seq` and `hash`) as the
- * next head. Throws as `decodeEvent` does, and `CodedError` `evidence_invalid` for a record 0 that
- * is no genesis or a genesis elsewhere.
+ * Links an encoded event after `head`. The result serves as the next head. Throws as `decodeEvent`
+ * does, and `evidence_invalid` if record 0 is not a genesis record or another record is one.
  */
 export function linkEvent(head: ChainHead, eventText: string, options: LinkOptions): LinkedRecord {
   const { chainedAt, keyId } = options;
@@ -86,12 +82,12 @@ export function linkEvent(head: ChainHead, eventText: string, options: LinkOptio
   };
 }
 
-/** The bytes of a record that are signed: its hash. */
+/** A record's signature covers its hash. */
 export function signedBytes(record: { readonly hash: string }): Uint8Array {
   return Buffer.from(record.hash, 'hex');
 }
 
-/** Completes a record with its signature (64 bytes), wherever that was made. */
+/** Completes a record with its 64-byte signature. */
 export function sealRecord(record: LinkedRecord, signature: Uint8Array): ChainRecord {
   const { seq, ref, kind, prevHash, hash, text } = record;
   const sig = Buffer.from(signature).toString('hex');
@@ -115,16 +111,16 @@ export function signRecord(record: LinkedRecord, key: SigningKey): ChainRecord {
   return sealRecord(record, key.sign(signedBytes(record)));
 }
 
-/** What decides whether a checkpoint is due. Times are milliseconds of one clock. */
+/** Times are in milliseconds, on the same clock as `nowMs`. */
 export interface CheckpointState {
   readonly head: ChainHead;
-  /** The newest checkpoint, or the genesis before there is one. */
+  /** The newest checkpoint, or the genesis record if there is none. */
   readonly lastCheckpoint: { readonly seq: number; readonly atMs: number };
 }
 
 /**
- * Whether a checkpoint is due: `CHECKPOINT_RECORDS_MAX` records since the last one, or anything at
- * all since then and `CHECKPOINT_AGE_MAX_MS`. A chain that stands still makes none.
+ * A checkpoint is due after `CHECKPOINT_RECORDS_MAX` records, or after `CHECKPOINT_AGE_MAX_MS` if
+ * there is any new record. An idle log gets none.
  */
 export function isCheckpointDue({ head, lastCheckpoint }: CheckpointState, nowMs: number): boolean {
   const uncovered = head.seq - lastCheckpoint.seq;

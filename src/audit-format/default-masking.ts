@@ -4,8 +4,8 @@ import { SECRET_FORM } from './secret-forms.js';
 import { SECRET_FIELDS, SECRET_TEXTS } from './secret-names.js';
 
 /**
- * Each takes time in proportion to the text: it begins where a run of its characters begins and is
- * bounded, or it cannot meet its own beginning again before it ends.
+ * Each pattern matches in linear time: it is either bounded and anchored to the start of a run of
+ * its characters, or cannot encounter its own prefix again before it ends.
  */
 const SECRET_PATTERNS: ReadonlyArray<Omit<PatternRule, 'treatment'>> = [
   {
@@ -30,8 +30,8 @@ const SECRET_PATTERNS: ReadonlyArray<Omit<PatternRule, 'treatment'>> = [
 ];
 
 /**
- * Secrets by name are removed. Those in texts leave an HMAC, since most of them cannot be guessed,
- * and since a resource that only looks like one must stay distinguishable from another.
+ * Fields with a secret's name are removed. Secrets inside text are replaced by an HMAC: most are
+ * too random to brute-force, and resources that only look like secrets must stay distinguishable.
  */
 export const DEFAULT_MASKING: MaskingProfile = {
   name: 'default',

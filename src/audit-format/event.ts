@@ -20,17 +20,17 @@ import {
 } from './format.js';
 import type { Masking } from './masking.js';
 
-/** Who did it: a kind of party, and its id or name. */
+/** Who performed an action: a type of party, and its ID or name. */
 export interface Party {
   readonly type: string;
   readonly id: string;
 }
 
-/** An event as its decider says it, unmasked: never stored, never logged. */
+/** An event before masking. Never store or log it. */
 export interface EventDraft {
-  /** `ev_` and a UUID in lower case, given out at once and valid for ever. */
+  /** `ev_` and a lowercase UUID. It is returned to the caller immediately, and never changes. */
   readonly ref: string;
-  /** Such as `device.revoked`; never below `chain.`. */
+  /** Such as `device.revoked`. The prefix `chain.` is reserved. */
   readonly kind: string;
   /** When it was decided: RFC 3339, UTC, milliseconds. */
   readonly at: string;
@@ -38,12 +38,13 @@ export interface EventDraft {
   readonly data: JsonObject;
 }
 
-/** An event taken apart. */
 export interface EventParts {
   readonly ref: string;
   readonly kind: string;
   readonly at: string;
-  /** The event's text, cut where a record has more fields: before `data`, `kind`, `ref` and `v`. */
+  /**
+   * The event's text, split where a record inserts fields: before `data`, `kind`, `ref` and `v`.
+   */
   readonly pieces: readonly [begin: string, data: string, kind: string, ref: string, end: string];
 }
 
@@ -57,9 +58,9 @@ interface EventFields {
 }
 
 /**
- * Masks, bounds and encodes an event: the canonical text that is stored in the decision's own
- * commit. Throws `CodedError` `evidence_too_large` (more than `EVENT_BYTES_MAX` after masking) or
- * `evidence_invalid`; neither repeats a value.
+ * Masks and encodes an event as the canonical text that is committed with the change it records.
+ * Throws `evidence_too_large` (over `EVENT_BYTES_MAX` after masking) or `evidence_invalid`. Neither
+ * error quotes a value.
  */
 export function encodeEvent(draft: EventDraft, masking: Masking): string {
   if (draft.kind.startsWith(CHAIN_KIND_PREFIX))
@@ -69,8 +70,8 @@ export function encodeEvent(draft: EventDraft, masking: Masking): string {
 }
 
 /**
- * Encodes a statement of the chain about itself. Its data is made of hashes and keys and stays as
- * it is, since a pattern that happens to fit a hash would break the chain; `by` is masked.
+ * Encodes one of the audit log's own records. Only `by` is masked: the data consists of hashes and
+ * keys, and a pattern that happened to match one would break the chain.
  */
 export function encodeStatement(draft: EventDraft, masking: Masking): string {
   if (!draft.kind.startsWith(CHAIN_KIND_PREFIX))
@@ -101,9 +102,9 @@ function encode(
 }
 
 /**
- * Takes a stored event apart. Throws `CodedError` `evidence_newer` for a version that a newer
- * binary wrote (leave it to one) and `evidence_unreadable` for everything that `encodeEvent` cannot
- * have written, a text that is not canonical included: such an event is reported, never skipped.
+ * Parses a stored event. Throws `evidence_newer` if a newer release wrote it and must append it,
+ * and `evidence_unreadable` for anything `encodeEvent` cannot produce, including noncanonical text.
+ * Such an event is reported, never skipped.
  */
 export function decodeEvent(text: string): EventParts {
   const value = parse(text);
@@ -127,8 +128,8 @@ export function decodeEvent(text: string): EventParts {
 }
 
 /**
- * The canonical text of an event whose `at`, `kind` and `ref` are as their patterns want them:
- * nothing in them is to be escaped, and the names are in order as they stand here.
+ * Builds the canonical text. `at`, `kind` and `ref` must match their patterns, so they need no
+ * escaping. The fields are written here in canonical order.
  */
 function piecesOf({ at, by, data, kind, masked, ref }: EventFields): EventParts['pieces'] {
   const inner = (value: Json): string => canonicalJson(value, DEPTH_MAX - 1);
@@ -147,22 +148,21 @@ function parse(text: string): Readonly<Record<string, Json | undefined>> {
     const value = JSON.parse(text) as Json;
     if (isRecord(value)) return value;
   } catch {
-    // The library's message quotes the text: it is dropped with the cause.
+    // The parser's message quotes the text, so it is not kept as the cause.
   }
   throw unreadable('it is not a JSON object');
 }
 
-/** Where an event waits in the outbox: its writer, numbered by the writer. */
 export interface OutboxPosition {
-  /** A random id for each life of an actor. */
+  /** A random ID, new for each instance of a writer. */
   readonly writer: string;
-  /** From 1, without gaps. */
+  /** The writer's sequence number: from 1, without gaps. */
   readonly count: number;
 }
 
 /**
- * The MAC over an event in the outbox and over its place there, so that a planted, changed or moved
- * row shows. The HMAC is that of the secret `Keyring.derive('evidence-outbox')`.
+ * The MAC of an outbox event and its position, which detects an inserted, changed or moved row.
+ * `secret` is `Keyring.derive('evidence-outbox')`.
  */
 export function outboxMac(
   secret: Uint8Array,
@@ -173,14 +173,14 @@ export function outboxMac(
   return createHmac('sha256', secret).update(message).digest('hex');
 }
 
-/** Whether the MAC is that of the event at its place, in constant time. */
+/** Compares in constant time. */
 export function isOutboxMac(
   secret: Uint8Array,
-  place: OutboxPosition,
+  position: OutboxPosition,
   text: string,
   mac: string,
 ): boolean {
-  const expected = Buffer.from(outboxMac(secret, place, text));
+  const expected = Buffer.from(outboxMac(secret, position, text));
   const found = Buffer.from(mac);
   return expected.length === found.length && timingSafeEqual(expected, found);
 }

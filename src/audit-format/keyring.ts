@@ -14,48 +14,46 @@ import {
 import { CodedError } from '../runtime/failure.js';
 import { withoutComments } from '../runtime/text/secret-lines.js';
 
-/** One Ed25519 key with what is derived from it. */
+/** An Ed25519 key. */
 export interface SigningKey {
-  /** Names the key in records and MACs: the beginning of the hash of the public key. */
+  /** A prefix of the public key's hash, which identifies the key in records and MACs. */
   readonly id: string;
   /** The raw 32 bytes. */
   readonly publicKey: Uint8Array;
   /** Ed25519 (RFC 8032) over `message`: 64 bytes. */
   sign(message: Uint8Array): Uint8Array;
-  /** Whether the signature over `message` is by this key. */
   verify(message: Uint8Array, signature: Uint8Array): boolean;
   /**
-   * A secret for one purpose: HKDF-SHA256 (RFC 5869) of the key's seed, without salt, with `label`
-   * as its info. The same on every replica that holds the key. 32 bytes.
+   * A 32-byte secret for one purpose: HKDF-SHA256 (RFC 5869) of the key's seed, without salt, with
+   * `label` as its info. It is the same on every replica that holds the key.
    */
   derive(label: string): Uint8Array;
 }
 
 /** All keys of one file. */
 export interface Keyring {
-  /** The first block, until the chain names another one: see `select`. */
+  /** The file's first key, unless another was chosen with `select`. */
   readonly current: SigningKey;
-  /** In the order of the file. */
+  /** In file order. */
   readonly keys: readonly SigningKey[];
-  /** The key with that id, or undefined when it is not held. */
   find(id: string): SigningKey | undefined;
   /** The same keys with another current one. Throws `CodedError` `signing_key_missing`. */
   select(id: string): Keyring;
-  /** What `derive(label)` of the current key gives, with the id to store beside it. */
+  /** Derives a secret from the current key, and returns the key ID to store with its use. */
   derive(label: string): { readonly keyId: string; readonly secret: Uint8Array };
 }
 
-/** 128 bits of a hash: two keys of one file never meet, and a record stays short. */
+/** 128 bits: enough to rule out collisions, and short enough for every record. */
 const KEY_ID_DIGITS = 32;
 const DERIVED_BYTES = 32;
-/** A rotation holds two; more than a few is a mistake, and each verification may try them all. */
+/** A rotation needs two keys. Many more is a mistake, and a verification may try them all. */
 export const KEYS_MAX = 8;
 
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 
 /**
- * Reads one or several PEM blocks (PKCS 8, Ed25519, not encrypted). Throws `CodedError`
- * `signing_key_invalid`, which names the block and never its content.
+ * Parses unencrypted PKCS 8 Ed25519 keys. Throws `signing_key_invalid`, whose message identifies
+ * the block but never quotes it.
  */
 export function parseKeyring(pem: string): Keyring {
   const text = withoutComments(pem);
@@ -70,7 +68,7 @@ export function parseKeyring(pem: string): Keyring {
   return keyringOf(keys, keys[0] ?? readKey(pem, 1));
 }
 
-/** A new key as PEM text, from whatever makes key pairs: the caller owns the randomness. */
+/** Exports a new key as PEM. The caller supplies the generator, and thus the randomness. */
 export function signingKeyPem(generate: () => { readonly privateKey: KeyObject }): string {
   return generate().privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
@@ -95,7 +93,7 @@ function readKey(block: string, position: number): SigningKey {
   try {
     privateKey = createPrivateKey(block);
   } catch {
-    // The library's message can quote the text: it is dropped with the cause.
+    // The library's message can quote the key, so it is not kept as the cause.
     throw invalid(`block ${position} is not an unencrypted PKCS 8 private key`);
   }
   if (privateKey.asymmetricKeyType !== 'ed25519') {

@@ -6,29 +6,28 @@
 import { crc32 } from 'node:zlib';
 import { canonicalJson, type Json } from './canonical-json.js';
 
-/** Which records are wanted: those that fit all that is given. */
+/** A record must match every criterion that is set. */
 export interface EvidenceFilter {
   readonly kind?: string;
-  /** Whose decision it is, users by their canonical names. */
+  /** The principal of a decision. Users have their canonical names. */
   readonly principal?: { readonly type: string; readonly id: string };
   /** `allow`, `deny` or `needs_approval`. */
   readonly decision?: string;
-  /** From then on, and before then: ms since the Unix epoch. */
+  /** Milliseconds since the Unix epoch. `fromMs` is inclusive, and `untilMs` exclusive. */
   readonly fromMs?: number;
   readonly untilMs?: number;
 }
 
-/** One for each field that can be asked for; '' where there is none. */
+/** One mark per searchable field; '' if the field is absent. */
 export type Marks = readonly [kind: string, principal: string, decision: string];
 
-/** What can be looked for in a record. */
 export interface RecordMarks {
   readonly ref: string;
   readonly atMs: number;
   readonly marks: Marks;
 }
 
-/** Of a record's text; undefined for one that is damaged. */
+/** Returns undefined for a damaged record. */
 export function marksOf(text: string): RecordMarks | undefined {
   try {
     const { at, ref, kind, data } = JSON.parse(text) as {
@@ -44,7 +43,7 @@ export function marksOf(text: string): RecordMarks | undefined {
   }
 }
 
-/** What a record that the filter wants must have; '' for what does not matter. */
+/** The marks that a matching record must have; '' matches anything. */
 export function marksWanted({ kind, principal, decision }: EvidenceFilter): Marks {
   const { type, id } = principal ?? {};
   const entity = type === undefined || id === undefined ? undefined : { type, id };
@@ -59,7 +58,7 @@ function marks(fields: Readonly<Record<string, Json | undefined>>): Marks {
   return [mark('kind'), mark('principal'), mark('decision')];
 }
 
-/** Whether it is among the wanted; a damaged record is not. */
+/** A damaged record matches no filter. */
 export function isWanted(text: string, filter: EvidenceFilter): boolean {
   const found = marksOf(text);
   if (found === undefined) return false;
@@ -69,7 +68,7 @@ export function isWanted(text: string, filter: EvidenceFilter): boolean {
   return isInTime && wanted.every((mark, at) => mark === '' || mark === found.marks[at]);
 }
 
-/** How an index writes a mark or a ref; 0 is kept for no text. */
+/** The hash under which an index stores a mark or a ref. 0 is reserved for the empty string. */
 export function indexNumber(text: string): number {
   return text === '' ? 0 : crc32(text) || 1;
 }

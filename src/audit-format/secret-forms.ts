@@ -4,8 +4,8 @@
  * that a token format that grows still matches.
  */
 
-/** Each begins with one character that is written out: see `SECRET_FORM`. */
-const FORMS: ReadonlyArray<readonly [whose: string, pattern: string]> = [
+/** Each pattern must start with a literal character: see `SECRET_FORM`. */
+const FORMS: ReadonlyArray<readonly [issuer: string, pattern: string]> = [
   ['1Password', 'A3-[A-Z0-9]{6}-[A-Z0-9-]{26,64}'],
   ['1Password', 'ops_eyJ[A-Za-z0-9+/=]{100,8192}'],
   ['age', 'AGE-SECRET-KEY-1[A-Z0-9]{58}'],
@@ -43,7 +43,7 @@ const FORMS: ReadonlyArray<readonly [whose: string, pattern: string]> = [
   ['Heroku', 'HRKU-[\\w-]{36,128}'],
   ['Hugging Face', 'hf_[A-Za-z0-9]{30,255}'],
   ['Hugging Face', 'api_org_[A-Za-z0-9]{30,255}'],
-  // Only at the beginning of a run of its characters: it looks for a dot behind a long one.
+  // Matches only at the start of a run, since rescanning a long run for a dot would be slow.
   ['JSON web tokens', 'e(?<![\\w-].)yJ[\\w-]{8,8192}\\.[\\w-]{8,8192}\\.[\\w-]{0,8192}'],
   ['Linear', 'lin_[a-z]{3,8}_[A-Za-z0-9]{32,64}'],
   ['Mailgun', 'key-[0-9a-f]{32}'],
@@ -90,8 +90,8 @@ const FORMS: ReadonlyArray<readonly [whose: string, pattern: string]> = [
 const FIRST = [...new Set(FORMS.map(([, pattern]) => pattern.charAt(0)))];
 
 /**
- * All of them as one pattern that asks for a first character once: with each by itself, the engine
- * would try every one of them at the beginning of every word.
+ * All patterns in one, grouped by first character. As plain alternatives, the regex engine would
+ * try each of them at the start of every word.
  */
 export const SECRET_FORM = FIRST.map((first) => {
   const rests = FORMS.map(([, pattern]) => pattern).filter((pattern) => pattern.startsWith(first));

@@ -10,7 +10,7 @@ const KEYS = [
   ...['root', 'secret', 'service', 'shared', 'signing', 'ssh', 'storage'],
 ];
 
-/** Names that end so, alone or behind other words, with their plurals. */
+/** Suffixes of secret field names. Their plurals also match. */
 const ENDINGS = [
   ...['credential', 'passcode', 'passphrase', 'passwd', 'password', 'secret', 'token'],
   ...KEYS.map((what) => `${what}Key`),
@@ -23,7 +23,7 @@ const OTHER_NAMES = [
   ...['*secretKeyBase', '*tokenValue', '*userPwd', 'dbPwd'],
 ];
 
-/** Whether there is one is no secret, nor is how many there are: `hasToken`, `maxTokens`. */
+/** Flags and counts, such as `hasToken` and `maxTokens`, are not secrets and are kept. */
 export const SECRET_FIELDS: readonly FieldRule[] = [
   ...[...OTHER_NAMES, ...ENDINGS.map((name) => `*${name}`)].map((field): FieldRule => {
     return { field, treatment: 'remove', stays: ['boolean'] };
@@ -33,34 +33,34 @@ export const SECRET_FIELDS: readonly FieldRule[] = [
   }),
 ];
 
-/** One of them is in each text in which a pattern below finds something. */
+/** A prefilter: any text that a pattern below matches contains one of these words. */
 const WORDS = [
   ...['auth', 'bearer', 'cookie', 'credential', 'curl', 'hooks', 'key', 'pass', 'pwd', 'secret'],
   ...['sig', 'token'],
 ];
 const KEY = `(?:${KEYS.join('|')})[ _.-]?key`;
 const NAME = `(?:credential|pass(?:code|phrase|wd|word)|secret|token|${KEY})`;
-/** What stands between a name and its value, as people and programs write it, and encoded. */
-const SIGN = '["\'\\]\\\\]{0,4}(?:[ \\t]{0,4}(?::=|=>|==?|:(?!:)|%3[AD])[ \\t]{0,4}|>)';
-/** How many there are is none: `max_tokens: 512`. */
-const NAMED = `${NAME}(?:\\d{0,3}|s(?!${SIGN}["'[]?\\d[\\d.,_]*(?![\\w-])))${SIGN}`;
-/** An option of a command line, and the line of a `.netrc`. */
+/** The separator between a name and its value, including quoted and URL-encoded forms. */
+const SEPARATOR = '["\'\\]\\\\]{0,4}(?:[ \\t]{0,4}(?::=|=>|==?|:(?!:)|%3[AD])[ \\t]{0,4}|>)';
+/** A secret's name and separator. Excludes counts, such as `max_tokens: 512`. */
+const NAMED = `${NAME}(?:\\d{0,3}|s(?!${SEPARATOR}["'[]?\\d[\\d.,_]*(?![\\w-])))${SEPARATOR}`;
+/** A command-line option, or a `.netrc` entry. */
 const OPTION =
   `${NAME}(?<=(?:^|[ \\t"'\`])--?[\\w-]{1,64}|` +
   'machine[ \\t]\\S{1,255}[ \\t]login[ \\t]\\S{1,64}[ \\t]password)[ \\t]{1,4}';
-/** In quotes that are escaped or not, a list, the first line of a block, or one word. */
+/** A quoted string (possibly with escaped quotes), a list, a YAML block's first line, or a word. */
 const VALUE =
   '(?:"(?:[^"\\\\\\r\\n]|\\\\.){1,4096}|\\\\{1,3}"(?:[^"\\\\\\r\\n]|\\\\[^"]){1,4096}|' +
   "'[^'\\r\\n]{1,4096}|\\[[^\\]\\r\\n]{1,4096}|[|>][+-]?\\r?\\n[^\\r\\n]{1,4096}|" +
   '[^\\s"\'`<>&;,\\\\=][^\\s"\'`<>&;,\\\\]{0,4095})';
-/** What was masked before, behind a word of its own or not. */
+/** A value that is already masked, optionally after one word such as `Bearer`. */
 const MASKED = '(?:[\\w-]{1,32}[ \\t])?["\'\\\\]{0,4}\\[(?:masked\\]|hmac-)';
 const PART = '(?:[a-z*]{1,64}|\\d{1,4})';
 /**
- * What is said about a secret, or its type; the first word of a sentence; the rest of the name of
- * an action or a thing, as in `secrets:read` and `secret:prod/db-1`.
+ * Values that are not secrets: a status or type name, the first word of a sentence, or the rest of
+ * an action or resource name, as in `secrets:read` and `secret:prod/db-1`.
  */
-const SAID =
+const NOT_SECRET =
   '["\']?(?:any|bool|boolean|empty|expired|false|incorrect|invalid|missing|no|none|null|number|' +
   'optional|required|str|string|text|true|undefined|unknown|wrong|yes)(?![\\w-])|' +
   "(?<=[ \\t])[a-z']{1,32}[ \\t]+[a-z]|" +
@@ -68,17 +68,17 @@ const SAID =
 
 const TEXTS: ReadonlyArray<readonly [name: string, pattern: string]> = [
   ['bearer tokens', '\\bbearer[ \\t]{1,8}[\\w.~+/=-]{8,8192}'],
-  ['named values', `(?<=${NAMED})(?!${MASKED}|${SAID})${VALUE}`],
+  ['named values', `(?<=${NAMED})(?!${MASKED}|${NOT_SECRET})${VALUE}`],
   ['values of options', `(?<=${OPTION})(?!-|${MASKED})${VALUE}`],
   ['values in a sentence', `(?<=${NAME} (?:is|was) )(?!${MASKED})(?=\\S{0,64}\\d)\\S{6,255}`],
   [
     'authorization',
-    `(?<=authorization${SIGN}["'\\\\]{0,4})(?!${MASKED})` +
+    `(?<=authorization${SEPARATOR}["'\\\\]{0,4})(?!${MASKED})` +
       '(?:(?:digest|oauth)[ \\t][^\\r\\n]{4,4096}|' +
       '(?:apikey|aws4-hmac-sha256|basic|hmac|negotiate|ntlm|token)[ \\t][^\\r\\n"\'\\\\]{4,4096}|' +
       '(?=\\S{0,255}\\d)[^\\s"\'\\\\]{8,4096})',
   ],
-  ['cookies', `(?<=cookie${SIGN}["']?)[\\w.-]{1,128}=[^\\r\\n"']{1,4096}`],
+  ['cookies', `(?<=cookie${SEPARATOR}["']?)[\\w.-]{1,128}=[^\\r\\n"']{1,4096}`],
   ['short names', '(?<=(?:[^a-z]pass|pwd|[^a-z]auth)=)(?![/~.]|\\w:\\\\)[^\\s"\'&;]{1,4096}'],
   [
     'signed addresses',

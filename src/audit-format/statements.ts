@@ -17,7 +17,7 @@ import {
 import type { SigningKey } from './keyring.js';
 import type { Masking } from './masking.js';
 
-/** Who states it, when, and under which ref. */
+/** The fields that all of these records have in common. */
 export interface Statement {
   readonly ref: string;
   readonly at: string;
@@ -31,17 +31,17 @@ export function genesisEvent(statement: Statement, key: SigningKey): string {
   return encode(statement, KIND_GENESIS, data);
 }
 
-/** A checkpoint over all records up to the head: of size n it becomes record n. */
+/** A checkpoint of all records up to the head. One of size n becomes record n. */
 export function checkpointEvent(statement: Statement, chainId: string, head: ChainHead): string {
   const data = { chain: chainId, head_hash: head.hash, size: head.seq + 1 };
   return encode(statement, KIND_CHECKPOINT, data);
 }
 
 /**
- * The record after which `next` signs. The current key signs the record as every other; `next`
- * signs all of it but that proof, so that nobody who gets hold of the key that retires can say it
- * differently. So it has to be chained at that head, and at that time (`chained_at`). Throws
- * `CodedError` `evidence_invalid` when both are the same key.
+ * The record after which `next` signs. The current key signs it like any other record. `next` signs
+ * a proof over the whole record except that proof, so a thief of the retired key cannot rewrite it.
+ * It must therefore be linked at exactly `head` and `chainedAt`. Throws `evidence_invalid` if both
+ * keys are the same.
  */
 export function rotationEvent(
   statement: Statement,
@@ -62,7 +62,7 @@ export function rotationEvent(
 
 /** A range of records that was published and is no longer in the chain. */
 export interface LostRange {
-  /** The first record known to be lost: at most the number that the statement's record gets. */
+  /** The first record known to be lost. At most the `seq` that the restore record gets. */
   readonly fromSeq: number;
   /** The last record that is known to be lost: a published checkpoint. */
   readonly toSeq: number;
@@ -71,8 +71,8 @@ export interface LostRange {
 }
 
 /**
- * The record by which an operator accepts that a restore lost what was published. Throws
- * `CodedError` `evidence_invalid` for a range that is none.
+ * Records that an operator accepts the loss of published records in a restore. Throws
+ * `evidence_invalid` for an invalid range.
  */
 export function restoreAcceptedEvent(
   statement: Statement,

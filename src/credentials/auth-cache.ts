@@ -5,53 +5,51 @@
 import { READ_LEASE_MS } from '../runtime/streams/freshness.js';
 import type { Position, SharedRevision, Store } from '../storage/store.js';
 
-/** What the actor's view says of all credentials at once, after a catch-up like any other. */
+/** An actor's confirmation, after a catch-up read, that cached authentications are still valid. */
 export interface StillAllowed {
-  /** Name of the view: what another one let in has to be asked for again. */
+  /** Identifies the actor's view. Entries cached from another view must be authenticated again. */
   readonly view: string;
-  /** While it does not change, the same answer need not be asked for. */
+  /** The confirmation holds as long as this revision is unchanged. */
   readonly revision?: SharedRevision;
-  /** For so many ms after its catch-up began the same answer need not be asked for. */
+  /** The confirmation also holds for this long from the start of its catch-up read. */
   readonly leaseMs: number;
 }
 
-/** News for front threads: digests of credentials that may not be let in any more. */
+/** A broadcast to HTTP threads: the digests of credentials to evict from their caches. */
 export interface ForgetCredentials {
   readonly credentials: readonly string[] | 'all';
 }
 
-/** Begins an answer that holds until the actor says that it is to be forgotten. */
+/** The prefix of a result that is valid until the actor evicts it. */
 const LASTING = '+';
-/** Begins an answer that is good for this request alone. */
+/** The prefix of a result that is valid for one request only. */
 const ONCE = '-';
 
-/** An answer as one string, since one string is the cheapest thing to send. */
+/** Packs a result and its cacheability into one string, the cheapest value to send to a thread. */
 export function packAuthentication(answer: string, holds: 'once' | 'lasting'): string {
   return (holds === 'lasting' ? LASTING : ONCE) + answer;
 }
 
-/** Whether a packed answer may be remembered. */
 export function isCacheable(text: string): boolean {
   return text.startsWith(LASTING);
 }
 
-/** What was packed. */
 export function unpackAuthentication(text: string): string {
   return text.slice(1);
 }
 
-/** The answer for all credentials at once. `view`: a name that no other view has. */
+/** `view` must be unique to this instance of the actor's state. */
 export function stillAllowed(store: Store, view: string, position: Position): StillAllowed {
   const revision = store.revisionOf?.(position);
-  // Where nobody waits after a commit (`StreamActor`), there is no lease.
+  // Only shared storage has a commit wait (`StreamActor`), and a lease is unsafe without one.
   const leaseMs = store.isShared ? READ_LEASE_MS : 0;
   return { view, leaseMs, ...(revision === undefined ? {} : { revision }) };
 }
 
-/** So many at once, and front threads forget all they know: cheaper than a long list. */
+/** Beyond this many, HTTP threads clear their whole cache, which is cheaper than a long list. */
 const OUTDATED_MAX = 1_000;
 
-/** Credentials that front threads have to forget, since the actor last told them. */
+/** Collects the credentials to evict since the last broadcast. */
 export class OutdatedCredentials {
   private readonly digests = new Set<string>();
   private isAll = false;
@@ -65,7 +63,7 @@ export class OutdatedCredentials {
     this.isAll = true;
   }
 
-  /** What they are to be told now, if anything. */
+  /** Returns the next broadcast, if there is anything to evict, and resets the collection. */
   take(): ForgetCredentials | undefined {
     if (!this.isAll && this.digests.size === 0) return undefined;
     const credentials = this.isAll ? 'all' : [...this.digests];

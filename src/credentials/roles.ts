@@ -1,10 +1,10 @@
 /** The roles that determine what users and tokens may do. */
 
-/** In the order of lists. */
+/** In display order. */
 export const ROLES = ['viewer', 'auditor', 'approver', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Whether somebody with these roles may do what that role may. Each one may look. */
+/** `admin` includes every role, and every role includes `viewer`. */
 export function mayActAs(roles: readonly Role[], role: Role): boolean {
   if (role === 'viewer') return roles.length > 0;
   return roles.includes(role) || roles.includes('admin');
@@ -14,6 +14,6 @@ export function mayActAs(roles: readonly Role[], role: Role): boolean {
 export interface TemporaryRoles {
   /** The roles that the user holds without any request. */
   readonly permanent: readonly Role[];
-  /** When the user stops being an administrator; absent if they are a permanent one, or none. */
+  /** When a temporary `admin` role expires; absent if the user has it permanently or not at all. */
   readonly adminUntilMs?: number;
 }

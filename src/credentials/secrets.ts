@@ -7,7 +7,9 @@ import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { Random } from '../runtime/random.js';
 
-/** Whom a secret lets in; the kind stands in the secret, so that a wrong one is told at once. */
+/**
+ * The kind is part of the secret's prefix, so one of the wrong kind is rejected without a lookup.
+ */
 export type SecretKind =
   | 'admin'
   | 'enroll'
@@ -15,13 +17,13 @@ export type SecretKind =
   | 'gateway'
   /** Sends jobs to `halo-shadow`. */
   | 'job'
-  /** A person's session, at this host. */
+  /** A user's session on the Halos host. */
   | 'session'
-  /** The same session, for neighbours of this host. */
+  /** The same session, for applications on sibling hosts that use forward auth. */
   | 'access'
-  /** A directory service that creates and removes people. */
+  /** A SCIM client. */
   | 'scim'
-  /** Signs a person in once, where there is no identity provider. */
+  /** A single-use sign-in, for servers without an identity provider. */
   | 'login';
 
 const BASE62 = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
@@ -29,12 +31,12 @@ const BASE62 = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const RANDOM_LENGTH = 43;
 const CHECKSUM_LENGTH = 6;
 
-/** A new secret. Its text is handed out once and never stored: only `digestOf` it is. */
+/** The secret is returned to its owner once. Only its digest is stored. */
 export function mintSecret(kind: SecretKind, random: Random): string {
   let text = `halo_${kind}_`;
   for (let length = 0; length < RANDOM_LENGTH; ) {
     for (const byte of random.bytes(RANDOM_LENGTH)) {
-      // 248 is the greatest multiple of 62 in a byte: above it a character would be likelier.
+      // Rejection sampling: 248 is the largest multiple of 62 in a byte, which avoids modulo bias.
       if (byte >= 248 || length === RANDOM_LENGTH) continue;
       text += BASE62.charAt(byte % 62);
       length += 1;
@@ -43,7 +45,7 @@ export function mintSecret(kind: SecretKind, random: Random): string {
   return text + checksum(text);
 }
 
-/** Whether the text has the form and the checksum of a secret of that kind. */
+/** Checks the format and the checksum only. */
 export function isWellFormedSecret(text: string, kind: SecretKind): boolean {
   const prefix = `halo_${kind}_`;
   if (text.length !== prefix.length + RANDOM_LENGTH + CHECKSUM_LENGTH) return false;

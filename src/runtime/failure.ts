@@ -3,32 +3,32 @@
  * failure is sent as a plain object and becomes a `CodedError` only within a thread.
  */
 
-/** Codes that the runtime itself answers with. Other layers add their own. */
+/** The runtime's own error codes. Other layers add theirs. */
 export const RUNTIME_CODES = [
-  /** A lane of the mailbox is full. Usual cause: more load than the actor serves. */
+  /** The read or write queue is full, usually because the load exceeds the actor's capacity. */
   'overloaded',
-  /** The ask waited longer than its deadline and was never run. */
+  /** The call passed its deadline and changed nothing. */
   'deadline_exceeded',
-  /** The actor or its thread died while the ask was pending and nothing of it was committed. */
+  /** The actor or its thread died while the call was pending, and nothing was committed. */
   'actor_restarted',
-  /** A commit was sent and its answer was lost: it may have happened. */
+  /** A commit was sent and its response was lost, so it may have been applied. */
   'outcome_unknown',
-  /** The answer left too long after its knowledge was read; see `FRESHNESS_MAX_MS`. */
+  /** The response was based on state older than `FRESHNESS_MAX_MS`. */
   'stale',
   /** A bug: the handler threw something without a code. The log has the cause. */
   'internal_error',
 ] as const;
-/** The same codes as a type, so that the HTTP catalogue cannot leave one of them out. */
+/** Lets the compiler check that the HTTP error catalog covers every code. */
 export type RuntimeCode = (typeof RUNTIME_CODES)[number];
 
-/** A failure as it crosses a thread. */
+/** The plain form of a `CodedError`, which can cross threads. */
 export interface Failure {
-  /** The stable code; the HTTP catalogue maps it to a status. */
+  /** The stable code, which the HTTP error catalog maps to a status. */
   readonly failure: string;
   /** A sentence for the caller. Never contains a secret or a received value. */
   readonly detail?: string;
   readonly retryAfterSeconds?: number;
-  /** Whom or what it concerns, for the log alone: names and ids, never a secret. */
+  /** The user or object concerned, for the log only: names and IDs, never a secret. */
   readonly about?: string;
 }
 
@@ -49,8 +49,8 @@ export class CodedError extends Error {
 }
 
 /**
- * Makes a failure. What is not given is left out rather than `undefined`, so that it is the same as
- * JSON, as a clone and in a comparison.
+ * Omits absent fields instead of setting them to `undefined`, so that a failure compares equal
+ * after a JSON round trip or a structured clone.
  */
 export function failure(code: string, detail?: string, retryAfterSeconds?: number): Failure {
   return {
@@ -60,24 +60,23 @@ export function failure(code: string, detail?: string, retryAfterSeconds?: numbe
   };
 }
 
-/** Told by its one obligatory field, so no answer of an actor may have a field named `failure`. */
+/** Checks only for the field `failure`, so no successful response may have a field of that name. */
 export function isFailure(value: unknown): value is Failure {
   return typeof value === 'object' && value !== null && 'failure' in value;
 }
 
-/** What a coded or unexpected error is to whoever asked. The text of a bug stays in the log. */
+/** An error without a code becomes `internal_error`, and its message is not passed on. */
 export function toFailure(error: unknown): Failure {
   if (!(error instanceof CodedError)) return failure('internal_error');
-  const told = failure(error.code, error.message, error.retryAfterSeconds);
-  return error.about === undefined ? told : { ...told, about: error.about };
+  const plain = failure(error.code, error.message, error.retryAfterSeconds);
+  return error.about === undefined ? plain : { ...plain, about: error.about };
 }
 
-/** The other way: a failure that came from another thread, to be thrown in this one. */
 export function toError({ failure: code, detail, ...others }: Failure): CodedError {
   return new CodedError(code, detail ?? code, others);
 }
 
-/** An error's own text and those of its causes, for the log. */
+/** An error's stack and those of its causes, for the log. */
 export function describe(error: unknown): string {
   if (!(error instanceof Error)) return 'a value that is not an Error was thrown';
   const own = error.stack ?? `${error.name}: ${error.message}`;

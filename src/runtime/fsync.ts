@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 
 const sync = promisify(fsync);
 
-/** By its descriptor: the file handles of Yarn's Plug'n'Play have no `sync` of their own. */
+/** Uses the descriptor, because the file handles of Yarn's Plug'n'Play have no `sync` method. */
 export function fsyncHandle({ fd }: { readonly fd: number }): Promise<void> {
   return sync(fd);
 }

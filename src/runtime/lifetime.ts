@@ -6,7 +6,7 @@ export class Lifetime {
   private readonly waiting = new Set<(reason: unknown) => void>();
   private ended: { readonly reason: unknown } | undefined;
 
-  /** Settles as the work does, unless the end comes first or has come: then it rejects. */
+  /** Settles as `work` does, but rejects as soon as the lifetime has ended. */
   within<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.ended === undefined) this.waiting.add(reject);
@@ -15,7 +15,7 @@ export class Lifetime {
     });
   }
 
-  /** The first reason counts. */
+  /** Only the first reason is kept. */
   end(reason: unknown): void {
     this.ended ??= { reason };
     for (const reject of this.waiting) reject(reason);

@@ -2,8 +2,8 @@
 import { createRequire } from 'node:module';
 
 /**
- * A CommonJS module evaluated anew, with a state that it shares with nobody; it goes with the last
- * who holds it. `importer` is the `import.meta.url` of who wants it.
+ * Evaluates a CommonJS module again, with its own state. The copy is not cached, so it can be
+ * garbage collected. `importer` is the caller's `import.meta.url`.
  */
 export function moduleCopy<Module>(name: string, importer: string): Module {
   const require = createRequire(importer);

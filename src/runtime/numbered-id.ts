@@ -7,7 +7,7 @@ import { type Random, uuidV7 } from './random.js';
 const SERIES_SIZE = 1_024;
 /** An ID's timestamp is that of its series, so it is at most this much too early. */
 const SERIES_AGE_MAX_MS = 600_000;
-/** Fixed digits that tell numbered IDs from other UUIDs. */
+/** Fixed digits that distinguish numbered IDs from other UUIDs. */
 const MARK = '-7a10-b';
 const SERIES_LENGTH = 33;
 const NUMBERED = /^[0-9a-f]{8}-[0-9a-f]{4}-7a10-b[0-9a-f]{3}-[0-9a-f]{9}[0-3][0-9a-f]{2}$/;

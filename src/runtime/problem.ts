@@ -4,34 +4,33 @@
  */
 import { type CodedError, type Failure, failure, toError } from './failure.js';
 
-/** What is the same on every occasion. */
 export interface ProblemFacts {
-  /** Of HTTP. */
+  /** The HTTP status. */
   readonly status: number;
   readonly title: string;
-  /** A sentence for the caller, unless the occasion has its own. */
+  /** The default sentence for the caller. */
   readonly detail?: string;
   /**
-   * After how long the same request can succeed, unless the occasion says so itself. Without it a
-   * retry is of no use. Every 503 has it.
+   * The default delay after which the same request can succeed. Absent if a retry is useless. Every
+   * 503 has one.
    */
   readonly retryAfterSeconds?: number;
-  /** What a credential was tried at, where this says that it is not valid: it is counted. */
+  /** Marks an invalid credential, which counts as a failed attempt. Names what was attempted. */
   readonly failedAttempt?: string;
-  /** In Markdown, as `usualCause`. */
+  /** Markdown, as is `usualCause`. */
   readonly meaning: string;
   readonly usualCause: string;
 }
 
-/** A declared problem. Its code is stable; all else is for people and may change. */
+/** The code is stable. The texts are for humans and may change. */
 export interface Problem<Code extends string = string> extends ProblemFacts {
   readonly code: Code;
 }
 
-/** Problems by their codes, so that one that is misspelt does not compile. */
+/** Keyed by code, so that a misspelled code does not compile. */
 export type Problems<Code extends string> = { readonly [Each in Code]: Problem<Each> };
 
-/** Declares problems; a code may be declared once in all of Halos. */
+/** Each code may be declared only once in all of Halos. */
 export function problems<Code extends string>(
   facts: Readonly<Record<Code, ProblemFacts>>,
 ): Problems<Code> {
@@ -39,12 +38,12 @@ export function problems<Code extends string>(
   return Object.fromEntries(named) as Problems<Code>;
 }
 
-/** The refusal as an answer. `detail` never holds a secret or a received value. */
+/** The problem as a `Failure` to return. `detail` never holds a secret or a received value. */
 export function refusal(problem: Problem, detail = problem.detail): Failure {
   return failure(problem.code, detail, problem.retryAfterSeconds);
 }
 
-/** The refusal to be thrown. */
+/** The problem as an error to throw. */
 export function refused(problem: Problem, detail = problem.detail): CodedError {
   return toError(refusal(problem, detail));
 }

@@ -1,6 +1,5 @@
 /** Locates program files for code that the bundler may have moved to another file. */
 
-/** Below which all compiled code lies. */
 const ROOT = '/dist/src/';
 
 /** `path` is relative to `dist/src`, as in `server/front-thread.js` or `../../package.json`. */

@@ -4,28 +4,27 @@
  */
 import { randomBytes } from 'node:crypto';
 
-/** Where all randomness comes from; whoever is given a seeded one can be replayed. */
+/** A seeded implementation makes a run reproducible. */
 export interface Random {
-  /** `count` random bytes, fit for secrets from the system source. */
+  /** Cryptographically secure in `systemRandom`. */
   bytes(count: number): Uint8Array;
   /** A number in [0, 1), for jitter and sampling; not for secrets. */
   fraction(): number;
 }
 
-/** Ids and marks take 8 or 16: a call of the system for each costs more than the rest of it. */
+/** IDs take 8 or 16 bytes, and a system call for each would dominate their cost. */
 const POOL_BYTES = 4_096;
-/** Longer ones are secrets, which are rare and are never drawn ahead. */
+/** Longer values are secrets, which are rare and are never generated in advance. */
 const POOLED_BYTES_MAX = 16;
 let pool: Buffer = Buffer.alloc(0);
 
-/** The system's own sources, for everything but simulations and seeded tests. */
 export const systemRandom: Random = {
-  bytes: (count) => (count <= POOLED_BYTES_MAX ? drawn(count) : randomBytes(count)),
+  bytes: (count) => (count <= POOLED_BYTES_MAX ? takeFromPool(count) : randomBytes(count)),
   fraction: () => Math.random(),
 };
 
-/** Each byte is given out once, and nothing of the pool is shared with whoever gets it. */
-function drawn(count: number): Uint8Array {
+/** Returns a copy, so that the caller cannot reach the pool. No byte is used twice. */
+function takeFromPool(count: number): Uint8Array {
   if (pool.length < count) pool = randomBytes(POOL_BYTES);
   const bytes = Uint8Array.prototype.slice.call(pool, 0, count);
   pool = pool.subarray(count);

@@ -7,7 +7,6 @@ export class Waiters {
     return new Promise((resolve) => this.waiting.push(resolve));
   }
 
-  /** The moment is now, for all that wait. */
   release(): void {
     const waiting = this.waiting;
     this.waiting = [];

@@ -2,9 +2,9 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Has no call into WebAssembly inlined from now on, in the whole process. V8 as it is in Node 20
- * ends the process ("unreachable code" in `DoComputeBuiltinContinuation`) when it takes such an
- * inlining back: after some twenty thousand decisions of a busy server, each time. Idempotent.
+ * Disables inlining of calls into WebAssembly for the whole process. Node 20's V8 crashes
+ * ("unreachable code" in `DoComputeBuiltinContinuation`) when it deoptimizes such a call, which a
+ * busy server reaches after about 20,000 decisions. Idempotent.
  */
 export function inlineNoWasmCalls(): void {
   setFlagsFromString('--no-turbo-inline-js-wasm-calls');

@@ -66,7 +66,7 @@ export abstract class ThreadedService<
   }
 
   get endless(): boolean {
-    return this.supervisor?.endless === true;
+    return this.supervisor?.hasUnterminableThread === true;
   }
 
   /** Resolves when the program listens; it becomes ready shortly after. Throws `CodedError`. */

@@ -1,7 +1,7 @@
 /** In-memory acknowledgments, for backends whose gateway connections end when they stop. */
 import type { GatewayAck, GatewayAckRow } from './store.js';
 
-/** As `Store` says, but with the store's time given. */
+/** Implements the acknowledgment methods of `Store`. The caller passes the storage time. */
 export class AckTable {
   /** By replica and gateway. Rows that expired are dropped at the next change. */
   private rows: readonly GatewayAckRow[] = [];

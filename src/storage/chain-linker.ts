@@ -38,10 +38,8 @@ import type {
 
 /** HKDF label of the MACs over rows of the outbox. */
 export const OUTBOX_LABEL = 'evidence-outbox';
-/** Who speaks where nobody asked for it: the server itself. */
 const SERVER = { type: 'server', id: 'server' } as const;
 
-/** What a linker is made of. */
 export interface LinkerOptions {
   readonly keyring: Keyring;
   readonly masking: Masking;
@@ -49,15 +47,15 @@ export interface LinkerOptions {
   readonly random: Random;
 }
 
-/** Statements that can be asked for; `by` is who asks, absent for the server itself. */
+/** A request for one of the audit log's own records. `by` defaults to the server. */
 export type StatementRequest = ChainStatement & { readonly by?: Statement['by'] } & (
     | { readonly kind: 'checkpoint' }
-    /** `nextKeyId`: a key of the same file; absent: the one that is held beside the current one. */
+    /** `nextKeyId` must be in the key file. Default: the file's only other key. */
     | { readonly kind: 'rotation'; readonly nextKeyId?: string }
     | { readonly kind: 'restore'; readonly lost: LostRange }
   );
 
-/** One that answers within the call, as the file backend needs it. */
+/** A synchronous linker, as the file backend requires. */
 export interface DirectLinker extends ChainLinker {
   link(tail: ChainTail, events: readonly EvidenceEvent[]): readonly ChainedRecord[];
   state(tail: ChainTail, statement: ChainStatement): readonly ChainedRecord[];
@@ -66,23 +64,23 @@ export interface DirectLinker extends ChainLinker {
 /** Signs in this thread. */
 export function directLinker(options: LinkerOptions): DirectLinker {
   const seal = (records: readonly LinkedRecord[]): ChainedRecord[] =>
-    records.map((record) => sealRecord(record, signing(options, record).sign(signedBytes(record))));
+    records.map((record) => sealRecord(record, signingKey(options, record).sign(signedBytes(record))));
   return {
-    link: (tail, events) => seal(linked(options, tail, events)),
-    state: (tail, statement) => seal(stated(options, tail, statement)),
+    link: (tail, events) => seal(linkEvents(options, tail, events)),
+    state: (tail, statement) => seal(linkStatement(options, tail, statement)),
   };
 }
 
-/** Signs each hash (hexadecimal) with the key of that id: 64 bytes each, in their order. */
+/** Signs hexadecimal hashes with that key. Returns 64-byte signatures in the same order. */
 export type SignHashes = (keyId: string, hashes: readonly string[]) => Promise<Uint8Array[]>;
 
-/** Has whole batches signed elsewhere, so that this thread goes on meanwhile. */
+/** Signs whole batches through `sign`, so that this thread is not blocked. */
 export function pooledLinker(options: LinkerOptions, sign: SignHashes): ChainLinker {
   const seal = async (records: readonly LinkedRecord[]): Promise<ChainedRecord[]> => {
     const [first] = records;
     if (first === undefined) return [];
     const hashes = records.map(({ hash }) => hash);
-    const signatures = await sign(signing(options, first).id, hashes);
+    const signatures = await sign(signingKey(options, first).id, hashes);
     return records.map((record, at) => {
       const signature = signatures[at];
       if (signature === undefined) throw new RangeError(`Record ${record.seq} was not signed.`);
@@ -90,14 +88,14 @@ export function pooledLinker(options: LinkerOptions, sign: SignHashes): ChainLin
     });
   };
   return {
-    link: async (tail, events) => seal(linked(options, tail, events)),
-    state: async (tail, statement) => seal(stated(options, tail, statement)),
+    link: async (tail, events) => seal(linkEvents(options, tail, events)),
+    state: async (tail, statement) => seal(linkStatement(options, tail, statement)),
   };
 }
 
 /**
- * The key that signs after a record: that of the record, or the one that a rotation names. Throws
- * `CodedError` `signing_key_missing` when it is not held: another replica has to go on.
+ * The key for the next record: that of the newest one, or its successor after a rotation. Throws
+ * `signing_key_missing` if this process lacks it, in which case another replica must append.
  */
 export function keyAfter(keyring: Keyring, tail: ChainTail): SigningKey {
   if (tail.seq === -1) return keyring.current;
@@ -106,8 +104,8 @@ export function keyAfter(keyring: Keyring, tail: ChainTail): SigningKey {
 }
 
 /**
- * The head, where the key that signs after it is held: without it nothing may be enqueued. Throws
- * as `keyAfter`, and `CodedError` `damaged` when the newest record is missing.
+ * Returns the head after checking that this process holds the next signing key, without which it
+ * must not enqueue events. Throws as `keyAfter` does, or `damaged` if the newest record is missing.
  */
 export async function requireKey(evidence: EvidenceStore, keyring: Keyring): Promise<StoredHead> {
   const head = await evidence.head();
@@ -127,23 +125,23 @@ interface TailRecord {
   readonly data: { readonly next_key_id?: string };
 }
 
-/** A head that leads to another record, or to none, is reported and never written behind. */
+/** Throws `damaged` if the head does not match its record, so nothing is appended after it. */
 function tailRecord({ seq, hash, record }: ChainTail): TailRecord {
   let found: Partial<TailRecord> | undefined;
   try {
     found = JSON.parse(record) as Partial<TailRecord>;
   } catch {
-    // The message would quote the record: it is dropped with the cause.
+    // The parser's message would quote the record, so it is not kept as the cause.
   }
   if (found?.hash === hash && found.data !== undefined) return found as TailRecord;
   throw new CodedError('damaged', `Audit record ${seq} does not match the head of the audit log.`);
 }
 
-function signing({ keyring }: LinkerOptions, { keyId }: LinkedRecord): SigningKey {
+function signingKey({ keyring }: LinkerOptions, { keyId }: LinkedRecord): SigningKey {
   return keyring.select(keyId).current;
 }
 
-function linked(
+function linkEvents(
   options: LinkerOptions,
   tail: ChainTail,
   events: readonly (EvidenceEvent | QueuedEvent)[],
@@ -178,19 +176,19 @@ function linked(
   return records;
 }
 
-/** Deriving a secret costs more than a MAC with it: once for each key of a batch. */
+/** Deriving a secret costs more than a MAC, so it is done once per key and batch. */
 function outboxSecrets(keyring: Keyring): (keyId: string) => Uint8Array {
   const secrets = new Map<string, Uint8Array>();
   return (keyId) => {
     const known = secrets.get(keyId);
     if (known !== undefined) return known;
-    const made = keyring.select(keyId).current.derive(OUTBOX_LABEL);
-    secrets.set(keyId, made);
-    return made;
+    const derived = keyring.select(keyId).current.derive(OUTBOX_LABEL);
+    secrets.set(keyId, derived);
+    return derived;
   };
 }
 
-/** Each writer's events come without gaps, each under a MAC over the text and its place. */
+/** Verifies an event's MAC, and that it is the next in its writer's sequence. */
 function checkQueued(secret: Uint8Array, event: QueuedEvent, counts: Map<string, number>): void {
   const { writer, count, text, mac, chainedCount } = event;
   if (!isOutboxMac(secret, { writer, count }, text, mac)) throw forged('its MAC is invalid');
@@ -203,10 +201,10 @@ function checkQueued(secret: Uint8Array, event: QueuedEvent, counts: Map<string,
   counts.set(writer, count);
 }
 
-function stated(options: LinkerOptions, tail: ChainTail, request: ChainStatement): LinkedRecord[] {
+function linkStatement(options: LinkerOptions, tail: ChainTail, request: ChainStatement): LinkedRecord[] {
   const { keyring, clock } = options;
   const { by, ...rest } = request as StatementRequest;
-  const begun = tail.seq === -1 ? linked(options, tail, []) : [];
+  const begun = tail.seq === -1 ? linkEvents(options, tail, []) : [];
   const [genesis] = begun;
   const head = genesis ?? tail;
   const key = keyAfter(keyring, tail);
@@ -227,7 +225,6 @@ interface Stage {
   readonly chainId: string;
   readonly current: SigningKey;
   readonly keyring: Keyring;
-  /** When the statement gets its place. */
   readonly chainedAt: string;
 }
 
@@ -266,7 +263,7 @@ function statementBy({ masking, clock, random }: LinkerOptions, by: Statement['b
   return { ref: newRef(random, clock), at: isoTime(clock), by, masking };
 }
 
-/** A new evidence ref: see `REF_PATTERN`. */
+/** A new audit ref: see `REF_PATTERN`. */
 export function newRef(random: Random, clock: Clock): string {
   return `ev_${uuidV7(random, clock.wallMs())}`;
 }
@@ -279,7 +276,7 @@ function forged(why: string): CodedError {
   return new CodedError('evidence_forged', why);
 }
 
-/** Names the row for whoever has to look at it; the text of an event is never repeated. */
+/** Adds the outbox row's ID to the error, but never the event's text. */
 function inRow(event: QueuedEvent, error: unknown): unknown {
   if (!(error instanceof CodedError)) return error;
   return new CodedError(error.code, `outbox row ${event.id}: ${error.message}`, { cause: error });

@@ -4,7 +4,7 @@
  */
 import type { StoredHead } from './evidence-store.js';
 
-/** What is copied, by the names of the seam (`store.ts`). */
+/** Named as in the storage interface (`store.ts`). */
 export const COPIED_TABLES = [
   'journal',
   'kv',
@@ -13,42 +13,39 @@ export const COPIED_TABLES = [
   'sightings',
   'chain',
 ] as const;
-/** One of them. */
 export type CopiedTable = (typeof COPIED_TABLES)[number];
 
 /** Times are ms since the Unix epoch. */
 export type CopiedValue = string | number | null;
 
-/** One row, or word that there is none any more. */
+/** A row, or its deletion. */
 export interface CopiedRow {
   readonly table: CopiedTable;
-  /** Of rows with the same name the last one counts. */
+  /** The row's identity. Of rows with the same name, the last wins. */
   readonly name: string;
-  /** As the table has its columns, those first that make the name. */
+  /** In column order, starting with the key columns. */
   readonly values: readonly CopiedValue[];
-  readonly isGone?: boolean;
-  /** No row of that name came before. */
+  readonly isDeleted?: boolean;
+  /** No earlier row has this name. */
   readonly isFirst?: boolean;
 }
 
-/** Some rows, and how many bytes were read for them and those before. */
+/** `bytesRead` is cumulative. */
 export interface CopyStep {
   readonly rows: readonly CopiedRow[];
   readonly bytesRead: number;
 }
 
-/** An installation that is copied. */
 export interface CopySource {
-  /** The envelope format that it writes. */
   readonly writeFormat: number;
-  /** When it last said what time it is. */
+  /** The latest time on its storage clock. */
   readonly newestTimeMs: number;
   readonly head: StoredHead;
-  /** What is read to copy it, about. */
+  /** The approximate number of bytes to read. */
   readonly bytes: number;
-  /** Everything but the chain that has not expired by then. */
+  /** All unexpired rows except the audit log. */
   rows(nowMs: number): Iterable<CopyStep>;
   chainRows(): Iterable<CopyStep>;
-  /** Rejects when it was used since it was opened: then the copy may lack something. */
+  /** Rejects if a server has used the source since it was opened, so the copy may be incomplete. */
   requireUnused(): Promise<void>;
 }

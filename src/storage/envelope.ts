@@ -9,15 +9,13 @@
  */
 import { StoreError } from './store-error.js';
 
-/** The newest format that this binary reads and can be told to write. */
+/** The newest format that this release can read and write. */
 export const FORMAT_NEWEST = 2;
-/** The oldest that it reads: what the release before this one writes. */
+/** The oldest format that it reads, which is the one that the previous release writes. */
 export const FORMAT_OLDEST = FORMAT_NEWEST - 1;
 
-/** The formats that there is code for. */
 export type Format = 1 | 2;
 
-/** What is around one stored record, taken apart. */
 export interface Envelope {
   readonly format: Format;
   readonly type: string;
@@ -25,7 +23,7 @@ export interface Envelope {
   readonly data: unknown;
 }
 
-/** The body as it is stored. Its `data` must have the shape that belongs to its format. */
+/** `data` must have the shape of the envelope's format. */
 export function encodeEnvelope(envelope: Envelope): string {
   if (envelope.format === 1) {
     return JSON.stringify({ v: 1, type: envelope.type, data: envelope.data });
@@ -34,8 +32,8 @@ export function encodeEnvelope(envelope: Envelope): string {
 }
 
 /**
- * A record of named fields in the shape that belongs to the format; null where there is none. Their
- * order is a part of format 2: new ones go last.
+ * Encodes named fields in the given format. Use null for an absent value. Format 2 depends on their
+ * order, so add new fields last.
  */
 export function encodeFields(
   format: Format,
@@ -46,7 +44,7 @@ export function encodeFields(
   return encodeEnvelope({ format, type, data });
 }
 
-/** What `encodeFields` wrote, by the names in their order. */
+/** The values that `encodeFields` wrote. `names` must be in the same order. */
 export function decodedFields({ format, data }: Envelope, names: readonly string[]): unknown[] {
   if (format === 2) return data as unknown[];
   return names.map((name) => (data as Readonly<Record<string, unknown>>)[name]);
@@ -64,18 +62,17 @@ export function decodeEnvelope(body: string): Envelope {
     // By index: destructuring an array costs a fifth of a replay.
     const format: unknown = value[0];
     const type: unknown = value[1];
-    if (isRead(format, 2) && typeof type === 'string') {
+    if (isReadable(format, 2) && typeof type === 'string') {
       return { format: 2, type, data: value.slice(2) };
     }
     throw unknownFormat(format);
   }
   const { v, type, data } = (value ?? {}) as Record<string, unknown>;
-  if (isRead(v, 1) && typeof type === 'string') return { format: 1, type, data };
+  if (isReadable(v, 1) && typeof type === 'string') return { format: 1, type, data };
   throw unknownFormat(v);
 }
 
-/** Whether it is the format of that shape, and one that this binary reads. */
-function isRead(format: unknown, shape: Format): boolean {
+function isReadable(format: unknown, shape: Format): boolean {
   return format === shape && shape >= FORMAT_OLDEST && shape <= FORMAT_NEWEST;
 }
 

@@ -6,27 +6,26 @@
 
 import type { EvidenceFilter } from '../audit-format/lookup.js';
 
-/** An encoded event, given out under its ref in the commit of what it is evidence of. */
+/** An encoded event. It is committed together with the change that it records. */
 export interface EvidenceEvent {
   readonly ref: string;
   readonly text: string;
 }
 
-/** An event that waits to be chained, as its writer put it there. */
+/** An event in the outbox. */
 export interface QueuedEvent extends EvidenceEvent {
-  /** Of the row; for reports, not for order: ids become visible out of order. */
+  /** The row ID, for error messages. Not for ordering: IDs become visible out of order. */
   readonly id: number;
-  /** A random mark of whoever wrote it, which numbers its events without gaps from 1. */
+  /** The writer's random ID. Each writer numbers its events from 1, without gaps. */
   readonly writer: string;
   readonly count: number;
-  /** Names the key of `mac`. */
+  /** The ID of the key behind `mac`. */
   readonly keyId: string;
   readonly mac: string;
-  /** The last number of this writer that was chained before; 0: none was. */
+  /** The last `count` of this writer that is already in the audit log; 0 if none. */
   readonly chainedCount: number;
 }
 
-/** A record in its place. */
 export interface ChainedRecord extends EvidenceEvent {
   readonly seq: number;
   readonly prevHash: string;
@@ -39,7 +38,7 @@ export interface StoredHead {
   readonly hash: string;
 }
 
-/** The newest record as whoever makes the next one sees it, under the head's lock. */
+/** The newest record, read under the head lock in order to append the next. */
 export interface ChainTail extends StoredHead {
   /** The text of the newest record; '' before the first. */
   readonly record: string;
@@ -47,99 +46,98 @@ export interface ChainTail extends StoredHead {
   readonly chainId: string;
 }
 
-/** What a ref leads to: the record in the chain, or the event that waits for its place. */
+/** The record for a ref, or its event if that is still in the outbox. */
 export type FoundEvidence =
   | { readonly pending: false; readonly record: ChainedRecord }
   | { readonly pending: true; readonly event: EvidenceEvent };
 
 /**
- * Makes records: given to a backend where it opens, since texts are opaque to it. What it throws
- * undoes everything. On files it must answer at once, within the step that writes.
+ * Builds records for a backend, which treats their text as opaque. An exception rolls back the
+ * append. The file backend requires synchronous methods.
  */
 export interface ChainLinker {
   /**
-   * Records for the events, in their order, after the head; before the first of all a genesis.
-   * Checks each event's place and authenticity where it was queued.
+   * Links the events in order after the tail, starting an empty log with a genesis record. Verifies
+   * the position and MAC of each event from the outbox.
    */
   link(
     tail: ChainTail,
     events: readonly (EvidenceEvent | QueuedEvent)[],
   ): readonly ChainedRecord[] | Promise<readonly ChainedRecord[]>;
-  /** The record of a statement of the chain about itself, after the head. */
+  /** Builds one of the audit log's own records, such as a checkpoint. */
   state(
     tail: ChainTail,
     statement: ChainStatement,
   ): readonly ChainedRecord[] | Promise<readonly ChainedRecord[]>;
 }
 
-/** Asks for a statement; plain data that crosses threads, understood by the linker alone. */
+/** A request for `ChainLinker.state`. It crosses threads, and only the linker interprets it. */
 export interface ChainStatement {
   readonly kind: string;
   readonly [field: string]: unknown;
 }
 
 /**
- * `drained`: how many left the outbox, 0 when it is empty. `busy`: another replica is at it; it is
- * asked again each time and never waited for.
+ * `drained`: `events` were moved from the outbox; 0 if it is empty. `busy`: another replica holds
+ * the head lock, which a drain never waits for.
  */
 export type DrainResult =
   | { readonly kind: 'drained'; readonly events: number; readonly head: StoredHead }
   | { readonly kind: 'busy' };
 
-/** Which records are looked for, from a number on that is not among them. */
+/** `from` is an exclusive sequence number. */
 export interface EvidenceSearch {
   readonly filter: EvidenceFilter;
   readonly from: number;
-  /** Towards the beginning, the newest first. */
+  /** Search backward, newest first. */
   readonly isBack: boolean;
   readonly limit: number;
 }
 
-/** What a search found. */
 export interface EvidencePage {
   readonly records: readonly ChainedRecord[];
-  /** Where to go on: all up to there was looked at. Absent: there is nothing more. */
+  /** The `from` of the next search. Absent if the search reached the end. */
   readonly next?: number;
 }
 
-/** One thread's way to the evidence. Rejects with a `StoreError`, or what the linker throws. */
+/** One thread's access to the audit log. Rejects with a `StoreError` or the linker's error. */
 export interface EvidenceStore {
-  /** `direct`: chained in the commit itself, by the one process there is; nothing ever waits. */
+  /** `direct`: each commit appends its own records, so there is no outbox. Single process only. */
   readonly mode: 'direct' | 'deferred';
   /**
-   * Takes at most `limit` events off the outbox, as they came and each writer's in its order, and
-   * appends what the linker makes of them: one transaction, all of it or nothing.
+   * Moves at most `limit` events from the outbox to the audit log in one transaction, in arrival
+   * order and preserving each writer's order.
    */
   drain(limit: number): Promise<DrainResult>;
-  /** Appends a statement, under the head's lock and past the outbox; waits for the lock. */
+  /** Appends one of the audit log's own records, bypassing the outbox. Waits for the head lock. */
   append(statement: ChainStatement): Promise<readonly ChainedRecord[]>;
-  /** Looks in chain and outbox at one moment, or an event that is just being chained is missed. */
+  /** Reads the log and the outbox in one snapshot, so that an event being moved is not missed. */
   find(ref: string): Promise<FoundEvidence | undefined>;
   /**
-   * Records with a greater `seq`, in order; fewer than `limit` at the end, or where they have more
-   * than `PAGE_BYTES_MAX`.
+   * Records after `afterSeq`, in order. Returns fewer than `limit` at the end of the log, or if
+   * they exceed `PAGE_BYTES_MAX`.
    */
   page(afterSeq: number, limit: number): Promise<ChainedRecord[]>;
-  /** As `page`, of records with a smaller `seq`, newest first. */
+  /** Like `page`, but the records before `beforeSeq`, newest first. */
   pageBack(beforeSeq: number, limit: number): Promise<ChainedRecord[]>;
-  /** Takes a second at most, found or not. */
+  /** Returns within about a second, even if it has found nothing yet. */
   search(search: EvidenceSearch): Promise<EvidencePage>;
-  /** Takes the next part of the chain into the index for searches; false: all of it is in there. */
+  /** Adds the next part of the log to the search index. Returns false if nothing was left. */
   indexMore(): Promise<boolean>;
   head(): Promise<StoredHead>;
-  /** How many events wait: `chain_lag_records`. */
+  /** The number of events in the outbox, reported as `chain_lag_records`. */
   pending(): Promise<number>;
 }
 
-/** What a page has of records, but for the last of them: some 20 ms of whoever reads them. */
+/** A page ends with the record that reaches this size. Reading it takes about 20 ms. */
 export const PAGE_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Events chained in one transaction at most. */
+/** The most events appended in one transaction. */
 export const DRAIN_BATCH_MAX = 100;
 
 /**
- * Throws a `RangeError` unless the records follow on the head and on each other, and the last of
- * them are those of the events, one for each.
+ * Throws a `RangeError` unless the records form a chain from the head, and end with one record per
+ * event.
  */
 export function checkFollows(
   head: StoredHead,

@@ -1,7 +1,7 @@
 /** How a unit of work changes a journal; shared by the file and PostgreSQL backends. */
 import type { Append, Cursor, Position, StoredRecord } from './store.js';
 
-/** The last append of each key stays, in the place of the last; appends without a key all stay. */
+/** Keeps only the last append of each key, at its own position, and all appends without a key. */
 export function lastOfEachKey(appends: readonly Append[]): readonly Append[] {
   const last = new Map<string, Append>();
   for (const append of appends) {
@@ -10,12 +10,11 @@ export function lastOfEachKey(appends: readonly Append[]): readonly Append[] {
   return appends.filter((append) => append.key === null || last.get(nameOf(append)) === append);
 }
 
-/** With the length in front, no two pairs of stream and key have one name. */
+/** The length prefix keeps different stream and key pairs from colliding. */
 function nameOf({ stream, key }: Append): string {
   return `${stream.length}/${stream}${key}`;
 }
 
-/** The position moved to the newest of the records. */
 export function advancePosition(position: Position, records: readonly StoredRecord[]): Position {
   if (records.length === 0) return position;
   const cursors: Record<string, Cursor> = { ...position.cursors };

@@ -4,18 +4,18 @@
  */
 import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../runtime/leases/lease.js';
 
-/** Where a step-down is asked for: a KV row with the token of the term that should end. */
+/** The prefix of a KV row that requests a step-down. Its value is the term's fencing token. */
 export const STEP_DOWN_PREFIX = 'lease-step-down/';
 
 interface HeldLease extends Fence {
   readonly expiresAtMs: number;
 }
 
-/** As `LeaseStore` says, but with the store's time given. */
+/** Implements the rules of `LeaseStore`. The caller passes the storage time. */
 export class LeaseTable {
   private readonly rows = new Map<string, HeldLease>();
 
-  /** The answer to one claim; `stepDownToken` is for the caller to find. */
+  /** The caller fills in `stepDownToken`. */
   claim({ lease, holder }: LeaseClaim, ttlMs: number, nowMs: number): ClaimedLease {
     const row = this.rows.get(lease);
     const isLive = row !== undefined && row.expiresAtMs > nowMs;
@@ -31,13 +31,13 @@ export class LeaseTable {
         stepDownToken: null,
       };
     }
-    // The time, so that a token does not come twice although the table is lost with its process.
+    // Based on the time, so that tokens do not repeat after the table is lost in a restart.
     const token = isLive ? row.token : Math.max((row?.token ?? 0) + 1, Math.floor(nowMs));
     this.rows.set(lease, { lease, holder, token, expiresAtMs: nowMs + ttlMs });
     return { lease, granted: true, holder, token, remainingMs: ttlMs, stepDownToken: null };
   }
 
-  /** Whether it was held so. */
+  /** Returns whether the fence matched the row. */
   release(fence: Fence, nowMs: number): boolean {
     const row = this.rows.get(fence.lease);
     if (row === undefined || row.holder !== fence.holder || row.token !== fence.token) return false;
@@ -45,14 +45,14 @@ export class LeaseTable {
     return true;
   }
 
-  /** Whether a write under the fence may be done. */
+  /** Whether a write with this fence is allowed. */
   holds({ lease, holder, token }: Fence, nowMs: number): boolean {
     const row = this.rows.get(lease);
     if (row === undefined || row.expiresAtMs <= nowMs) return false;
     return row.holder === holder && row.token === token;
   }
 
-  /** In the order of their names, expired ones included. */
+  /** Sorted by name, including expired leases. */
   list(nowMs: number): LeaseRow[] {
     return [...this.rows.values()]
       .map(({ lease, holder, token, expiresAtMs }) => {
@@ -61,13 +61,12 @@ export class LeaseTable {
       .sort((a, b) => (a.lease < b.lease ? -1 : 1));
   }
 
-  /** A failover that lost the row. */
+  /** Simulates a failover that lost the row. */
   forget(lease: string): void {
     this.rows.delete(lease);
   }
 }
 
-/** The token in the value of a step-down row; null when there is none. */
 export function stepDownToken(value: string | undefined): number | null {
   return value === undefined ? null : Number(value);
 }

@@ -11,13 +11,13 @@ import type { FileStoreConnection } from './file/protocol.js';
 import type { OutboxSeal } from './postgres/audit/outbox.js';
 import type { Store } from './store.js';
 
-/** Where a thread's store comes from: plain data and ports, so that it can cross threads. */
+/** Plain data and ports, so that it can be passed to a thread. */
 export type StoreSource =
   | { readonly backend: 'file'; readonly connection: FileStoreConnection }
   | {
       readonly backend: 'postgres';
       readonly url: string;
-      /** A way past the pooler for this thread's reader; without it reads go the same way. */
+      /** Bypasses the pooler for catch-up reads. Default: `url`. */
       readonly directUrl?: string;
       readonly pooled: boolean;
       readonly insecureTls: boolean;
@@ -25,26 +25,25 @@ export type StoreSource =
       readonly urlFiles?: Readonly<Record<string, string>>;
       /** This thread's share of the process's connections. */
       readonly connectionsMax: number;
-      /** What the threads of the process know of the server; undefined where there is one. */
+      /** The process's shared `CurrentServer` memory. Without it, the store has its own. */
       readonly currentServer?: SharedArrayBuffer;
     };
 
-/** What a store takes from the thread that it is opened in. */
 export interface StoreEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
 }
 
-/** What a thread's store makes and chains evidence with, where that is not the backend's own. */
+/** What PostgreSQL storage needs to write the audit log. The storage thread has its own linker. */
 export interface StoreEvidence {
   readonly seal: OutboxSeal;
   readonly linker: ChainLinker;
-  /** Called after each commit that enqueued something. */
+  /** Called after each commit that enqueued audit events. */
   readonly onEnqueued: () => void;
 }
 
-/** Does not wait for the store: it connects when it is first asked. */
+/** Does not wait for storage: it connects on first use. */
 export async function openStore(
   source: StoreSource,
   environment: StoreEnvironment,
@@ -64,22 +63,22 @@ export async function openStore(
   }
 }
 
-/** Hints that other replicas have changed something; see `Changes.hints`. */
+/** A listener for other replicas' change notifications: see `Changes.hints`. */
 export interface Hints {
   readonly isListening: boolean;
-  /** Connections that it holds now. */
+  /** The number of open connections. */
   readonly open: number;
   close(): Promise<void>;
 }
 
-/** Whether a store's changes can be hinted at: by a database that is reached directly. */
+/** Notifications need PostgreSQL, and a connection that bypasses any pooler. */
 export function canHint(source: StoreSource): boolean {
   return source.backend === 'postgres' && (source.directUrl !== undefined || !source.pooled);
 }
 
 /**
- * Listens from now on; undefined where `canHint` says no. `onHint` gets the stream, or undefined
- * when any may have changed. Takes one connection beside the store's share.
+ * Starts listening, or returns undefined unless `canHint`. `onHint` receives the stream, or
+ * undefined if any may have changed. Uses one connection in addition to the store's share.
  */
 export async function openHints(
   source: StoreSource,

@@ -3,36 +3,31 @@
  * database, so that a restore to a point before one of them is detected.
  */
 
-/** A checkpoint record that left the process. */
 export interface PublishedCheckpoint {
-  /** The id of its chain: several databases may share a key, and the file beside it. */
+  /** The audit log's ID. Several databases may share a signing key, and thus this file. */
   readonly chain?: string;
   readonly seq: number;
   readonly hash: string;
 }
 
-/**
- * How many are kept of a chain: the newest binds, the older ones say where a chain that was
- * restored still is what was published.
- */
+/** Per audit log. The newest is binding; older ones show how far a restored log still matches. */
 const CHECKPOINTS_KEPT_MAX = 16;
-/** Of all chains, in a file of 100 KB: those go first that nothing was added to for longest. */
+/** Over all audit logs, about 100 KB. Those of the least recently updated log are dropped first. */
 const ALL_KEPT_MAX = 512;
 
-/** Where published checkpoints are kept. */
 export interface PublishedCheckpoints {
   /**
-   * Those of a chain in the order of their numbers, empty where none was. Older files name none.
-   * Throws `StoreError` `damaged`.
+   * Each log's checkpoints are in `seq` order. Entries of older files have no `chain`. Throws
+   * `damaged`.
    */
   read(): Promise<readonly PublishedCheckpoint[]>;
-  /** Durable when it resolves. The chain has every one that it names, or that names no chain. */
+  /** Durable when it resolves. Entries without a `chain` are assigned to this checkpoint's log. */
   add(checkpoint: Required<PublishedCheckpoint>): Promise<void>;
-  /** An operator has accepted that they are lost. */
+  /** Removes checkpoints whose loss an operator has accepted. */
   forget(lost: readonly PublishedCheckpoint[]): Promise<void>;
 }
 
-/** What is kept after one more was published; its chain comes last. */
+/** Adds a checkpoint, moves its log's entries to the end, and applies the limits. */
 export function withPublished(
   kept: readonly PublishedCheckpoint[],
   added: Required<PublishedCheckpoint>,
@@ -44,7 +39,6 @@ export function withPublished(
   return [...others, ...all.slice(-CHECKPOINTS_KEPT_MAX)].slice(-ALL_KEPT_MAX);
 }
 
-/** What is kept after some were accepted as lost. */
 export function withoutLost(
   kept: readonly PublishedCheckpoint[],
   lost: readonly PublishedCheckpoint[],
@@ -53,7 +47,7 @@ export function withoutLost(
   return kept.filter(({ hash }) => !hashes.has(hash));
 }
 
-/** For what has no file: a simulation, a process that publishes nothing. */
+/** For simulations, and processes that publish nothing. */
 export function checkpointsInMemory(
   before: readonly PublishedCheckpoint[] = [],
 ): PublishedCheckpoints {

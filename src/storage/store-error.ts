@@ -1,29 +1,28 @@
 /** The errors of the storage interface. */
 import { CodedError } from '../runtime/failure.js';
 
-/** Every way in which a store may fail; what each means for what was asked, and what helps. */
 export const STORE_CODES = [
-  /** The store cannot be reached or written. Nothing of the call was done. Retry later. */
+  /** Storage is unreachable or not writable. The call had no effect; retry later. */
   'store_unavailable',
-  /** The commit was sent and its answer was lost. The next catch-up tells. */
+  /** The commit was sent and its response was lost. The next catch-up read shows the outcome. */
   'outcome_unknown',
-  /** The position is not of the store's history (a restore, a failover). Replay from zero. */
+  /** The position is not in the storage history, as after a restore or failover. Replay. */
   'history_changed',
-  /** The store refused a statement of the unit. Nothing was written. */
+  /** Storage rejected a statement of the unit of work. Nothing was written. */
   'write_refused',
-  /** The unit's fence is not the lease's any more: its term is over. Nothing was written. */
+  /** The term of the fence has ended. Nothing was written. */
   'fenced',
-  /** A record, format or schema that this binary does not know. Use a newer binary. */
+  /** A record, format or schema that this release does not know. Use a newer release. */
   'incompatible',
-  /** Stored bytes are not what was written. The message has file, line and byte offset. */
+  /** Stored data is corrupt or missing. For files, the message has the line and byte offset. */
   'damaged',
   /** Another process uses the data directory. */
   'directory_held',
 ] as const;
-/** The same codes as a type, so that the HTTP catalogue cannot leave one of them out. */
+/** Lets the compiler check that the HTTP error catalog covers every code. */
 export type StoreCode = (typeof STORE_CODES)[number];
 
-/** What every backend throws and rejects with. Anything else that comes out of a store is a bug. */
+/** The error type of every backend. */
 export class StoreError extends CodedError {
   constructor(
     override readonly code: StoreCode,

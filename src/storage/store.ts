@@ -6,53 +6,50 @@
 import type { Fence, LeaseRow } from '../runtime/leases/lease.js';
 import type { EvidenceEvent, EvidenceStore } from './evidence-store.js';
 
-/** How far a view has applied one stream. */
+/** A view's progress in one stream. */
 export interface Cursor {
-  /** Id of the newest record applied; 0 before the first. Ids grow within a stream, with gaps. */
+  /** The ID of the last record applied; 0 before the first. IDs increase, and may have gaps. */
   readonly id: number;
-  /** The random batch mark of that record; '' at 0. A store that has another was restored. */
+  /** That record's random batch ID; '' at 0. A different one in storage reveals a restore. */
   readonly batch: string;
 }
 
-/**
- * What a view has applied, and of which history. `replay` makes it; `catchUp` and `commit` move it.
- */
+/** A view's progress in all its streams. `replay` creates it; `catchUp` and `commit` advance it. */
 export interface Position {
-  /** 16 lower-case hex digits: the identity of the history. */
+  /** Identifies the storage history, in 16 lowercase hex digits. */
   readonly epoch: string;
-  /** When the database server started, as it says it itself; '' where it means nothing. */
+  /** The database server's start time; '' if unknown, and with the file backend. */
   readonly serverStart: string;
   readonly cursors: Readonly<Record<string, Cursor>>;
 }
 
-/** One record of a stream, as every replica sees it. */
 export interface StoredRecord {
   readonly stream: string;
   readonly id: number;
   readonly batch: string;
-  /** Records of one stream with the same key replace each other; null: every record is kept. */
+  /** A record replaces earlier ones with the same key in its stream. With null, all are kept. */
   readonly key: string | null;
   /** An envelope (`envelope.ts`). */
   readonly body: string;
 }
 
-/** What others and the caller committed after a position, and how far that leads. */
+/** The records committed after a position, and the new position. */
 export interface CatchUp {
   readonly position: Position;
-  /** Each stream's records after its cursor, in id order; streams are not ordered to each other. */
+  /** In ID order within each stream. There is no order between streams. */
   readonly records: readonly StoredRecord[];
-  /** The store's clock when it read, in ms since the Unix epoch. */
+  /** The storage clock at the read, in milliseconds since the Unix epoch. */
   readonly storeTimeMs: number;
-  /** The page bound was reached: catch up again from the new position before using the view. */
+  /** The page was full: catch up again from the new position before using the view. */
   readonly more: boolean;
   /**
-   * The bodies of the requested documents by `documentName`, undefined where there is none. Only
-   * from a backend that saves a round trip this way.
+   * The bodies of the requested documents by `documentName`; undefined for a missing one. Set only
+   * by a backend that saves a round trip this way.
    */
   readonly documents?: ReadonlyMap<string, string | undefined>;
 }
 
-/** A record to append. The store gives it its id and batch, in the order of the appends. */
+/** Storage assigns IDs in the order of the appends. */
 export interface Append {
   readonly stream: string;
   readonly key: string | null;
@@ -65,20 +62,19 @@ export interface Append {
   readonly isShortLived?: boolean;
 }
 
-/** A value with an expiry, judged on the store's clock; an expired one is never seen again. */
+/** An entry is invisible once it has expired by the storage clock. */
 export interface KvEntry {
   readonly value: string;
-  /** ms since the Unix epoch on the store's clock; null: for ever. */
+  /** Milliseconds since the Unix epoch on the storage clock; null if it never expires. */
   readonly expiresAtMs: number | null;
 }
 
-/** One change of a KV row, made when the unit commits. */
 export type KvChange =
   | ({ readonly op: 'put'; readonly key: string } & KvEntry)
-  /** Inserts, or replaces an expired row. A live row makes the whole unit start over. */
+  /** Inserts, or replaces an expired row. A live row makes the unit of work start over. */
   | ({ readonly op: 'add'; readonly key: string } & KvEntry)
   | { readonly op: 'delete'; readonly key: string }
-  /** Sets the value to the greater of the stored number and `to`; never backwards. */
+  /** Sets the value to the greater of the stored number and `to`. */
   | {
       readonly op: 'raise';
       readonly key: string;
@@ -86,30 +82,30 @@ export type KvChange =
       readonly expiresAtMs: number | null;
     };
 
-/** Names a document: ids are unique within a kind. */
+/** IDs are unique within a kind. */
 export interface DocumentKey {
   readonly kind: string;
   readonly id: string;
 }
 
-/** Names one of `UnitOfWork.rows`. */
+/** An entry of `UnitOfWork.rows`. */
 export interface RowKey extends DocumentKey {
   /**
-   * Hardly ever there yet, as with the id of a call. While it is not, a backend may leave it
-   * unlocked: a unit that writes it after another has is then decided again, under all locks.
+   * The row almost never exists yet, as with a key derived from a request ID. A backend may then
+   * skip its lock. If a concurrent insert conflicts, the unit of work is decided again under all
+   * locks.
    */
   readonly isNew?: boolean;
 }
 
-/** A document is what is looked up one by one and never replayed; each put replaces it whole. */
+/** Documents are looked up by key and never replayed. A put replaces the whole body. */
 export interface StoredDocument extends DocumentKey {
-  /** 1 for a new document, one more with each put. */
+  /** 1 for a new document, incremented by each put. */
   readonly version: number;
   readonly body: string;
   readonly expiresAtMs: number | null;
 }
 
-/** One change of a document, made when the unit commits. */
 export type DocumentChange =
   | (DocumentKey & {
       readonly op: 'put';
@@ -119,7 +115,7 @@ export type DocumentChange =
   | (DocumentKey & { readonly op: 'delete' });
 
 /**
- * Adds `delta` to a counter (0 when absent or expired). `expiresAtMs` is set when it is created.
+ * Adds `delta` to a counter, which is 0 if absent or expired. The expiry applies only to a new one.
  */
 export interface CounterChange {
   readonly key: string;
@@ -128,8 +124,8 @@ export interface CounterChange {
 }
 
 /**
- * Adds `delta` to a counter outside a unit of work. One that is absent or has expired starts at 0
- * and gets a life of `ttlMs` (null: for ever); one that lives keeps the end that it has.
+ * Adds `delta` to a counter outside a unit of work. An absent or expired counter starts at 0 and
+ * expires after `ttlMs` (null: never). A live one keeps its expiry.
  */
 export interface Count {
   readonly key: string;
@@ -137,13 +133,13 @@ export interface Count {
   readonly ttlMs: number | null;
 }
 
-/** What a counter came to, and until when it counts (ms since the Unix epoch; null: for ever). */
+/** A counter's new value, and its expiry as in `KvEntry`. */
 export interface Counted {
   readonly value: number;
   readonly expiresAtMs: number | null;
 }
 
-/** What one replica has open for one gateway, and the least that it acknowledged there. */
+/** A gateway's connections to one replica, and the lowest version acknowledged on them. */
 export interface GatewayAck {
   readonly gateway: string;
   /** At least 1. */
@@ -151,42 +147,41 @@ export interface GatewayAck {
   readonly ackVersion: number;
 }
 
-/** A replica's row, until it expires or the replica writes another. */
 export interface GatewayAckRow extends GatewayAck {
   readonly replicaStart: string;
-  /** ms since the Unix epoch on the store's clock. */
+  /** Milliseconds since the Unix epoch, on the storage clock. */
   readonly expiresAtMs: number;
 }
 
-/** One unit of work: what to lock and what to read under the lock. */
+/** The locks and reads of one transaction. Locks are held until it ends. */
 export interface UnitOfWork {
-  /** Streams that will be appended to, locked until the end; any order, the store sorts them. */
+  /** The streams to lock for appending, in any order. */
   readonly streams: readonly string[];
-  /** What the caller has applied of every stream it follows, those of `streams` included. */
+  /** The caller's position in every stream that it follows, including `streams`. */
   readonly position: Position;
-  /** KV keys to read; the rows that exist stay locked until the end. */
+  /** KV keys to read. The rows that exist are locked. */
   readonly kv?: readonly string[];
   readonly documents?: readonly DocumentKey[];
   /**
-   * Documents that many units change: locked until the end although there may be none yet, so that
-   * no change is lost (but see `RowKey.isNew`). Read into `Locked.documents`.
+   * Documents to lock even if they do not exist yet, so that concurrent changes are not lost (but
+   * see `RowKey.isNew`). They are read into `Locked.documents`.
    */
   readonly rows?: readonly RowKey[];
   /**
-   * Only under this term. It is looked for under the locks, and held until the end: whoever takes
-   * the lease over waits for the unit, or the unit fails with `fenced`.
+   * Commit only during this term, or fail with `fenced`. It is checked under the locks, and a
+   * takeover of the lease cannot overlap the commit.
    */
   readonly fence?: Fence;
   /**
-   * The unit usually writes nothing but audit events. If it also locks and reads nothing, a backend
-   * may call `decide` on the position as it is, and again if that turns out to be outdated.
+   * The unit of work usually writes only audit events. If it also locks and reads nothing, a
+   * backend may call `decide` on the given position, and again if that turns out to be outdated.
    */
   readonly isOptimistic?: boolean;
 }
 
-/** What the lock let through: all that `decide` may know. */
+/** The data read under the locks: all that `decide` may use. */
 export interface Locked {
-  /** Records that others committed after the position, to be applied before deciding. */
+  /** Records committed by others after the position. Apply them before deciding. */
   readonly records: readonly StoredRecord[];
   readonly position: Position;
   /** Only live entries are present. */
@@ -197,57 +192,57 @@ export interface Locked {
   /** The envelope format that new records must be written in. */
   readonly writeFormat: number;
   /**
-   * Which part of its capacity for documents and counters is in use, if the backend has a limit.
-   * The store rejects no write itself: actors that create many rows stop at 1.
+   * The used fraction of the capacity for documents and counters, if the backend has a limit.
+   * Storage rejects no write itself: actors that create many rows stop at 1.
    */
   readonly fill?: number;
 }
 
-/** What `decide` wants written. All of it or nothing; nothing at all is a valid decision. */
+/** Written atomically. May be empty. */
 export interface Changes {
   readonly appends?: readonly Append[];
   readonly kv?: readonly KvChange[];
   readonly documents?: readonly DocumentChange[];
   readonly counters?: readonly CounterChange[];
-  /** Evidence of what is decided here: durable with it, never without it. In this order. */
+  /** Audit events, in order. They are durable if and only if the other changes are. */
   readonly evidence?: readonly EvidenceEvent[];
   /**
-   * Streams whose change other replicas should hear of at once rather than at their next poll, as a
-   * hint that may be lost. For rare streams only: never for each decision.
+   * Streams to notify other replicas about, so that they need not wait for their next poll. A
+   * notification may be lost. Use it only for rare changes.
    */
   readonly hints?: readonly string[];
 }
 
-/** What electors hear at once, as other replicas hear of a stream: see `Changes.hints`. */
+/** The entry of `Changes.hints` that notifies electors. */
 export const LEASES_HINT = 'leases';
 
-/** A unit that was committed: synced to disk, or acknowledged by the database. */
+/** A durable unit of work: synced to disk, or acknowledged by the database. */
 export interface Committed {
-  /** The unit's own appends with their ids. Of several with one key only the last remains. */
+  /** Its own appends, with their IDs. Of several with one key, only the last remains. */
   readonly records: readonly StoredRecord[];
-  /** The position after the foreign and the own records. */
+  /** The position after `Locked.records` and its own records. */
   readonly position: Position;
   readonly storeTimeMs: number;
 }
 
-/** KV outside a unit of work; each call is one atomic statement on the store's clock. */
+/** KV calls outside a unit of work. Each is atomic, and uses the storage clock. */
 export interface KeyValue {
   get(keys: readonly string[]): Promise<Map<string, KvEntry>>;
   put(key: string, value: string, ttlMs: number | null): Promise<void>;
-  /** True when no live row was there and it was added. */
+  /** Adds the row unless a live one exists. Returns whether it did. */
   add(key: string, value: string, ttlMs: number | null): Promise<boolean>;
-  /** Deletes and returns a live value; of concurrent takers exactly one gets it. */
+  /** Deletes and returns a live value. Of concurrent callers, exactly one gets it. */
   take(key: string): Promise<string | undefined>;
   delete(key: string): Promise<void>;
-  /** Takes a free or expired lock, or renews one's own. `owner` is a random token. */
+  /** Takes a free or expired lock, or renews the owner's. `owner` is a random string. */
   tryLock(key: string, owner: string, ttlMs: number): Promise<boolean>;
-  /** Deletes the owner's own row only; true when it did. */
+  /** Releases the lock only if `owner` holds it. Returns whether it did. */
   unlock(key: string, owner: string): Promise<boolean>;
-  /** The number stored afterwards. */
+  /** Sets the value to the greater of the stored number and `to`, and returns it. */
   raise(key: string, to: number, ttlMs: number | null): Promise<number>;
 }
 
-/** A number in memory that all threads share; while it is `value`, the view is current. */
+/** A counter in shared memory. While it equals `value`, the view is current. */
 export interface SharedRevision {
   /** One element, read with `Atomics.load`. */
   readonly word: Int32Array;
@@ -255,67 +250,65 @@ export interface SharedRevision {
 }
 
 /**
- * One thread's way to the store. Whatever it throws or rejects with is a `StoreError`, but for what
- * `decide` throws. All times are on the store's clock, which replicas share.
+ * One thread's access to storage. It throws or rejects with a `StoreError`, or with the error of a
+ * callback. All times are on the storage clock, which replicas share.
  */
 export interface Store {
   readonly backend: 'file' | 'postgres' | 'model';
-  /** Whether other processes may write to it too, of which this one hears only when it asks. */
+  /** Whether other processes may also write, which this one learns only by reading. */
   readonly isShared: boolean;
   /**
-   * Hands over every live record of the streams, in pages, in id order within a stream, and
-   * returns the position after them. A record may come although a later one replaces it. Throws
-   * `StoreError`.
+   * Passes every live record of the streams to `onRecords`, in pages and in ID order within a
+   * stream, and returns the position after them. Records that a later one replaces may be included.
    */
   replay(
     streams: readonly string[],
     onRecords: (records: readonly StoredRecord[]) => void,
   ): Promise<Position>;
-  /** Of a view that follows nothing: what a unit of work begins with that is of no stream. */
+  /** A position without cursors, for a unit of work that follows no stream. */
   position(): Promise<Position>;
   /**
-   * What was committed after the position, read after the call on the primary. Synchronous when
-   * the backend can know without asking. Throws (or rejects with) `StoreError`:
-   * `store_unavailable`, or `history_changed` when the position is not of this store's history.
+   * The records committed after the position, read on the primary after this call began. Returns
+   * synchronously if the backend needs no I/O. Fails with `store_unavailable`, or `history_changed`
+   * if the position is not in the storage history.
    */
   catchUp(position: Position, documents?: readonly DocumentKey[]): CatchUp | Promise<CatchUp>;
   /**
-   * By which any thread of the process sees that nothing was committed after the position; none
-   * where only the store can tell, or something was.
+   * Lets any thread check that nothing was committed after the position. Undefined if something
+   * already was. Absent if the backend cannot know without a query.
    */
   revisionOf?(position: Position): SharedRevision | undefined;
   /**
-   * Locks, reads, calls `decide` once with what it read (again from the start if an `add` or a
-   * new row met another, at most `COMMIT_ATTEMPTS_MAX` times), writes and commits. What `decide`
-   * throws is rethrown after a rollback.
-   * Throws `StoreError`: `store_unavailable` (nothing was written),
-   * `outcome_unknown` (the commit was sent, its answer lost), `history_changed`, `write_refused`
-   * (the store refused a statement: nothing was written, and trying a part may succeed), `fenced`.
+   * Locks, reads, calls `decide`, writes and commits. After a conflict on an `add` or a new row, it
+   * starts over, for at most `COMMIT_ATTEMPTS_MAX` attempts. An error from `decide` is rethrown
+   * after a rollback.
+   *
+   * Fails with `outcome_unknown` if the commit's response was lost. With `store_unavailable`,
+   * `history_changed`, `fenced` or `write_refused`, nothing was written; after `write_refused`, a
+   * part of the changes may succeed.
    */
-  commit(unit: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed>;
+  commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed>;
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
-  /** Every lease there ever was, in the order of their names. */
+  /** All leases, including expired ones, sorted by name. */
   leases(): Promise<LeaseRow[]>;
   documents(keys: readonly DocumentKey[]): Promise<StoredDocument[]>;
-  /** Live documents of a kind with an id after `afterId` ('' for the first), in id order. */
+  /** Live documents of a kind after `afterId` ('' for the first page), in ID order. */
   listDocuments(kind: string, afterId: string, limit: number): Promise<StoredDocument[]>;
   counters(keys: readonly string[]): Promise<Map<string, number>>;
   /**
-   * All of the counts in one statement, or one line of the log; returns what each counter then was,
-   * by key. Whether a counter has expired is judged once for each, on the store's clock and under
-   * its lock, so that of counts that meet at its end none is lost. Two of one key are added up, and
-   * the first says how long a new counter lives. Rows are locked in the order of their keys, so
-   * that two calls never wait for each other. Throws `StoreError`: `store_unavailable`,
-   * `outcome_unknown` or `write_refused`, for all of the counts.
+   * Applies all counts atomically, and returns each counter's new value by key. Expiry is checked
+   * once per counter, under its lock, so no count is lost when it expires. Counts with the same key
+   * are summed, and the first sets the TTL. Rows are locked in key order, to prevent deadlocks.
+   * Fails as a whole with `store_unavailable`, `outcome_unknown` or `write_refused`.
    */
   count(counts: readonly Count[]): Promise<Map<string, Counted>>;
-  /** When each was last seen, ms since the Unix epoch; never moved backwards. One statement. */
+  /** Times are in milliseconds since the Unix epoch, and never move backward. */
   recordLastSeen(seenAtMs: ReadonlyMap<string, number>): Promise<void>;
   sightings(ids: readonly string[]): Promise<Map<string, number>>;
   /**
-   * Replaces what that replica wrote before, in one statement: whichever gateway is not among the
-   * acks is not connected there. Lost when a backend of one process stops, as its gateways are.
+   * Atomically replaces that replica's rows, so a gateway that is not in `acks` is not connected to
+   * it. A single-process backend keeps them in memory, since its connections end with it.
    */
   recordGatewayAcks(
     replicaStart: string,
@@ -324,22 +317,22 @@ export interface Store {
   ): Promise<void>;
   /** Every live row, ordered by replica and gateway. */
   gatewayAcks(): Promise<GatewayAckRow[]>;
-  /** Deletes at most `limit` expired rows of each table; returns how many. */
+  /** Deletes at most `limit` expired rows from each table, and returns the total. */
   sweep(limit: number): Promise<number>;
   /**
-   * After `history_changed`: replaces the epoch if it still is `seenEpoch` and the history did
-   * change, or if it is one that was replaced before and came back; returns the epoch in force.
+   * Call after `history_changed`. Replaces the epoch if it is still `seenEpoch` and the history did
+   * change, or if a restore brought back one that was replaced before. Returns the current epoch.
    */
   replaceEpoch(seenEpoch: string): Promise<string>;
-  /** Numbers for `/metrics` and the status page, by name: `dbErrors`, `dbOpenConnections` … */
+  /** Figures for `/metrics` and the status page, such as `dbErrors` and `dbOpenConnections`. */
   facts(): Readonly<Record<string, number>>;
-  /** Idempotent. Everything pending rejects with `store_unavailable`. */
+  /** Idempotent. Pending calls reject with `store_unavailable`. */
   close(): Promise<void>;
 }
 
-/** A unit whose `add` keeps meeting live rows starts over this often, then is `write_refused`. */
+/** After this many attempts, an `add` that keeps finding a live row fails with `write_refused`. */
 export const COMMIT_ATTEMPTS_MAX = 4;
-/** Records a catch-up returns at most: about 5 MB of bodies, tens of milliseconds of work. */
+/** The most records in one catch-up read: about 5 MB, and tens of milliseconds of work. */
 export const CATCH_UP_PAGE_MAX = 10_000;
 
 /** The key of a document as one string, for maps. */
@@ -352,7 +345,7 @@ export function newRow({ kind, id }: DocumentKey): RowKey {
   return { kind, id, isNew: true };
 }
 
-/** Each document once; of those that are named twice, one that is not said to be new. */
+/** Removes duplicates. A row stays `isNew` only if all of its entries are. */
 export function distinctRows(keys: readonly RowKey[]): RowKey[] {
   const byKind = new Map<string, Map<string, RowKey>>();
   for (const key of keys) {

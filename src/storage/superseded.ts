@@ -4,13 +4,13 @@
  */
 import type { StoredRecord } from './store.js';
 
-/** Judges the records of one stream, which it is told in the order of their ids. */
+/** Finds the obsolete records of one stream. `note` receives all its records in ID order. */
 export interface SupersededRecords {
   readonly stream: string;
   note(record: StoredRecord, storeTimeMs: number): void;
   /**
-   * Ids of records without a key, after the last one was told. A view is right without the first
-   * part, and without both, but not without the second alone.
+   * The IDs of obsolete keyless records; call it after the last `note`. Remove `first` before
+   * `second`: a view is correct without `first`, or without both, but not without `second` alone.
    */
   ids(): { readonly first: readonly number[]; readonly second: readonly number[] };
 }

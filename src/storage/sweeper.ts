@@ -6,17 +6,16 @@ import type { Random } from '../runtime/random.js';
 import type { Clock, Timer } from '../runtime/time/clock.js';
 import type { Store } from './store.js';
 
-/** Rows of a kind in one batch: a few milliseconds of the store's time. */
+/** Rows per table in one batch: a few milliseconds of storage time. */
 const SWEEP_BATCH_MAX = 1_000;
-/** The pause between sweeps; expired rows are never seen, they only take space. */
+/** Expired rows are invisible and only take space, so sweeps can be infrequent. */
 const SWEEP_PERIOD_MS = 30_000;
-/** The pause after a full batch: the store's other work goes first. */
+/** The pause after a full batch, which lets other work run. */
 const SWEEP_AGAIN_MS = 200;
 
 /**
- * Sweeps until it is stopped. A sweep that fails is logged and tried again a period later: what has
- * expired is never seen, and only takes up room. `stop` is idempotent; a sweep that runs then ends
- * by itself.
+ * A failed sweep is logged, and retried after `SWEEP_PERIOD_MS`. `stop` is idempotent, and does not
+ * wait for a running sweep.
  */
 export function sweepRegularly(
   store: Store,
@@ -37,7 +36,7 @@ export function sweepRegularly(
       next(SWEEP_PERIOD_MS);
     }
   };
-  // Spread over the period, so that replicas that start together do not sweep together.
+  // A random first delay keeps replicas that start together from sweeping together.
   next(random.fraction() * SWEEP_PERIOD_MS);
   return {
     stop: () => {

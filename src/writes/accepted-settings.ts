@@ -1,30 +1,29 @@
 /**
- * One thread's copy of the stream settings from the accepted policy directory. The decision thread
+ * One thread's copy of the actors' settings from the accepted policy directory. The decision thread
  * shares them when a policy becomes active; the supervisor sends them to every thread, including
  * after a restart.
  */
 import type { SettingsByFile, SettingsFile } from '../policy/files/settings-file.js';
 
-/** What is shared: all settings of one accepted directory. */
 export interface SharedSettings {
   readonly digest: string;
   readonly files: SettingsByFile;
 }
 
-/** Read anew for each use: they may have changed since the last one. */
+/** Settings can change at any time, so read them for each use. */
 export class AcceptedSettings {
   private shared: SharedSettings | undefined;
   private readonly listeners: Array<() => void> = [];
 
-  /** `isExpected`: there is a policy directory, of which this thread will be told. */
+  /** `isExpected`: the server has a policy directory, so settings will arrive. */
   constructor(private readonly isExpected = false) {}
 
-  /** Whether nobody can know yet what holds: `of` would answer as without a directory. */
+  /** True until the expected settings arrive. Until then, `of` returns the defaults. */
   get isAwaited(): boolean {
     return this.isExpected && this.shared === undefined;
   }
 
-  /** Of the directory; undefined while none was accepted. */
+  /** The policy directory's digest; undefined until one is accepted. */
   get digest(): string | undefined {
     return this.shared?.digest;
   }
@@ -38,7 +37,7 @@ export class AcceptedSettings {
     for (const listener of this.listeners) listener();
   }
 
-  /** For whatever caches a result that depends on the settings. */
+  /** For invalidating caches that depend on the settings. */
   onChange(listener: () => void): void {
     this.listeners.push(listener);
   }

@@ -13,43 +13,40 @@ import type { Clock } from '../runtime/time/clock.js';
 import { newRef } from '../storage/chain-linker.js';
 import type { EvidenceEvent } from '../storage/evidence-store.js';
 
-/** What a recorder refuses an event with. */
 export type EvidenceCode = 'evidence_too_large' | 'evidence_invalid';
 
-/** Who did what, at which time of the store's clock. */
+/** An action to record. */
 export interface Attribution {
   /** Such as `device.revoked`. */
   readonly kind: string;
   readonly by: Party;
-  /** ms since the Unix epoch on the store's clock. */
+  /** Milliseconds since the Unix epoch, on the storage clock. */
   readonly atMs: number;
   readonly data: JsonObject;
 }
 
-/** Makes the events of one thread's actors. */
+/** One per thread. */
 export interface EvidenceRecorder {
   /**
-   * A masked, bounded and encoded event under a fresh ref. Throws `CodedError` `evidence_too_large`
-   * or `evidence_invalid`.
+   * Masks and encodes an event under a new ref. Throws `evidence_too_large` or `evidence_invalid`.
    */
   event(act: Attribution): EvidenceEvent;
   /**
-   * A text as it may stand outside of evidence, in records and rows: without what the profile masks
-   * in a field of that name.
+   * Masks text as it would be masked in an event field of that name, for storing outside the audit
+   * log.
    */
   mask(field: string, text: string): string;
   /** Masks an object as if it were the data of an event. */
   maskData(data: Readonly<Record<string, unknown>>): JsonObject;
   /**
-   * HMAC-SHA256 behind the id of its key, by which something is recognised again on any replica
-   * without being kept. `label` keeps purposes apart.
+   * Returns `<key ID>.<HMAC-SHA256>`, by which any replica can recognize a value without storing
+   * it. `label` separates purposes.
    */
   hmac(label: string, text: string): string;
-  /** Whether that is the HMAC of the text by any held key, in constant time. */
+  /** Verifies a result of `hmac` with any key in the keyring, in constant time. */
   isHmac(label: string, text: string, hmac: string): boolean;
 }
 
-/** The recorder of a process that holds these keys. */
 export function evidenceRecorder(options: {
   readonly keyring: Keyring;
   readonly masking: Masking;
@@ -57,13 +54,13 @@ export function evidenceRecorder(options: {
   readonly random: Random;
 }): EvidenceRecorder {
   const { keyring, masking, clock, random } = options;
-  // All events of a batch have one time.
+  // All events of a batch have the same time, so it is formatted once.
   let time = { atMs: Number.NaN, text: '' };
   const timeOf = (atMs: number): string => {
     if (atMs !== time.atMs) time = { atMs, text: new Date(atMs).toISOString() };
     return time.text;
   };
-  // Deriving a secret costs five times as much as using it; there is one for each key and label.
+  // Deriving a secret costs more than using it, so it is cached per key and label.
   const secrets = new Map<string, Uint8Array>();
   const hmacBy = (key: SigningKey, label: string, text: string): string => {
     const name = `${key.id}/${label}`;

@@ -18,7 +18,6 @@ export function withAuditRef(
     : answer;
 }
 
-/** Whether `withAuditRef` wrapped this result. */
 export function isAudited(result: unknown): result is AuditedAnswer {
   return typeof result === 'object' && result !== null && 'auditRef' in result;
 }

@@ -6,32 +6,32 @@ import type { AuditEvent } from './audit-event-kinds.js';
 import type { EvidenceRecorder } from './audit-recorder.js';
 
 /**
- * One batch's events, in lane order. To be asked before a decision changes anything: what cannot be
- * recorded is not done, and fails alone.
+ * Events are in queue order. Record a write's event before changing anything else, so that a write
+ * whose event is invalid fails alone and has no effect.
  */
 export class BatchEvidence {
   readonly events: EvidenceEvent[] = [];
 
-  /** `nowMs` is the store's clock under the lock. */
+  /** `nowMs` is the storage clock under the lock. */
   constructor(
     private readonly recorder: EvidenceRecorder,
     private readonly nowMs: number,
   ) {}
 
-  /** The act's ref. Throws what `EvidenceRecorder.event` throws. */
+  /** Returns the event's ref. Throws as `EvidenceRecorder.event` does. */
   record(auditEvent: AuditEvent): string {
     const event = this.eventOf(auditEvent);
     this.events.push(event);
     return event.ref;
   }
 
-  /** All of them or none. */
-  recordAll(auditor: readonly AuditEvent[]): void {
-    const events = auditor.map((auditEvent) => this.eventOf(auditEvent));
+  /** Records all events, or none if one is invalid. */
+  recordAll(auditEvents: readonly AuditEvent[]): void {
+    const events = auditEvents.map((auditEvent) => this.eventOf(auditEvent));
     for (const event of events) this.events.push(event);
   }
 
-  /** A free text as records and rows may hold it; ids and users are compared, and stay. */
+  /** Masks free text for storage. Not for IDs or user names, which must stay comparable. */
   mask(field: string, text: string): string {
     return this.recorder.mask(field, text);
   }

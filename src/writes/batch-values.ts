@@ -8,15 +8,14 @@ import {
   storedAnswer,
 } from './idempotency.js';
 
-/** One batch's rows; what it does with idempotent calls is here, the same for every actor. */
+/** Also stores and replays the responses of idempotent calls. */
 export class BatchValues {
-  /** In the order in which they were made. */
   readonly changes: KvChange[] = [];
   private readonly entries = new Map<string, KvEntry | undefined>();
 
   constructor(private readonly locked: Pick<Locked, 'kv' | 'storeTimeMs'>) {}
 
-  /** A live row as it is now within this batch; undefined when absent, expired or deleted. */
+  /** Includes this batch's changes. Undefined if the row is absent, expired or deleted. */
   get(key: string): KvEntry | undefined {
     return this.entries.has(key) ? this.entries.get(key) : this.locked.kv.get(key);
   }
@@ -34,19 +33,19 @@ export class BatchValues {
     }
   }
 
-  /** What the same call was answered before; undefined for a new one. Throws as `storedAnswer`. */
+  /** The stored response of a repeated call, if any. Throws as `storedAnswer` does. */
   answered<Answer>(idempotency: Idempotency | undefined): Answer | undefined {
     if (!idempotency) return undefined;
     return storedAnswer<Answer>(idempotency, this.get(idempotencyKvKey(idempotency)));
   }
 
-  /** So that the same call again is answered the same; nothing without an `Idempotency-Key`. */
+  /** Stores the response for a repeat of the call. Does nothing without an `Idempotency-Key`. */
   remember(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
     if (!idempotency) return;
     const key = idempotencyKvKey(idempotency);
     const row = { bodyHmac: idempotency.bodyHmac, answer, ...(ref === undefined ? {} : { ref }) };
     const change = idempotencyChange(key, row, this.locked.storeTimeMs);
-    // A row that is not there cannot be locked: of two calls at once one starts over and finds it.
+    // A missing row cannot be locked. With `add`, one of two concurrent calls retries and finds it.
     this.change(this.get(key) === undefined ? { ...change, op: 'add' } : change);
   }
 

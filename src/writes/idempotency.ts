@@ -10,11 +10,11 @@ import { refusal, refused } from '../runtime/problem.js';
 import type { KvChange, KvEntry } from '../storage/store.js';
 import { idempotencyProblems } from './idempotency-problems.js';
 
-/** An `Idempotency-Key` as the front thread passes it on. */
+/** An `Idempotency-Key`, as an HTTP thread passes it to an actor. */
 export interface Idempotency {
   /**
-   * Who asks: `admin:<name>`, `user:<name>`, `enrollment:<token digest>` or `device:<id in the
-   * path>`, since a device's key must outlive the credential it was sent with.
+   * The caller: `admin:<name>`, `user:<name>`, `enrollment:<token digest>` or `device:<ID in the
+   * path>`. A device's key uses its ID because it must outlive the credential it was sent with.
    */
   readonly principal: string;
   /** Method, path and the client's key, joined by a space. */
@@ -23,41 +23,39 @@ export interface Idempotency {
   readonly bodyHmac: string;
 }
 
-/** What every write of an administrator has. */
+/** The common fields of an administrative write. */
 export interface ByAdmin {
-  /** The admin token or the person, as evidence names them. Records and answers have its `id`. */
+  /** The admin token or user, as named in the audit log. Records and responses use its `id`. */
   readonly by: Party;
   readonly idempotency?: Idempotency;
 }
 
-/** How long a key is remembered. */
 export const IDEMPOTENCY_TTL_MS = 24 * 3600 * 1000;
 
-/** What a row holds. `superseded`: what the call made was used or replaced since. */
+/** `superseded` is set once the call's result has been used or replaced. */
 export interface IdempotencyRow<Answer> {
   readonly bodyHmac: string;
-  /** The answer without its secrets; secrets are stored only as digests. */
+  /** The response without its secrets, which are stored only as digests. */
   readonly answer?: Answer;
   /** The call's audit event. */
   readonly ref?: string;
   readonly superseded?: true;
 }
 
-/** The KV key of the row: principal and call are hashed, so that no length or character matters. */
+/** Hashes the principal and the call, so that their length and characters do not matter. */
 export function idempotencyKvKey(idempotency: Idempotency): string {
   const { principal, call } = idempotency;
   return `idempotency/${hash('sha256', JSON.stringify([principal, call]), 'base64url')}`;
 }
 
-/** The KV rows that deciding a batch reads for its idempotent calls. */
 export function idempotencyKvKeys(batch: readonly WriteAsk[]): string[] {
   const calls = batch.map(idempotencyIn).filter((call) => call !== undefined);
   return [...new Set(calls.map(idempotencyKvKey))];
 }
 
 /**
- * For an ask that ran out of time: someone whose own first call is still being written is told so,
- * rather than to try again.
+ * The error for a call that timed out in the queue while an earlier call with the same key was
+ * still being committed. Undefined for any other call.
  */
 export function stillInProgress(ask: WriteAsk, running: readonly WriteAsk[]): Failure | undefined {
   const own = idempotencyIn(ask);
@@ -73,8 +71,8 @@ function idempotencyIn(ask: WriteAsk): Idempotency | undefined {
 }
 
 /**
- * The stored answer for a call made before, `undefined` for a new one. Throws
- * `idempotency_mismatch` for another body and `replay_superseded` when the answer would be a lie.
+ * The stored response, or undefined for a new call. Throws `idempotency_mismatch` if the body
+ * differs, and `replay_superseded` if the response is no longer valid.
  */
 export function storedAnswer<Answer>(
   idempotency: Idempotency,
@@ -89,14 +87,14 @@ export function storedAnswer<Answer>(
   return row.answer;
 }
 
-/** What the call made cannot be handed out again: it was used, replaced or has expired. */
+/** The error for a repeated call whose result was used, was replaced or has expired. */
 export function superseded(): CodedError {
   return refused(idempotencyProblems.replay_superseded);
 }
 
 /**
- * Remembers a call under its KV key; `nowMs` is the store's clock under the lock. A `put`, so that
- * a later change can mark the row as superseded.
+ * `nowMs` is the storage clock under the lock. The change is a `put`, so that it can also overwrite
+ * a row to mark it as superseded.
  */
 export function idempotencyChange(
   key: string,

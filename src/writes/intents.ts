@@ -14,54 +14,49 @@ import { CodedError } from '../runtime/failure.js';
 import { type ActiveTerm, FENCED } from '../runtime/leases/thread-terms.js';
 import { type DocumentKey, documentName, type Store } from '../storage/store.js';
 
-/** The kind of the documents; their ids are the effects' keys. */
+/** The document kind of intents. A document's ID is the effect's key. */
 export const INTENT_KIND = 'intent';
-/** How long it is known that an effect was done: longer than anybody asks for it again. */
+/** How long a completed intent is kept: longer than any caller retries. */
 const DONE_KEPT_MS = 7 * 86_400_000;
 
-/** An effect that is to be done once. */
 export interface Intent {
-  /** The same for every attempt, by whatever leader. */
+  /** The same for every attempt, by any leader. */
   readonly key: string;
-  /** Of the effect. */
+  /** The effect's kind in the `EffectRegistry`. */
   readonly kind: string;
   readonly payload: string;
   /** Runs even if its intent cannot be stored: a duplicate is better than a missed rollback. */
   readonly isUrgent?: boolean;
 }
 
-/** What is kept of an intent. */
 export interface IntentRecord {
   readonly kind: string;
   readonly status: 'begun' | 'done';
-  /** Of the term that wrote this. */
+  /** The fencing token of the term that wrote the record. */
   readonly token: number;
-  /** ms since the Unix epoch on the store's clock. */
+  /** Milliseconds since the Unix epoch, on the storage clock. */
   readonly atMs: number;
 }
 
-/** What became of an intent. */
 export type IntentOutcome =
-  /** It was done now. */
+  /** This call performed the effect. */
   | 'performed'
-  /** It was done before, as the store or a look-up said. */
+  /** Storage or a lookup showed that it had already been performed. */
   | 'known';
 
-/** What effects need. */
 export interface IntentEnvironment {
   readonly store: Store;
   readonly effects: EffectRegistry;
 }
 
-/** Where an intent is kept. */
 export function intentKey(key: string): DocumentKey {
   return { kind: INTENT_KIND, id: key };
 }
 
 /**
- * Does an effect under a term. Rejects with `fenced` when the term is over (the rest of a leader's
- * work should end with it: see `TermWork`), `term_over` when that was known beforehand,
- * `effect_unknown`, or what the effect or the store rejects with; it can be tried again then.
+ * Performs an effect under a term. Rejects with `fenced` if storage finds that the term has ended,
+ * which should end the leader's task (see `TermWork`), or with `term_over` if this process knew
+ * first. After `effect_unknown`, or an error from the effect or storage, it can be retried.
  */
 export async function performFenced(
   { store, effects }: IntentEnvironment,
@@ -91,7 +86,7 @@ export async function performFenced(
   return 'performed';
 }
 
-/** Writes where an intent is now, unless it is done; returns where it was. */
+/** Stores the status, unless the intent is already done. Returns the previous record. */
 async function write(
   store: Store,
   { fence }: ActiveTerm,

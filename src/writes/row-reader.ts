@@ -3,23 +3,23 @@ import type { KeyValue, KvEntry } from '../storage/store.js';
 
 type Found = ReadonlyMap<string, KvEntry>;
 
-/** Rows that are asked for together are read together: a batch of questions is one statement. */
+/** Reads requested before the next microtask share one query. */
 export class RowReader {
-  private asking: { readonly keys: string[]; readonly found: Promise<Found> } | undefined;
+  private batch: { readonly keys: string[]; readonly found: Promise<Found> } | undefined;
 
   constructor(private readonly kv: Pick<KeyValue, 'get'>) {}
 
-  /** Undefined for a row that is absent or has expired; rejects with what the store says. */
+  /** Undefined if the row is absent or has expired. Rejects with the storage error. */
   async get(key: string): Promise<KvEntry | undefined> {
-    this.asking ??= this.ask();
-    this.asking.keys.push(key);
-    return (await this.asking.found).get(key);
+    this.batch ??= this.startBatch();
+    this.batch.keys.push(key);
+    return (await this.batch.found).get(key);
   }
 
-  private ask(): { readonly keys: string[]; readonly found: Promise<Found> } {
+  private startBatch(): { readonly keys: string[]; readonly found: Promise<Found> } {
     const keys: string[] = [];
     const found = Promise.resolve().then(() => {
-      this.asking = undefined;
+      this.batch = undefined;
       return this.kv.get([...new Set(keys)]);
     });
     return { keys, found };

@@ -3,11 +3,11 @@
  * `docs/internals/adr/0006-slots.md`.
  */
 
-/** Of one batch. */
+/** Allocates slots for one batch. */
 export class Slots {
   /**
-   * `oldest`: slots that may be free, the oldest first. `isFree`: whether what is in one has been
-   * over for long. `next`: one that was never used.
+   * `oldest` yields candidates for reuse, oldest first. `isFree` reports whether a slot's item
+   * ended long enough ago. `next` is the first slot that was never used.
    */
   constructor(
     private readonly oldest: Iterator<number>,
@@ -15,7 +15,7 @@ export class Slots {
     private next: number,
   ) {}
 
-  /** The oldest one, if it is free; else a new one. None is taken twice. */
+  /** Returns the oldest candidate if it is free, or else a new slot. Never returns one twice. */
   take(): number {
     const { value: slot, done } = this.oldest.next();
     if (done !== true && this.isFree(slot)) return slot;

@@ -13,7 +13,6 @@ import type {
 /** The shared views that `emptyState` receives. */
 export type Views = SharedViews<StoredRecord>;
 
-/** The types of `Store`, as `StreamActor` wants them. */
 export interface StorageTypes {
   position: Position;
   record: StoredRecord;

@@ -31,22 +31,22 @@ import { type Idempotency, idempotencyKvKeys, stillInProgress } from './idempote
 import type { StorageTypes } from './storage-types.js';
 import { OpenUnitOfWork } from './unit-of-work.js';
 
-/** What every such actor is given; what else it needs, it asks for itself. */
+/** The dependencies of every stream actor. An actor extends this with its own. */
 export interface StreamEnvironment {
   readonly store: Store;
   readonly log: Log;
   readonly evidence: EvidenceRecorder;
 }
 
-/** Of a stream with a file in the policy directory. */
+/** For an actor with a settings file in the policy directory. */
 export interface SettledEnvironment extends StreamEnvironment {
   readonly settings: AcceptedSettings;
 }
 
-/** A read that every such actor answers, after a catch-up as for any: for hints of others. */
+/** A no-op read that every stream actor serves. A notification uses it to force a catch-up read. */
 export const CATCH_UP = 'catchUp';
 
-/** Answers one read from the state: at once, later, with a refusal, or by way of a write. */
+/** Each handler returns a value, a `Failure`, a promise of either, or `Escalate` for a write. */
 export type Reads<C extends ActorContract, State> = {
   readonly [Kind in KindsOf<C, 'read'>]: (
     state: State,
@@ -56,25 +56,26 @@ export type Reads<C extends ActorContract, State> = {
 };
 
 /**
- * Decides one write on a batch's draft. Throws a `CodedError` to refuse it, and changes the draft
- * only after it can no longer throw.
+ * Decides one write on a batch's draft. Throws a `CodedError` to reject it, and must change the
+ * draft only after it can no longer throw.
  */
 export type Decide<Draft, Payload, Answer> = (draft: Draft, payload: Payload) => Answer;
 
-/** A write on documents: these are locked before there are any, and it looks at no others. */
+/**
+ * A write to documents. `rows` lists all that it uses; they are locked even if they do not exist.
+ */
 export interface DocumentWrite<Draft, Payload, Answer, Settings> {
   readonly rows: (payload: Payload, settings: Settings) => readonly RowKey[];
   readonly decide: Decide<Draft, Payload, Answer>;
 }
 
-/** How each write is decided. */
 export type Writes<C extends ActorContract, Draft, Settings = undefined> = {
   readonly [Kind in KindsOf<C, 'write'>]:
     | Decide<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>>
     | DocumentWrite<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>, Settings>;
 };
 
-/** What is the actor's own; what is optional is as in `StreamBehavior`. */
+/** An actor's own logic. `StreamBehavior` documents the inherited members. */
 export interface StreamParts<C extends ActorContract, State, Draft, Settings = undefined>
   extends Pick<
     StreamBehavior<State, StorageTypes>,
@@ -92,14 +93,16 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
   /** Streams that it appends to; default: those that it follows. */
   readonly appendsTo?: readonly string[];
   readonly reads: Reads<C, State>;
-  /** Read once for each batch, so that its rows and its decisions go by the same ones. */
+  /** Called once per batch, so that its locks and its decisions use the same settings. */
   readonly settings?: () => Settings;
-  /** What a batch is decided on: the state, seen through the unit. */
-  readonly draft: (state: State, unit: OpenUnitOfWork, settings: Settings) => Draft;
+  /** Creates the draft that a batch is decided on: the state, overlaid with the batch's changes. */
+  readonly draft: (state: State, work: OpenUnitOfWork, settings: Settings) => Draft;
   readonly writes: Writes<C, Draft, Settings>;
-  /** What deciding reads under the lock beside `rows` of writes and those of idempotent calls. */
+  /**
+   * Further rows to read under the lock, in addition to the writes' `rows` and idempotency rows.
+   */
   readonly needs?: (batch: readonly WriteAsk[], state: State) => StorageTypes['needs'];
-  /** Called when a whole batch is decided: for what its decisions change together. */
+  /** Called after the whole batch is decided, to add changes that combine its writes. */
   readonly decided?: (draft: Draft) => void;
   /** See `StreamBehavior.broadcast`. */
   readonly broadcast?: (
@@ -107,14 +110,14 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
     view: ReadView<StorageTypes>,
     routine: boolean,
   ) => BroadcastOf<C> | undefined;
-  /** Called after a draft's commit, for what is not in the store. Must not throw. */
+  /** Called after the commit, to update state that is not stored. Must not throw. */
   readonly committed?: (draft: Draft) => void;
 }
 
 /** After a storage outage, an idle actor keeps its replica unready until its next catch-up read. */
 const BACKGROUND_PERIOD_MAX_MS = 2_000;
 
-/** The actor for a host. `parts` is called at the start and after every crash. */
+/** `parts` is called at startup and after every crash. */
 export function streamActor<C extends ActorContract, State, Draft, Settings = undefined>(
   contract: C,
   environment: StreamEnvironment,
@@ -174,23 +177,23 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
       return { rows: all, kv: keys, ...others, ...(fence && { fence }) };
     },
     overlay: (state, locked): Overlay<StorageTypes> => {
-      const unit = new OpenUnitOfWork(locked, evidence, hinted);
-      const draft = parts.draft(state, unit, settings);
+      const work = new OpenUnitOfWork(locked, evidence, hinted);
+      const draft = parts.draft(state, work, settings);
       return {
         decide: (kind, payload) => {
           const write = decisions[kind];
           if (write === undefined) throw unknownKind(contract, kind);
           const decide = typeof write === 'object' ? write.decide : write;
-          unit.beginWrite();
+          work.beginWrite();
           const { idempotency } = (payload ?? {}) as { readonly idempotency?: Idempotency };
           const answer = contract.calls[kind]?.facts.replaysItself
             ? decide(draft, payload)
-            : unit.once(idempotency, () => decide(draft, payload));
-          return withAuditRef(payload, answer, unit.auditRef);
+            : work.once(idempotency, () => decide(draft, payload));
+          return withAuditRef(payload, answer, work.auditRef);
         },
         changes: () => {
           parts.decided?.(draft);
-          return unit.changes();
+          return work.changes();
         },
         committed: () => parts.committed?.(draft),
       };

@@ -19,10 +19,9 @@ import { BatchEvidence } from './batch-audit.js';
 import { BatchValues } from './batch-values.js';
 import type { Idempotency } from './idempotency.js';
 
-/** One batch's unit of work, as the decisions see it. */
 export class OpenUnitOfWork {
   readonly evidence: BatchEvidence;
-  /** The KV rows that were asked for, with what the batch made of them. */
+  /** The requested KV rows, including this batch's changes. */
   readonly values: BatchValues;
   private readonly documents = new Map<string, string | undefined>();
   private readonly documentChanges: DocumentChange[] = [];
@@ -32,7 +31,7 @@ export class OpenUnitOfWork {
   private firstEvent = 0;
   private repeatedRef: string | undefined;
 
-  /** `hinted`: streams whose changes other replicas hear of at once. */
+  /** `hinted`: streams whose commits notify other replicas immediately. */
   constructor(
     private readonly locked: Locked,
     recorder: EvidenceRecorder,
@@ -42,12 +41,11 @@ export class OpenUnitOfWork {
     this.evidence = new BatchEvidence(recorder, locked.storeTimeMs);
   }
 
-  /** The store's clock under the lock, which judges all expiries. */
+  /** The storage clock under the lock. Use it for all expirations. */
   get nowMs(): number {
     return this.locked.storeTimeMs;
   }
 
-  /** The identity of the store's history. */
   get epoch(): string {
     return this.locked.position.epoch;
   }
@@ -88,8 +86,8 @@ export class OpenUnitOfWork {
   }
 
   /**
-   * The same call again gets the answer of the first, while that `holds`. Throws
-   * `idempotency_mismatch` where another body came with the key.
+   * Returns the stored response of a repeated call if `holds` accepts it; otherwise decides and
+   * stores the response. Throws `idempotency_mismatch` if the key was used with another body.
    */
   once<Answer>(
     idempotency: Idempotency | undefined,
@@ -106,7 +104,7 @@ export class OpenUnitOfWork {
     return answer;
   }
 
-  /** The body of a live document that was asked for, as it is now within this batch. */
+  /** The body of a requested live document, including this batch's changes. */
   document(key: DocumentKey): string | undefined {
     const name = documentName(key);
     if (this.documents.has(name)) return this.documents.get(name);

@@ -90,7 +90,7 @@ t.test('a full lane answers overloaded at once, and the reserve is for operators
 
 t.test('a slow batch does not make the write queue reject a burst', async (t) => {
   const lane = new Lane(ACTOR_BOUNDS.writeLane);
-  lane.took(100, 1_000);
+  lane.recordBatch(100, 1_000);
   const message = { operator: false } as Message;
   while (lane.offer(message));
   t.equal(lane.depth, BURST_DEPTH);

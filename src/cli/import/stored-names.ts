@@ -87,7 +87,7 @@ export function storedName({ table, values }: CopiedRow): string | undefined {
 
 /** Replaces the old storage's epoch, `before`, with the database's where needed. */
 export function adaptRow(row: CopiedRow, before: string, epoch: string): CopiedRow {
-  if (row.table !== 'documents' || row.isGone === true) return row;
+  if (row.table !== 'documents' || row.isDeleted === true) return row;
   if (STORED_NAMES.documents[storedName(row) ?? ''] !== 'epoch') return row;
   const [kind = '', id = '', version = 1, body = '', expiresAtMs = null] = row.values;
   const fields = JSON.parse(String(body)) as { readonly epoch?: string };

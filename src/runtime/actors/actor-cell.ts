@@ -1,11 +1,11 @@
 /**
- * Runs one actor: its read and write queues (lanes), batches, deadlines and restarts.
+ * Runs one actor: its read and write queues, batches, deadlines and restarts.
  *
- *   offer → read lane  → take all → refresh once → answer each
- *         → write lane → take all → write (one commit) → answer each
+ * Reads are taken as a batch and served after one refresh. Writes are taken as a batch and share
+ * one commit.
  *
  * States: opening → running → (crash) restarting → opening …; stopped is final. In every state but
- * running, requests get an immediate response, so nothing waits on incomplete state.
+ * running, requests fail immediately, so nothing waits on incomplete state.
  */
 
 import { CodedError, describe, type Failure, failure, isFailure, toFailure } from '../failure.js';
@@ -31,12 +31,12 @@ import type { CellEnvironment } from './cell-environment.js';
 import { Lane, type Message } from './lane.js';
 import { splitStale } from './stale-reads.js';
 
-/** A lane drains in less than the second that the caller is told to wait. */
+/** A full queue drains in less than the one second that the caller is told to wait. */
 const FULL = failure('overloaded', 'The mailbox is full.', 1);
 
 /**
- * One actor from its first opening to its end. What goes wrong inside it is answered to the asks
- * that it concerns, as a `Failure`; only restarts that did not help are told to anyone else.
+ * Errors inside the actor reach the affected callers as a `Failure`. Only an exceeded restart limit
+ * is reported to the supervisor.
  */
 export class ActorCell {
   private readonly context: ActorContext;
@@ -52,8 +52,8 @@ export class ActorCell {
   private writing: readonly Message[] | undefined;
   private backgroundTimer: Timer | undefined;
   private readonly backgroundFaults: FaultSeries;
-  /** Asks that were answered by a promise, which no batch waits for. */
-  private promised = 0;
+  /** Calls whose handler returned a promise that is still pending. Batches do not wait for them. */
+  private pendingPromises = 0;
   private readonly emptied = new Waiters();
   private readonly batchEnded = new Waiters();
 
@@ -82,7 +82,7 @@ export class ActorCell {
     return this.definition.isWrite(kind);
   }
 
-  /** Opens the view; resolves when it is complete for the first time, however long that takes. */
+  /** Resolves when the state has loaded for the first time. Retries without a deadline. */
   async open(): Promise<void> {
     await this.openUntilComplete();
     if (this.isStopped()) return;
@@ -93,13 +93,13 @@ export class ActorCell {
     }
   }
 
-  /** Answers who has waited too long behind a long commit, and never runs them. */
+  /** Fails queued calls that are past their deadline, such as those behind a slow commit. */
   expire(): void {
     this.expireIn(this.readLane);
     this.expireIn(this.writeLane);
   }
 
-  /** Queues one ask. Call `run` after the last of a message. */
+  /** Queues a call. Call `run` after the last call of a port message. */
   offer(message: Message): void {
     if (this.state !== 'running') {
       this.answer(message, this.reason, 0);
@@ -111,7 +111,7 @@ export class ActorCell {
     this.answer(message, FULL, 0);
   }
 
-  /** Something that the actor asks of itself; like an operator's, overload does not refuse it. */
+  /** Queues a write from the actor itself. It may use the operator reserve. */
   private offerOwn({ kind, payload }: WriteAsk, onAnswer: (answer: unknown) => void): void {
     const arrivedMs = this.environment.clock.monotonicMs();
     const deadlineMs = arrivedMs + WRITE_DEADLINE_MS;
@@ -126,27 +126,27 @@ export class ActorCell {
     if (this.reading || this.writing) return;
     this.batchEnded.release();
     const isEmpty = this.readLane.depth === 0 && this.writeLane.depth === 0;
-    if (isEmpty && this.promised === 0) this.emptied.release();
+    if (isEmpty && this.pendingPromises === 0) this.emptied.release();
   }
 
-  /** Resolves once nothing waits, runs or is promised. Stop the senders first. */
+  /** Resolves once no call is queued, running or pending. Stop the senders first. */
   drained(): Promise<void> {
     const emptied = this.emptied.wait();
     this.run();
     return emptied;
   }
 
-  /** Answers whatever still waits, lets a running commit end, closes the view. Idempotent. */
+  /** Fails queued calls, waits for running batches and closes the handlers. Idempotent. */
   async close(): Promise<void> {
     if (this.state === 'stopped') return;
-    this.stopTaking('stopped', failure('actor_restarted', 'The server is shutting down.', 1));
+    this.rejectCalls('stopped', failure('actor_restarted', 'The server is shutting down.', 1));
     this.backgroundTimer?.cancel();
     await this.settled();
     await this.handlers.close(false);
     this.emptied.release();
   }
 
-  /** Figures since the cell was made: restarts of the actor do not reset them. */
+  /** Actor restarts do not reset the counters. */
   snapshot(): ActorSnapshot {
     const problem = this.state === 'running' ? this.handlers.problem?.() : undefined;
     return {
@@ -212,19 +212,21 @@ export class ActorCell {
     metrics.readHandleMs.observe(this.environment.clock.monotonicMs() - startedMs);
   }
 
-  /** Answers with a value or a failure, with a promise's when it is there, or changes the lane. */
+  /**
+   * Replies with a value, a failure or a promise's result, or requeues an `Escalate` as a write.
+   */
   private settle(message: Message, answer: unknown, startedMs: number): void {
     if (answer instanceof Escalate) {
       this.offer({ ...message, kind: answer.kind, payload: answer.payload });
     } else if (answer instanceof Promise) {
-      this.promised += 1;
+      this.pendingPromises += 1;
       void answer
         .then(
           (value: unknown) => this.answer(message, value, startedMs),
-          (error: unknown) => this.answer(message, this.explained(error), 0),
+          (error: unknown) => this.answer(message, this.toLoggedFailure(error), 0),
         )
         .finally(() => {
-          this.promised -= 1;
+          this.pendingPromises -= 1;
           this.run();
         });
     } else {
@@ -263,7 +265,7 @@ export class ActorCell {
     try {
       const answers = await this.handlers.write(batch);
       this.metrics.commits += 1;
-      this.writeLane.took(batch.length, this.environment.clock.monotonicMs() - startedMs);
+      this.writeLane.recordBatch(batch.length, this.environment.clock.monotonicMs() - startedMs);
       for (const [at, message] of batch.entries()) {
         if (answers[at] === DEADLINE_EXCEEDED) this.metrics.expired += 1;
         this.settle(message, answers[at], startedMs);
@@ -274,7 +276,7 @@ export class ActorCell {
     this.metrics.writeHandleMs.observe(this.environment.clock.monotonicMs() - startedMs);
   }
 
-  /** Takes a batch and answers what has waited too long instead of running it. */
+  /** Takes a batch, after failing the calls that are past their deadline. */
   private takeLive(lane: Lane, countMax: number): Message[] {
     this.expireIn(lane);
     return lane.take(countMax);
@@ -288,14 +290,14 @@ export class ActorCell {
     }
   }
 
-  /** A bug: everything pending is answered, the view is thrown away and made anew. */
+  /** Handles a bug: fails all pending calls, discards the state and restarts the actor. */
   private crashed(cause: unknown, batch: readonly Message[], code = 'actor_restarted'): void {
     const { clock, log, onExhausted } = this.environment;
     log.error({ actor: this.name, error: describe(cause) }, 'An actor crashed and is restarting.');
     this.answerAll(batch, failure(code, 'The actor crashed while handling the request.', 1));
     if (this.state !== 'running') return;
     this.metrics.restarts += 1;
-    this.stopTaking('restarting', failure('actor_restarted', 'The actor is restarting.', 1));
+    this.rejectCalls('restarting', failure('actor_restarted', 'The actor is restarting.', 1));
     const crashes = this.intensity.crashed(clock.monotonicMs());
     if (crashes === 'exhausted') {
       this.state = 'stopped';
@@ -305,7 +307,7 @@ export class ActorCell {
     void this.replaceHandlers(crashes);
   }
 
-  /** The view is worthless but nothing is broken: not a crash, and not counted as one. */
+  /** Replays state that no longer matches storage. This does not count as a crash. */
   private reopen(error: MustReopen, batch: readonly Message[]): void {
     this.environment.log.warn(
       { actor: this.name, error: describe(error) },
@@ -314,7 +316,7 @@ export class ActorCell {
     const unavailable = failure('store_unavailable', 'The actor is replaying its state.', 1);
     this.answerAll(batch, { ...unavailable, failure: error.code });
     if (this.state !== 'running') return;
-    this.stopTaking('opening', unavailable);
+    this.rejectCalls('opening', unavailable);
     void this.replaceHandlers(0);
   }
 
@@ -346,19 +348,19 @@ export class ActorCell {
     }
   }
 
-  /** Method, not field: the compiler must not narrow what another turn of the loop may change. */
+  /** A method, so that the compiler does not narrow `state` across an `await`. */
   private isStopped(): boolean {
     return this.state === 'stopped';
   }
 
-  private stopTaking(state: CellState, reason: Failure): void {
+  private rejectCalls(state: CellState, reason: Failure): void {
     this.state = state;
     this.reason = reason;
     this.answerAll(this.readLane.take(Number.MAX_SAFE_INTEGER), reason);
     this.answerAll(this.writeLane.take(Number.MAX_SAFE_INTEGER), reason);
   }
 
-  /** Resolves when no batch of the present handlers runs any more. */
+  /** Resolves when no batch is running. */
   private async settled(): Promise<void> {
     if (this.reading || this.writing) await this.batchEnded.wait();
   }
@@ -370,14 +372,14 @@ export class ActorCell {
       this.backgroundFaults.succeeded();
     } catch (error) {
       if (!(error instanceof CodedError)) this.batchFailed([], error);
-      // Without its store a replica is not ready, which is in the log once for all actors.
+      // A storage outage is logged once for all actors, as a readiness change.
       else if (error.code !== 'store_unavailable') {
         this.backgroundFaults.failed({ error: describe(error) }, 'Background work failed.');
       }
     }
   }
 
-  private explained(error: unknown): Failure {
+  private toLoggedFailure(error: unknown): Failure {
     if (!(error instanceof CodedError)) {
       this.environment.log.error({ actor: this.name, error: describe(error) }, 'A read failed.');
     }

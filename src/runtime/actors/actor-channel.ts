@@ -19,87 +19,83 @@ export interface AskPort {
 
 interface Group {
   readonly message: AskMessage & { readonly payloads: unknown[] };
-  /** Emptied one by one as answers come. */
+  /** A slot is cleared when its response arrives. */
   readonly sinks: (AnswerSink | undefined)[];
   readonly write: boolean;
-  /** One payload for all sinks: see `AskOptions`. */
+  /** One payload for all sinks: see `AskOptions.shared`. */
   readonly shared: boolean;
   open: number;
   sent: boolean;
-  /**
-   * Waits for the answer to the same question (`CoalescedQueries`), not for the end of the turn.
-   */
+  /** Held back by `CoalescedQueries`, instead of being sent at the end of the iteration. */
   held: boolean;
 }
 
-/** Asks without an answer that one front thread may have: far above what its sockets can bring. */
+/** Pending calls per channel: far more than one HTTP thread's sockets can produce. */
 const PENDING_MAX = 131_072;
-/** Asks beyond it that operators may have: overload never refuses the one who stops it. */
+/** Extra capacity for operator calls, so that the call that ends an overload gets through. */
 const OPERATOR_RESERVE = 1_024;
-/** How often asks whose actor thread does not answer are looked for. */
+/** The interval between scans for calls that an unresponsive actor thread has left pending. */
 const EXPIRY_SWEEP_MS = 250;
-/** The actor's own answer to an expired ask should win, if it still can. */
+/** Gives the actor's own, more precise response to an expired call time to arrive. */
 const EXPIRY_GRACE_MS = 500;
 
 /**
- * Answers every ask exactly once, also when the port closes or the actor thread falls silent: then
- * with `outcome_unknown` when a write may have happened, with `actor_restarted` or
- * `deadline_exceeded` when nothing can have. Beyond `PENDING_MAX` it answers `overloaded`,
- * operators only beyond their reserve.
+ * Responds to every call exactly once. If the port closes or the actor thread stops responding, a
+ * write that may have been applied fails with `outcome_unknown`, and any other call with
+ * `actor_restarted` or `deadline_exceeded`. Beyond `PENDING_MAX`, calls fail with `overloaded`.
  */
 export class ActorChannel {
   private port: AskPort | undefined;
   private readonly groups = new Map<number, Group>();
-  private filling: Group[] = [];
+  private unsent: Group[] = [];
   private nextGroup = 1;
   private pending = 0;
   private flushScheduled = false;
-  private readonly sharedQuestions: CoalescedQueries;
+  private readonly coalesced: CoalescedQueries;
   private sweepTimer: Timer | undefined;
   private readonly flush = (): void => {
     this.flushScheduled = false;
     this.sendNow();
   };
 
-  /** `isWrite(actor, kind)` decides the deadline and what the death of the port means. */
+  /** `isWrite` selects a call's deadline, and its error if the port closes. */
   constructor(
     private readonly clock: Clock,
     private readonly isWrite: (actor: string, kind: string) => boolean,
-    /** News of an actor, in order with its answers. */
+    /** Receives an actor's broadcasts, in order with its responses. */
     private readonly onBroadcast: (actor: string, message: unknown) => void = () => undefined,
   ) {
-    this.sharedQuestions = new CoalescedQueries(clock, () => {
-      if (this.filling.length > 0) this.sendNow();
+    this.coalesced = new CoalescedQueries(clock, () => {
+      if (this.unsent.length > 0) this.sendNow();
     });
   }
 
-  /** Uses this port from now on; whatever was pending on an older one is answered first. */
+  /** Switches to this port, after failing the calls that were pending on the previous one. */
   attach(port: AskPort): void {
     this.detach();
     this.port = port;
     this.sweepTimer = repeat(this.clock, EXPIRY_SWEEP_MS, () => this.sweep());
   }
 
-  /** The other side is gone: everything pending rejects. Idempotent. */
+  /** Closes the port and fails all pending calls. Idempotent. */
   detach(): void {
     this.port?.close();
     this.port = undefined;
     this.sweepTimer?.cancel();
     this.sweepTimer = undefined;
-    const lost = [...this.groups.values(), ...this.filling];
+    const lost = [...this.groups.values(), ...this.unsent];
     this.groups.clear();
-    this.filling = [];
+    this.unsent = [];
     for (const group of lost) this.settleGroup(group, lostFailure(group), 0);
   }
 
-  /** An actor behind this port; it stays good when the port is replaced. */
+  /** The reference stays valid when the port is replaced. */
   ref(actor: string): ActorRef {
     return {
       ask: (kind, payload, sink, options) => this.ask(actor, kind, payload, sink, options),
     };
   }
 
-  /** What came over the port. */
   receive(message: FromActorThread): void {
     if (message.type === 'publish') this.onBroadcast(message.actor, message.message);
     else this.deliver(message);
@@ -126,12 +122,10 @@ export class ActorChannel {
     }
   }
 
-  /** Asks that were not answered yet. */
   get pendingCount(): number {
     return this.pending;
   }
 
-  /** See `ActorRef.ask`. */
   ask(actor: string, kind: string, payload: unknown, sink: AnswerSink, options?: AskOptions): void {
     if (!this.port) {
       const restarting = failure('actor_restarted', 'The actor is restarting.', 1);
@@ -154,14 +148,14 @@ export class ActorChannel {
     this.clock.afterTurn(this.flush);
   }
 
-  /** The group of this turn that the ask fits into. */
+  /** Finds or creates the unsent group that the call belongs to. */
   private groupFor(actor: string, kind: string, options: AskOptions | undefined): Group {
     const operator = options?.operator ?? false;
     const shared = options?.shared ?? false;
-    for (const group of this.filling) {
+    for (const group of this.unsent) {
       const { message } = group;
-      const isAlike = group.shared === shared && message.operator === operator;
-      if (isAlike && message.kind === kind && message.actor === actor) return group;
+      const hasSameOptions = group.shared === shared && message.operator === operator;
+      if (hasSameOptions && message.kind === kind && message.actor === actor) return group;
     }
     const write = this.isWrite(actor, kind);
     const deadlineMs = this.clock.monotonicMs() + (write ? WRITE_DEADLINE_MS : READ_DEADLINE_MS);
@@ -183,18 +177,18 @@ export class ActorChannel {
       held: false,
     };
     this.nextGroup += 1;
-    this.filling.push(group);
+    this.unsent.push(group);
     return group;
   }
 
-  /** Sends what was asked in this turn so far, which otherwise leaves at its end. */
+  /** Sends the queued calls without waiting for the end of the event-loop iteration. */
   sendNow(): void {
-    const groups = this.filling;
-    this.filling = [];
+    const groups = this.unsent;
+    this.unsent = [];
     for (const group of groups) {
-      if (group.shared && !this.sharedQuestions.leave(nameOf(group), group.open)) {
+      if (group.shared && !this.coalesced.trySend(queryName(group), group.open)) {
         group.held = true;
-        this.filling.push(group);
+        this.unsent.push(group);
         continue;
       }
       this.groups.set(group.message.group, group);
@@ -213,8 +207,8 @@ export class ActorChannel {
   }
 
   private settleGroup(group: Group, answer: unknown, freshSinceMs: number): void {
-    // First the next question leaves, which is answered while these answers are written.
-    if (group.shared && group.sent) this.sharedQuestions.settled(nameOf(group));
+    // Send the next query first, so that the actor works on it while these responses are written.
+    if (group.shared && group.sent) this.coalesced.settled(queryName(group));
     const sinks = group.sinks.splice(0);
     for (const sink of sinks) {
       if (!sink) continue;
@@ -224,7 +218,7 @@ export class ActorChannel {
   }
 }
 
-function nameOf({ message }: Group): string {
+function queryName({ message }: Group): string {
   return `${message.actor} ${message.kind}`;
 }
 

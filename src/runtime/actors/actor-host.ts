@@ -15,8 +15,8 @@ import type { Reply } from './lane.js';
 import type { AskMessage, FromActorThread } from './protocol.js';
 
 /**
- * How late an expired ask may be answered: little beside the shortest deadline. One timer for all
- * actors: each wakes the thread.
+ * The longest delay in failing an expired call; small compared with the shortest deadline. All
+ * actors share one timer, because each timer wakes the thread.
  */
 const EXPIRY_PERIOD_MS = 100;
 
@@ -26,14 +26,14 @@ export interface AnswerPort {
 }
 
 /**
- * Hosts the actors that were placed on this thread. A message for any other is answered
- * `internal_error`: whoever sent it has another idea of the placement.
+ * A call to an actor that is not on this thread fails with `internal_error`: the sender has the
+ * wrong placement.
  */
 export class ActorHost {
   private readonly cells = new Map<string, ActorCell>();
   private readonly subscribers = new Set<AnswerPort>();
-  /** What was answered in this turn and has not left yet. */
-  private readonly leaving = new Set<GroupReply>();
+  /** Groups with responses that have not been sent yet. */
+  private readonly unsent = new Set<GroupReply>();
   private expiryTimer: Timer | undefined;
 
   constructor(
@@ -41,8 +41,8 @@ export class ActorHost {
     private readonly environment: CellEnvironment,
   ) {
     const publish = (actor: string, message: unknown): void => {
-      // News must not overtake what was answered before there were any.
-      for (const reply of this.leaving) reply.send();
+      // A broadcast must not overtake responses that were computed before it.
+      for (const reply of this.unsent) reply.send();
       for (const port of this.subscribers) port.postMessage({ type: 'publish', actor, message });
     };
     for (const definition of definitions) {
@@ -50,17 +50,16 @@ export class ActorHost {
     }
   }
 
-  /** From now on the port gets the news of all actors here. Idempotent. */
+  /** Sends the broadcasts of this thread's actors to the port. Idempotent. */
   subscribe(port: AnswerPort): void {
     this.subscribers.add(port);
   }
 
-  /** Idempotent. */
   unsubscribe(port: AnswerPort): void {
     this.subscribers.delete(port);
   }
 
-  /** Opens all actors at once; resolves when every view is complete. */
+  /** Opens all actors concurrently, and resolves when all have loaded their state. */
   async open(): Promise<void> {
     this.expiryTimer = repeat(this.environment.clock, EXPIRY_PERIOD_MS, () => {
       for (const cell of this.cells.values()) cell.expire();
@@ -68,9 +67,9 @@ export class ActorHost {
     await Promise.all([...this.cells.values()].map((cell) => cell.open()));
   }
 
-  /** Handles what came over a port: queues every ask of the message, then runs. */
+  /** Queues every call of the message before running, so that they share a batch. */
   receive(message: AskMessage, port: AnswerPort): void {
-    const group = new GroupReply(message, port, this.leaving);
+    const group = new GroupReply(message, port, this.unsent);
     const cell = this.cells.get(message.actor);
     if (!cell) {
       const unknown = failure('internal_error', 'No such actor in this thread.');
@@ -86,19 +85,18 @@ export class ActorHost {
     cell.run();
   }
 
-  /** An actor of this thread, asked directly. */
   localRef(actor: string): ActorRef {
     const cell = this.cells.get(actor);
     if (!cell) throw new RangeError(`This thread hosts no actor named ${actor}.`);
     return new LocalRef(cell, this.environment);
   }
 
-  /** Resolves when no lane holds anything and nothing runs. */
+  /** Resolves when all queues are empty and no batch is running. */
   async drained(): Promise<void> {
     await Promise.all([...this.cells.values()].map((cell) => cell.drained()));
   }
 
-  /** Closes every actor, which answers whatever still waits. Idempotent. */
+  /** Closes every actor, failing its queued calls. Idempotent. */
   async close(): Promise<void> {
     this.expiryTimer?.cancel();
     await Promise.all([...this.cells.values()].map((cell) => cell.close()));
@@ -109,7 +107,7 @@ export class ActorHost {
   }
 }
 
-/** Collects the answers of one group and sends what one turn of the loop produced together. */
+/** Collects the responses of one group, and sends those that are ready together in a microtask. */
 class GroupReply implements Reply {
   private indexes: number[] = [];
   private answers: unknown[] = [];
@@ -118,12 +116,12 @@ class GroupReply implements Reply {
   constructor(
     private readonly message: AskMessage,
     private readonly port: AnswerPort,
-    private readonly leaving: Set<GroupReply>,
+    private readonly unsent: Set<GroupReply>,
   ) {}
 
   reply(index: number, answer: unknown, freshSinceMs: number): void {
     if (this.answers.length === 0) {
-      this.leaving.add(this);
+      this.unsent.add(this);
       queueMicrotask(() => this.send());
     }
     if (freshSinceMs !== 0 && (this.freshSinceMs === 0 || freshSinceMs < this.freshSinceMs)) {
@@ -133,9 +131,9 @@ class GroupReply implements Reply {
     this.answers.push(answer);
   }
 
-  /** Does nothing when all that was answered has left. */
+  /** Does nothing if there are no unsent responses. */
   send(): void {
-    if (!this.leaving.delete(this)) return;
+    if (!this.unsent.delete(this)) return;
     const { indexes, answers, freshSinceMs } = this;
     this.indexes = [];
     this.answers = [];
@@ -162,17 +160,17 @@ class LocalRef implements ActorRef {
     const { clock } = this.environment;
     const arrivedMs = clock.monotonicMs();
     let offering = true;
-    const lane = this.cell.isWrite(kind) ? WRITE_DEADLINE_MS : READ_DEADLINE_MS;
+    const timeoutMs = this.cell.isWrite(kind) ? WRITE_DEADLINE_MS : READ_DEADLINE_MS;
     this.cell.offer({
       kind,
       payload,
       arrivedMs,
-      deadlineMs: arrivedMs + lane,
+      deadlineMs: arrivedMs + timeoutMs,
       operator: options.operator ?? false,
       index: 0,
       to: {
         reply: (_, answer, freshSinceMs) => {
-          // A full lane refuses at once, which is before `ask` has returned.
+          // A full queue rejects synchronously, but a sink must not be called before `ask` returns.
           if (offering) clock.afterTurn(() => sink.answered(answer, freshSinceMs));
           else sink.answered(answer, freshSinceMs);
         },

@@ -6,19 +6,19 @@ import {
   LATENCY_BOUNDS_MS,
 } from '../histogram.js';
 
-/** Only while `running` does an actor take asks; in the other states they are answered at once. */
+/** An actor accepts calls only while `running`. In the other states they fail immediately. */
 export type CellState = 'opening' | 'running' | 'restarting' | 'stopped';
 
 /**
- * One actor at one moment. Counters and histograms begin with the thread, not with the last restart
- * of the actor; depths are the asks that wait now.
+ * Counters and histograms start with the thread and survive actor restarts. Depths are the current
+ * queue lengths.
  */
 export interface ActorSnapshot {
   readonly name: string;
   readonly state: CellState;
-  /** Why it is not running, as a code; absent while it runs. */
+  /** The error code that calls fail with; absent while the actor is running. */
   readonly reason?: string;
-  /** What keeps it from answering though it runs. */
+  /** Why a running actor cannot serve calls. */
   readonly problem?: string;
   readonly readDepth: number;
   readonly writeDepth: number;
@@ -34,7 +34,7 @@ export interface ActorSnapshot {
   readonly writeWaitMs: HistogramSnapshot;
   readonly readHandleMs: HistogramSnapshot;
   readonly writeHandleMs: HistogramSnapshot;
-  /** What the actor says of itself. */
+  /** From `ActorHandlers.inspect`. */
   readonly facts: Readonly<Record<string, unknown>>;
 }
 

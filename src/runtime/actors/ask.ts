@@ -6,44 +6,42 @@
 import { type Failure, isFailure, toError } from '../failure.js';
 import type { Clock } from '../time/clock.js';
 
-/** Receives exactly one call for each ask, in the thread that asked, after `ask` has returned. */
+/** Called exactly once per call, in the calling thread, after `ask` has returned. */
 export interface AnswerSink {
   /**
-   * `answer` is the actor's value or a `Failure`. `freshSinceMs` is the monotonic time at which the
-   * catch-up behind a read, or the batch of a write, began; 0 for a failure, which does not age.
+   * `answer` is the actor's value or a `Failure`. `freshSinceMs` is the monotonic time at which a
+   * read's catch-up, or a write's batch, began. It is 0 for a failure, which cannot become stale.
    */
   answered(answer: unknown, freshSinceMs: number): void;
 }
 
-/** What is unusual about one ask; most have none of it. */
 export interface AskOptions {
-  /** May use the write lane's reserve: for whoever stops things (kill, revoke). */
+  /**
+   * May use the write queue's reserve. For calls that stop things, such as kills and revocations.
+   */
   readonly operator?: boolean;
   /**
-   * The same question for whoever asks it in this turn: it is sent once, without a payload, and all
-   * of them get its answer. For reads.
+   * For reads that are identical for all callers: concurrent calls are sent as one, and all receive
+   * its response.
    */
   readonly shared?: boolean;
 }
 
-/** One actor, as seen from anywhere in the process. Never throws: what goes wrong is an answer. */
+/** A reference to an actor, from any thread. Never throws: errors arrive as a `Failure`. */
 export interface ActorRef {
   /**
-   * Queues the ask until the end of this turn of the event loop; all asks of one turn travel in one
-   * message. `payload` must be structured-cloneable.
+   * Calls made in one event-loop iteration are sent together at its end, in one message per kind.
+   * `payload` must be structured-cloneable.
    */
   ask(kind: string, payload: unknown, sink: AnswerSink, options?: AskOptions): void;
 }
 
-/** Answers an ask that goes nowhere: never within `ask`, whose caller is not ready for it then. */
-export function rejectAsync(clock: Clock, sink: AnswerSink, refusal: Failure): void {
-  clock.afterTurn(() => sink.answered(refusal, 0));
+/** Fails a call that cannot be sent. Deferred, because a sink must not run within `ask`. */
+export function rejectAsync(clock: Clock, sink: AnswerSink, reason: Failure): void {
+  clock.afterTurn(() => sink.answered(reason, 0));
 }
 
-/**
- * The same as a promise, for everything that is not the hot path: resolves with the value, rejects
- * with a `CodedError` for a failure.
- */
+/** `ActorRef.ask` as a promise, for use off the hot path. A failure rejects with a `CodedError`. */
 export function askForValue<Value>(
   ref: ActorRef,
   kind: string,

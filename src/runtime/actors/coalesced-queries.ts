@@ -4,57 +4,56 @@
  */
 import type { Clock } from '../time/clock.js';
 
-/** A question that so many wait for leaves at most once in `PAUSE_MS`; fewer never wait for it. */
+/** After a query with this many callers, the next one is sent no sooner than `PAUSE_MS` later. */
 const MANY = 8;
 /**
- * With it more requests share a catch-up, which costs threads and database less. A timer cannot be
- * shorter.
+ * Lets more requests share a catch-up read, which saves CPU time here and in the database. It is
+ * the shortest possible timer.
  */
 const PAUSE_MS = 1;
 
 interface Pace {
-  /** Sent, and not answered. */
-  out: boolean;
-  /** Sent less than `PAUSE_MS` ago. */
+  /** A query is in flight. */
+  isInFlight: boolean;
+  /** A query with `MANY` callers was sent less than `PAUSE_MS` ago. */
   pausing: boolean;
 }
 
-/** What one channel has asked on behalf of many, by the name of the question. */
 export class CoalescedQueries {
   private readonly paces = new Map<string, Pace>();
 
-  /** `onFree` is called when a question that had to wait may leave. */
+  /** `onFree` is called when a held query may be sent. */
   constructor(
     private readonly clock: Clock,
     private readonly onFree: () => void,
   ) {}
 
-  /** Whether the question may leave now, which it then must; `count` is how many wait for it. */
-  leave(name: string, count: number): boolean {
+  /** If this returns true, the caller must send the query. `count` is the number of its callers. */
+  trySend(name: string, count: number): boolean {
     const pace = this.paceOf(name);
-    if (pace.out || pace.pausing) return false;
-    pace.out = true;
+    if (pace.isInFlight || pace.pausing) return false;
+    pace.isInFlight = true;
     if (count >= MANY) {
       pace.pausing = true;
       this.clock.schedule(() => {
         pace.pausing = false;
-        if (!pace.out) this.onFree();
+        if (!pace.isInFlight) this.onFree();
       }, PAUSE_MS);
     }
     return true;
   }
 
-  /** The question was answered, or never will be. */
+  /** Call when the query has a response or has failed. */
   settled(name: string): void {
     const pace = this.paceOf(name);
-    pace.out = false;
+    pace.isInFlight = false;
     if (!pace.pausing) this.onFree();
   }
 
   private paceOf(name: string): Pace {
     let pace = this.paces.get(name);
     if (pace === undefined) {
-      pace = { out: false, pausing: false };
+      pace = { isInFlight: false, pausing: false };
       this.paces.set(name, pace);
     }
     return pace;

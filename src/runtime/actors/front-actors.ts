@@ -7,14 +7,14 @@ import { type ActorRef, rejectAsync } from './ask.js';
 import { type Ask, actorClients } from './contract.js';
 import type { FromActorThread } from './protocol.js';
 
-/** One for each calling thread; the supervisor says which thread has which actors. */
+/** One per calling thread. The supervisor attaches each actor thread with its list of actors. */
 export class FrontActors {
-  /** Any actor by its contract; until its thread is attached it is being started. */
+  /** Calls fail with `actor_restarted` until the actor's thread is attached. */
   readonly ask: Ask = actorClients((actor) => this.placed(actor));
   private readonly channels = new Map<string, ActorChannel>();
   private readonly hosts = new Map<string, ActorChannel>();
 
-  /** `isWrite` and `onNews` as of `ActorChannel`. */
+  /** `isWrite` and `onBroadcast` are passed to each `ActorChannel`. */
   constructor(
     private readonly clock: Clock,
     private readonly isWrite: (actor: string, kind: string) => boolean,
@@ -30,12 +30,12 @@ export class FrontActors {
     for (const actor of actors) this.hosts.set(actor, channel);
   }
 
-  /** That thread is gone: everything pending on it rejects. */
+  /** Fails all calls that are pending on a thread that has exited. */
   detach(thread: string): void {
     this.channels.get(thread)?.detach();
   }
 
-  /** Sends the asks of this turn now. */
+  /** Sends the queued calls without waiting for the end of the event-loop iteration. */
   sendNow(): void {
     for (const channel of this.channels.values()) channel.sendNow();
   }
@@ -45,7 +45,6 @@ export class FrontActors {
     for (const channel of this.channels.values()) channel.detach();
   }
 
-  /** An actor by its name. */
   placed(actor: string): ActorRef {
     return {
       ask: (kind, payload, sink, options) => {

@@ -1,49 +1,44 @@
-/** One lane of a mailbox: a bounded queue that is drained as a batch. */
+/** The read queue or the write queue of an actor's mailbox: bounded, and drained in batches. */
 
-/** Where the answer to one letter goes; carried through the lanes untouched. */
+/** The destination of a call's response. */
 export interface Reply {
   reply(index: number, answer: unknown, freshSinceMs: number): void;
 }
 
-/** One ask as it waits in a lane. */
+/** A queued call. */
 export interface Message {
   readonly kind: string;
   readonly payload: unknown;
-  /** Monotonic time after which it must not be run any more. */
+  /** Monotonic time after which the call must not run. */
   readonly deadlineMs: number;
-  /** Monotonic time at which it arrived in the actor's thread. */
+  /** Monotonic time of its arrival in the actor's thread. */
   readonly arrivedMs: number;
   readonly operator: boolean;
   readonly to: Reply;
-  /** Which ask of its group this is, as `Reply` wants it. */
+  /** Its position in its group, passed to `Reply`. */
   readonly index: number;
 }
 
-/** How many letters may wait in one lane. */
 export interface LaneBounds {
-  /** Letters that may wait. One more is answered `overloaded` at once. */
+  /** Calls beyond this fail immediately with `overloaded`. */
   readonly depthMax: number;
-  /** Further places that only operators may use, so that overload never refuses who stops it. */
+  /** Extra capacity for operator calls, so that the call that ends an overload gets through. */
   readonly operatorReserve: number;
-  /** Whoever would wait longer, at the pace of the last batch, is refused at once as well. */
+  /** Also rejects a call whose wait, estimated from the last batch, would exceed this. */
   readonly waitMaxMs?: number;
   /** `waitMaxMs` applies only from this depth on, so that one slow batch cannot fail a burst. */
   readonly burstDepth?: number;
-  /** How much of a batch one letter takes, where that differs; default: 1 each. */
+  /** A call's share of the batch limit. Default: 1. */
   readonly weigh?: (message: Pick<Message, 'kind' | 'payload'>) => number;
 }
 
-/** Smaller batches say more of what each costs by itself than of what one more adds. */
-const PACED_FROM = 32;
+/** The duration of a smaller batch is mostly fixed overhead, so it cannot predict a wait. */
+const ESTIMATE_BATCH_MIN = 32;
 
-/**
- * The letters that wait for one actor, oldest first. It refuses rather than grows: whoever offers
- * answers the sender.
- */
 export class Lane {
   private waiting: Message[] = [];
-  /** What each letter of the last batch took; 0: not known. */
-  private msEach = 0;
+  /** The time per call in the last batch; 0 if unknown. */
+  private msPerCall = 0;
 
   constructor(private readonly bounds: LaneBounds) {}
 
@@ -51,23 +46,23 @@ export class Lane {
     return this.waiting.length;
   }
 
-  /** Appends the letter, or returns false when there is no place for it. */
+  /** Returns false if the queue is full. The caller must then fail the call. */
   offer(message: Message): boolean {
     const { depthMax, operatorReserve, waitMaxMs = Number.POSITIVE_INFINITY } = this.bounds;
     const depth = this.waiting.length;
     if (depth >= depthMax + (message.operator ? operatorReserve : 0)) return false;
     const isBurst = depth < (this.bounds.burstDepth ?? 0);
-    if (!message.operator && !isBurst && depth * this.msEach > waitMaxMs) return false;
+    if (!message.operator && !isBurst && depth * this.msPerCall > waitMaxMs) return false;
     this.waiting.push(message);
     return true;
   }
 
-  /** So many were done together in that time. */
-  took(count: number, ms: number): void {
-    this.msEach = count < PACED_FROM ? 0 : ms / count;
+  /** Records the size and duration of a batch. */
+  recordBatch(count: number, ms: number): void {
+    this.msPerCall = count < ESTIMATE_BATCH_MIN ? 0 : ms / count;
   }
 
-  /** Takes what waits, oldest first: at most `weightMax`, but always one. */
+  /** Takes the oldest calls, up to a total weight of `weightMax`, but at least one. */
   take(weightMax: number): Message[] {
     const countMax = this.countWithin(weightMax);
     if (this.waiting.length <= countMax) {
@@ -89,7 +84,6 @@ export class Lane {
     return tooMuch < 0 ? this.waiting.length : tooMuch;
   }
 
-  /** Takes out whoever has waited past their deadline. */
   takeExpired(nowMs: number): Message[] {
     if (!this.waiting.some((message) => message.deadlineMs <= nowMs)) return [];
     const expired = this.waiting.filter((message) => message.deadlineMs <= nowMs);

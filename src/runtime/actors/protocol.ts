@@ -3,36 +3,35 @@
  * control interface is separate (`../threads/thread-control.ts`, comlink).
  */
 
-/** Front to actor thread: asks of one kind that arrived in one turn of the event loop. */
+/** To an actor thread: the calls of one kind that were made in one event-loop iteration. */
 export interface AskMessage {
   readonly type: 'ask';
-  /** Counts up per port; answers name it. */
+  /** A sequence number per channel, repeated in the responses. */
   readonly group: number;
   readonly actor: string;
   readonly kind: string;
   readonly operator: boolean;
-  /** Monotonic time, which all threads share, after which none of them must be run. */
+  /** Monotonic time, which all threads share, after which the calls must not run. */
   readonly deadlineMs: number;
   readonly payloads: readonly unknown[];
 }
 
-/** Actor thread to every front: news of an actor, in order with its answers on the same port. */
+/** To every HTTP thread: an actor's broadcast, in order with its responses on the same port. */
 export interface PublishMessage {
   readonly type: 'publish';
   readonly actor: string;
   readonly message: unknown;
 }
 
-/** Everything that goes from an actor thread to a front. */
 export type FromActorThread = AnswerMessage | PublishMessage;
 
-/** Actor thread to front: answers to asks of one group. */
+/** Responses to some or all calls of one group. */
 export interface AnswerMessage {
   readonly type: 'answer';
   readonly group: number;
-  /** Which asks of the group these are; absent: all of them, in order. */
+  /** The positions of these calls in the group. Absent if they are all of them, in order. */
   readonly indexes?: readonly number[];
   readonly answers: readonly unknown[];
-  /** See `AnswerSink.answered`; the oldest of the answers'. */
+  /** The oldest `freshSinceMs` of these responses: see `AnswerSink.answered`. */
   readonly freshSinceMs: number;
 }

@@ -14,12 +14,11 @@ export interface PrefixPage {
 
 /** Short enough that an insertion moves little memory. */
 const CHUNK_MAX = 512;
-/** A few milliseconds of indexing, after which waiting authentications get their turn. */
+/** A few milliseconds of indexing, after which the event loop serves other requests. */
 const KEYS_PER_TURN = 2_000;
 
-/** A sorted index of one map or set. */
 export class KeyIndex {
-  /** Sorted, and never empty. */
+  /** Each chunk is sorted and nonempty, and the chunks are in order. */
   private readonly chunks: string[][] = [];
   /** Advanced only while keys remain: an exhausted iterator would miss later keys. */
   private keys: Iterator<string> | undefined;

@@ -17,7 +17,7 @@ export class MultiMap<Member extends object> {
     }
   }
 
-  /** In the order in which they were added. */
+  /** In insertion order. */
   of(name: string): readonly Member[] {
     const group = this.groups.get(name);
     if (group === undefined) return [];

@@ -1,6 +1,6 @@
 /** Overlays one batch's changes on a state map without modifying the map. */
 
-/** As a `Map`, without an order: what was changed comes after what was not. */
+/** Unlike a `Map`, it iterates over changed entries after unchanged ones. */
 export class OverlaidMap<Key, Value> {
   private readonly changed = new Map<Key, Value | undefined>();
   private added = 0;

@@ -2,18 +2,18 @@
  * Leader election: acquires, renews and releases the leases of a process. One loop sends one claim
  * for all leases that are due, so fifty leases need no more connections than one.
  *
- * Each lease is in one of three states, and one function handles the exit from each:
- *
- *   candidate ── granted ──▶ leader ── refused, fenced, out of trust, asked, stopped ──▶ ending
- *       ▲                      │ └─ granted again: trusted for longer                      │
- *       └────────────── wound up, given back; with a new holder id ──────────────────────┘
+ * Each lease cycles through three states:
+ * - candidate: becomes the leader when a claim is granted.
+ * - leader: each renewal extends its trust period. The term ends for one of the reasons in
+ *   `TermEnd`.
+ * - ending: waits for the term's tasks to stop, releases the lease, and becomes a candidate.
  *
  * Failure handling:
- * - A claim fails or times out: a leader retries, and steps down when its trust period ends,
- *   before storage can grant the lease to another. A candidate starts over with a new holder ID and
- *   lets any lease it may have been granted expire.
- * - A claim's response arrives after the term ended: it has no effect, and any lease it granted
- *   is released.
+ * - A claim fails or times out: a leader retries, and steps down when its trust period ends, before
+ *   storage can grant the lease to another. A candidate starts over with a new holder ID and lets
+ *   any lease it may have been granted expire.
+ * - A claim's response arrives after the term ended: it has no effect, and any lease it granted is
+ *   released.
  * - A process is suspended and resumed: every thread sees that the deadline has passed
  *   (`term-board.ts`) before any notification arrives.
  * - A candidate is granted a lease too late to trust it: it releases the lease.
@@ -43,13 +43,15 @@ import {
 } from './lease.js';
 import type { TermBoard } from './term-board.js';
 
-/** Why a term ended, for the log and the history. */
+/**
+ * Why a term ended: a renewal was denied, a write was fenced, the trust period expired, an operator
+ * requested a step-down, or the process is stopping. Appears in the log.
+ */
 export type TermEnd = 'refused' | 'fenced' | 'expired' | 'asked' | 'stopped';
 
-/** What an elector needs of its process. */
 export interface ElectorOptions {
   readonly leases: readonly string[];
-  /** Names the process; its holder ids begin with it. */
+  /** The name of this process, and the prefix of its holder IDs. */
   readonly replica: string;
   readonly store: LeaseStore;
   readonly timing: LeaseTiming;
@@ -57,21 +59,21 @@ export interface ElectorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Tells every thread. Must not throw. */
+  /** Notifies every thread. Must not throw. */
   readonly onBegin: (fence: Fence) => void;
-  /** Tells every thread; resolves when what was done under the term has stopped. */
+  /** Notifies every thread, and resolves when the term's tasks have stopped. */
   readonly onEnd: (fence: Fence) => Promise<void>;
 }
 
-/** What the last answer about a lease said. */
+/** A lease as of the last claim response. */
 interface SeenLease {
-  /** '' and 0 before the first answer. */
+  /** '' and 0 before the first response. */
   readonly holder: string;
   readonly token: number;
-  /** When the answer came, on the monotonic clock, and what was left then; ms. */
+  /** The monotonic time of the response. `remainingMs` counts from it. */
   readonly answeredMs: number;
   readonly remainingMs: number;
-  /** How often the token was seen to change since the start, the first time included. */
+  /** The number of different fencing tokens seen since startup. */
   readonly changes: number;
 }
 
@@ -86,29 +88,29 @@ const UNSEEN: SeenLease = { holder: '', token: 0, answeredMs: 0, remainingMs: 0,
 interface Candidate {
   readonly mode: 'candidate';
   readonly holder: string;
-  readonly askAtMs: number;
+  readonly claimAtMs: number;
 }
 interface Leader {
   readonly mode: 'leader';
   readonly term: Term;
   readonly holder: string;
-  readonly askAtMs: number;
+  readonly claimAtMs: number;
 }
 interface Ending {
   readonly mode: 'ending';
   readonly holder: string;
-  readonly askAtMs: number;
+  readonly claimAtMs: number;
 }
 type State = Candidate | Leader | Ending;
 
-/** Candidates that ask at the same moment only meet on the row. */
+/** Spreads out candidates, whose simultaneous claims would only contend for the row. */
 const JITTER_MS = 50;
-/** Who stepped down because somebody asked lets the others go first. */
-const STEP_ASIDE_MS = 2_000;
-/** Claims that are due within this go together. */
-const TOGETHER_MS = 20;
+/** After a requested step-down, other replicas get this head start. */
+const STEP_DOWN_PAUSE_MS = 2_000;
+/** Claims that are due within this time are sent together. */
+const COALESCE_MS = 20;
 
-/** Runs from `start` to `stop`; both are idempotent, and `stop` is safe before `start`. */
+/** `start` and `stop` are idempotent, and `stop` is safe before `start`. */
 export class Elector {
   private readonly states = new Map<string, State>();
   private readonly seen = new Map<string, SeenLease>();
@@ -116,7 +118,7 @@ export class Elector {
   private holders = 0;
   private hintedMs = 0;
   private timer: Timer | undefined;
-  private asking: Promise<void> | undefined;
+  private claimInFlight: Promise<void> | undefined;
   private stopping: Promise<void> | undefined;
 
   private readonly faults: FaultSeries;
@@ -128,17 +130,17 @@ export class Elector {
   start(): void {
     if (this.states.size > 0 || this.stopping !== undefined) return;
     for (const lease of this.options.leases) this.campaign(lease, this.options.clock.monotonicMs());
-    this.options.store.onHint(() => this.hinted());
+    this.options.store.onHint(() => this.onNotification());
     this.schedule();
   }
 
-  /** Ends every term and gives the leases back, so that others need not wait for their end. */
+  /** Ends every term and releases the leases, so that others need not wait for them to expire. */
   stop(): Promise<void> {
     this.stopping ??= this.stopAll();
     return this.stopping;
   }
 
-  /** All leases, in the order in which they were given. */
+  /** In the order of `ElectorOptions.leases`. */
   inspect(): readonly LeaseView[] {
     return this.options.leases.map((lease) => ({
       lease,
@@ -147,21 +149,21 @@ export class Elector {
     }));
   }
 
-  /** A process that was stopped may be asked before it has noticed that its term is over. */
+  /** Checks the clock, because a resumed process may not have noticed yet that its term expired. */
   private leads(lease: string): boolean {
     const state = this.states.get(lease);
     if (state?.mode !== 'leader') return false;
     return isTrusted(state.term, this.options.clock.monotonicMs());
   }
 
-  /** The terms that hold now: for a thread that has just started. */
+  /** The current terms, for a thread that has just started. */
   terms(): readonly Fence[] {
     return [...this.states.values()].flatMap((state) =>
       state.mode === 'leader' ? [fenceOf(state.term)] : [],
     );
   }
 
-  /** A write under that fence was refused: whatever the store says next, that term is over. */
+  /** Storage rejected a write with this fence, so its term ends whatever later claims return. */
   fenced(fence: Fence): void {
     const state = this.states.get(fence.lease);
     if (state?.mode === 'leader' && isSameTerm(state.term, fence)) this.end(state, 'fenced');
@@ -172,32 +174,32 @@ export class Elector {
     for (const state of this.states.values()) {
       if (state.mode === 'leader') this.end(state, 'stopped');
     }
-    await this.asking;
+    await this.claimInFlight;
     await Promise.all(this.endings);
     await this.options.store.close();
   }
 
-  private campaign(lease: string, askAtMs: number): void {
+  private campaign(lease: string, claimAtMs: number): void {
     this.holders += 1;
     const holder = `${this.options.replica}.${this.holders}`;
-    this.states.set(lease, { mode: 'candidate', holder, askAtMs });
+    this.states.set(lease, { mode: 'candidate', holder, claimAtMs });
   }
 
-  /** Counts for a claim that is under way too: its answer may be older than what is hinted at. */
-  private hinted(): void {
-    const askAtMs = this.options.clock.monotonicMs();
-    this.hintedMs = askAtMs;
+  /** Also applies to a claim in flight, whose response may predate the notification. */
+  private onNotification(): void {
+    const claimAtMs = this.options.clock.monotonicMs();
+    this.hintedMs = claimAtMs;
     for (const [lease, state] of this.states) {
-      if (state.mode !== 'ending') this.states.set(lease, { ...state, askAtMs });
+      if (state.mode !== 'ending') this.states.set(lease, { ...state, claimAtMs });
     }
     this.schedule();
   }
 
-  private notBeforeHint(askAtMs: number, sentMs: number): number {
-    return this.hintedMs > sentMs ? this.hintedMs : askAtMs;
+  private notBeforeHint(claimAtMs: number, sentMs: number): number {
+    return this.hintedMs > sentMs ? this.hintedMs : claimAtMs;
   }
 
-  /** Looks at the clock when the next thing is due: a claim, or the end of trust. */
+  /** Sets the timer for the next claim or the end of a trust period, whichever is first. */
   private schedule(): void {
     this.timer?.cancel();
     if (this.stopping !== undefined) return;
@@ -205,34 +207,34 @@ export class Elector {
     const nextMs = Math.min(...due);
     if (nextMs === Number.POSITIVE_INFINITY) return;
     const pauseMs = Math.max(0, nextMs - this.options.clock.monotonicMs());
-    this.timer = this.options.clock.schedule(() => this.look(), pauseMs);
+    this.timer = this.options.clock.schedule(() => this.onTimer(), pauseMs);
   }
 
   private dueMs(state: State): number {
     if (state.mode === 'ending') return Number.POSITIVE_INFINITY;
-    // While a claim is under way no other is sent, but trust runs out all the same.
-    const askAtMs = this.asking === undefined ? state.askAtMs : Number.POSITIVE_INFINITY;
-    return state.mode === 'leader' ? Math.min(askAtMs, state.term.trustedUntilMs) : askAtMs;
+    // Only one claim is in flight at a time, but a trust period can end meanwhile.
+    const claimAtMs = this.claimInFlight === undefined ? state.claimAtMs : Number.POSITIVE_INFINITY;
+    return state.mode === 'leader' ? Math.min(claimAtMs, state.term.trustedUntilMs) : claimAtMs;
   }
 
-  private look(): void {
+  private onTimer(): void {
     const nowMs = this.options.clock.monotonicMs();
     for (const state of this.states.values()) {
       if (state.mode === 'leader' && !isTrusted(state.term, nowMs)) this.end(state, 'expired');
     }
     const due = [...this.states].filter(
-      ([, state]) => state.mode !== 'ending' && state.askAtMs <= nowMs + TOGETHER_MS,
+      ([, state]) => state.mode !== 'ending' && state.claimAtMs <= nowMs + COALESCE_MS,
     );
-    if (due.length > 0 && this.asking === undefined) {
-      this.asking = this.ask(due, nowMs).finally(() => {
-        this.asking = undefined;
+    if (due.length > 0 && this.claimInFlight === undefined) {
+      this.claimInFlight = this.sendClaims(due, nowMs).finally(() => {
+        this.claimInFlight = undefined;
         this.schedule();
       });
     }
     this.schedule();
   }
 
-  private async ask(due: readonly (readonly [string, State])[], sentMs: number): Promise<void> {
+  private async sendClaims(due: readonly (readonly [string, State])[], sentMs: number): Promise<void> {
     const { store, timing, clock, random } = this.options;
     const claims = due.map(([lease, { holder }]) => ({ lease, holder }));
     try {
@@ -240,79 +242,80 @@ export class Elector {
       this.faults.succeeded();
       answers.forEach((answer, index) => {
         const asked = due[index];
-        if (asked !== undefined) this.answered(asked[1], answer, sentMs);
+        if (asked !== undefined) this.onClaimed(asked[1], answer, sentMs);
       });
     } catch (error) {
       this.faults.failed({ error: describe(error) }, 'Failed to acquire or renew leases.');
-      const askAtMs = clock.monotonicMs() + timing.retryMs * (0.5 + random.fraction());
+      const claimAtMs = clock.monotonicMs() + timing.retryMs * (0.5 + random.fraction());
       for (const [lease, { holder }] of due) {
         const state = this.states.get(lease);
         if (state?.holder !== holder || state.mode === 'ending') continue;
-        // Whether it was granted is unknown. Under the same id a candidate whose answers are lost
-        // would keep the lease from everybody.
-        if (state.mode === 'candidate') this.campaign(lease, askAtMs);
-        else this.states.set(lease, { ...state, askAtMs });
+        // The claim may have been granted. If it kept its ID, a candidate that loses every response
+        // would keep renewing a lease that it never uses.
+        if (state.mode === 'candidate') this.campaign(lease, claimAtMs);
+        else this.states.set(lease, { ...state, claimAtMs });
       }
     }
   }
 
-  private answered(asked: State, answer: ClaimedLease, sentMs: number): void {
-    this.see(answer);
+  private onClaimed(asked: State, answer: ClaimedLease, sentMs: number): void {
+    this.recordSeen(answer);
     const state = this.states.get(answer.lease);
-    // What became of the lease meanwhile counts; a hint alone changes neither term nor holder.
+    // The state may have changed since the claim was sent. Compare holders, not objects: a
+    // notification replaces the object but keeps the term and the holder.
     if (state?.mode === 'leader' && state.holder === asked.holder) {
-      this.answeredLeader(state, answer, sentMs);
+      this.onLeaderClaimed(state, answer, sentMs);
     } else if (state?.mode === 'candidate' && state.holder === asked.holder) {
-      this.answeredCandidate(state, answer, sentMs);
+      this.onCandidateClaimed(state, answer, sentMs);
     } else if (answer.granted) {
-      this.giveBack(answer);
+      this.releaseInBackground(answer);
     }
   }
 
-  private answeredLeader(state: Leader, answer: ClaimedLease, sentMs: number): void {
+  private onLeaderClaimed(state: Leader, answer: ClaimedLease, sentMs: number): void {
     const { timing, board } = this.options;
     if (!renews(state.term, answer)) {
       this.end(state, 'refused');
-      // Its old holder id took the lease anew: that term was never begun here.
-      if (answer.granted) this.giveBack(answer);
+      // The lease expired and was granted again under a new token. That term never began here.
+      if (answer.granted) this.releaseInBackground(answer);
       return;
     }
     const term = termOf(state.term, sentMs, timing);
-    const askAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
-    this.states.set(term.lease, { mode: 'leader', term, holder: state.holder, askAtMs });
+    const claimAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
+    this.states.set(term.lease, { mode: 'leader', term, holder: state.holder, claimAtMs });
     board.write(term);
     if (answer.stepDownToken === term.token) this.end({ ...state, term }, 'asked');
   }
 
-  private answeredCandidate(state: Candidate, answer: ClaimedLease, sentMs: number): void {
+  private onCandidateClaimed(state: Candidate, answer: ClaimedLease, sentMs: number): void {
     const { timing, board, clock, random, store, log, onBegin } = this.options;
     const nowMs = clock.monotonicMs();
     if (!answer.granted) {
       const againMs = nextCampaignMs(answer, nowMs, timing, store.isHinted);
-      const askAtMs = this.notBeforeHint(againMs + random.fraction() * JITTER_MS, sentMs);
-      this.states.set(answer.lease, { ...state, askAtMs });
+      const claimAtMs = this.notBeforeHint(againMs + random.fraction() * JITTER_MS, sentMs);
+      this.states.set(answer.lease, { ...state, claimAtMs });
       return;
     }
     const term = termOf(answer, sentMs, timing);
     if (!isTrusted(term, nowMs) || this.stopping !== undefined) {
-      this.giveBack(answer);
+      this.releaseInBackground(answer);
       this.campaign(answer.lease, nowMs + timing.retryMs);
       return;
     }
-    const askAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
-    this.states.set(answer.lease, { mode: 'leader', term, holder: state.holder, askAtMs });
+    const claimAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
+    this.states.set(answer.lease, { mode: 'leader', term, holder: state.holder, claimAtMs });
     board.write(term);
     log.info({ lease: term.lease, token: term.token }, 'This replica became the leader.');
     onBegin(fenceOf(term));
   }
 
-  /** At once for every thread that looks; then those that do not are told, and then the store. */
+  /** Clears the term board first, then notifies the threads, and finally releases the lease. */
   private end(state: Leader, why: TermEnd): void {
     const { board, clock, log, timing, onEnd } = this.options;
     const fence = fenceOf(state.term);
     const { lease, token } = fence;
     board.clear(lease);
-    this.states.set(lease, { mode: 'ending', holder: state.holder, askAtMs: 0 });
+    this.states.set(lease, { mode: 'ending', holder: state.holder, claimAtMs: 0 });
     log.info({ lease, token, why }, 'This replica is no longer the leader.');
     const ending = Promise.race([onEnd(fence), delay(clock, timing.windUpMs)])
       .catch((error: unknown) => {
@@ -321,19 +324,19 @@ export class Elector {
       .then(() => this.release(fence))
       .finally(() => {
         this.endings.delete(ending);
-        const asideMs = why === 'asked' ? STEP_ASIDE_MS : 0;
+        const asideMs = why === 'asked' ? STEP_DOWN_PAUSE_MS : 0;
         this.campaign(lease, clock.monotonicMs() + asideMs);
         this.schedule();
       });
     this.endings.add(ending);
   }
 
-  private giveBack(fence: Fence): void {
+  private releaseInBackground(fence: Fence): void {
     const ending = this.release(fenceOf(fence)).finally(() => this.endings.delete(ending));
     this.endings.add(ending);
   }
 
-  /** A lease that cannot be given back runs out by itself. */
+  /** A lease that cannot be released expires on its own. */
   private async release(fence: Fence): Promise<void> {
     const { store, log } = this.options;
     try {
@@ -343,7 +346,7 @@ export class Elector {
     }
   }
 
-  private see({ lease, holder, token, remainingMs }: ClaimedLease): void {
+  private recordSeen({ lease, holder, token, remainingMs }: ClaimedLease): void {
     const seen = this.seen.get(lease);
     this.seen.set(lease, {
       holder,

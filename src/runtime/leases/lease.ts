@@ -5,20 +5,17 @@
  * For why fencing tokens come from the database clock, see `docs/internals/adr/0002-leases.md`.
  *
  * A term is one holder's tenure under one fencing token. Storage grants it for `ttlMs` from when it
- * evaluated ("judged") the claim, which is after the claim was sent. A process that trusts its term
- * until `sent + ttlMs - marginMs` on its monotonic clock therefore always stops before storage can
- * grant the next term, regardless of network delay:
- *
- *   sent ──── judged ───────────────────────── trusted until ── margin ── may be granted to others
- *     └────────────────── trustMs ──────────────────┘                       (judged + ttlMs)
+ * evaluates the claim, which is after the claim was sent. The holder trusts its term only until
+ * `sent + trustMs` on its monotonic clock, and `trustMs` is less than `ttlMs`. It therefore always
+ * stops before storage can grant the next term, regardless of network delay.
  */
 
-/** One holder's right to a lease under one token, as a write or an effect carries it. */
+/** Identifies a term. Every write and side effect of a leader carries one. */
 export interface Fence {
   readonly lease: string;
-  /** Names one candidacy of one process; never used again after its term. */
+  /** Identifies one candidacy of one process, and is never reused after its term. */
   readonly holder: string;
-  /** Greater with each term of the lease. Below 2^53. */
+  /** The fencing token: increases with each term of the lease, and stays below 2^53. */
   readonly token: number;
 }
 
@@ -27,76 +24,73 @@ export interface UnderTerm {
   readonly fence: Fence;
 }
 
-/** A fence, and how long this process may believe in it. */
 export interface Term extends Fence {
-  /** On the monotonic clock, in ms: from here on the term is over, whatever the store says. */
+  /** Monotonic time at which the holder must stop acting, even if the lease is still live. */
   readonly trustedUntilMs: number;
 }
 
-/** One lease as the store has it. */
 export interface LeaseRow extends Fence {
-  /** What is left of it on the store's clock, in ms; 0 or less: anybody may take it. */
+  /** The time until expiry on the storage clock. At 0 or less, the lease is free. */
   readonly remainingMs: number;
 }
 
-/** Asks for a lease, for the first time or again. */
+/** A request to acquire or renew a lease. */
 export interface LeaseClaim {
   readonly lease: string;
   readonly holder: string;
 }
 
-/** What became of a claim, and who has the lease now. */
+/** The result of a claim, with the lease's current holder. */
 export interface ClaimedLease extends LeaseRow {
   readonly granted: boolean;
-  /** The term that an operator asked to end; null: none. */
+  /** The token of the term that an operator asked to end, if any. */
   readonly stepDownToken: number | null;
 }
 
-/** A row of each lease, judged on one clock for all replicas. Everything rejects within a bound. */
+/** One row per lease, expired by one clock for all replicas. Every call has a timeout. */
 export interface LeaseStore {
   /**
-   * Grants each claim on a lease that is free, has expired or is the claimant's own; the token of a
-   * live one stays, any other grows. One round trip for all of them; answers in their order.
+   * Grants each lease that is free, expired or already the claimant's. Renewing a live lease keeps
+   * its token; any other grant increases it. Takes one round trip, and returns results in order.
    */
   claim(claims: readonly LeaseClaim[], ttlMs: number): Promise<readonly ClaimedLease[]>;
-  /** Frees those that are still held so, and tells other replicas. The tokens stay known. */
+  /** Frees leases that still match their fence, and notifies other replicas. Keeps the tokens. */
   release(fences: readonly Fence[]): Promise<void>;
-  /** Whether other replicas' releases are heard of at once; if not, one has to ask often. */
+  /** Whether releases by other replicas are notified. If not, candidates must poll often. */
   readonly isHinted: boolean;
-  /** `callback` is called when a lease may have become free, or an operator asked for something. */
+  /** `callback` is called when a lease may have become free, or a step-down was requested. */
   onHint(callback: () => void): void;
   close(): Promise<void>;
 }
 
-/** How often things are done, all in ms. */
 export interface LeaseTiming {
   readonly ttlMs: number;
-  /** A holder asks again after this: a third, so that one lost answer ends no term. */
+  /** A third of the TTL, so that one lost response does not end a term. */
   readonly renewEveryMs: number;
   /** How long a claim is trusted from the moment it was sent. */
   readonly trustMs: number;
-  /** A renewal that failed is tried again after this. */
+  /** The delay before a failed claim is retried. */
   readonly retryMs: number;
-  /** Who has no lease asks this often when nobody tells. */
+  /** A candidate's polling interval without notifications. */
   readonly campaignEveryMs: number;
-  /** The same when others' releases are told, and the known lease does not run out before. */
+  /** The interval with notifications. A candidate claims sooner if the lease expires sooner. */
   readonly hintedCampaignMs: number;
-  /** Work of a term that ended has this long to stop before the lease is given back. */
+  /** How long an ended term's tasks have to stop before the lease is released. */
   readonly windUpMs: number;
 }
 
-/** Below this, a pause of the process or a slow commit ends terms for no reason. */
+/** With a shorter TTL, a process pause or a slow commit would end terms needlessly. */
 export const LEASE_TTL_MIN_MS = 1_000;
-/** Above this, nobody does the leader's work for too long after it died. */
+/** With a longer TTL, a dead leader's work would stall for too long. */
 export const LEASE_TTL_MAX_MS = 300_000;
-/** Campaigns are at most half a second apart where no hints are heard. */
+/** Bounds the failover delay after a release when there are no notifications. */
 const CAMPAIGN_EVERY_MS = 500;
-/** Below one query a second for an idle candidate, however short its lease is. */
+/** Keeps an idle candidate below one query per second, however short the TTL. */
 const HINTED_CAMPAIGN_MIN_MS = 1_500;
-/** What a term does is abortable; who does not stop within a second is fenced anyhow. */
+/** Leader tasks are abortable, and the writes of one that outlasts this are fenced. */
 const WIND_UP_MAX_MS = 1_000;
 
-/** The timing of a lease of `ttlMs`. Throws a `RangeError` outside of the bounds above. */
+/** Throws a `RangeError` if `ttlMs` is out of bounds. */
 export function leaseTiming(ttlMs: number): LeaseTiming {
   if (!(ttlMs >= LEASE_TTL_MIN_MS && ttlMs <= LEASE_TTL_MAX_MS)) {
     throw new RangeError(
@@ -115,28 +109,26 @@ export function leaseTiming(ttlMs: number): LeaseTiming {
   };
 }
 
-/** The term that a claim sent at `sentMs` was granted. */
+/** The term granted to a claim that was sent at `sentMs`. */
 export function termOf(fence: Fence, sentMs: number, timing: LeaseTiming): Term {
   const { lease, holder, token } = fence;
   return { lease, holder, token, trustedUntilMs: sentMs + timing.trustMs };
 }
 
-/** Whether the term may be acted under at `nowMs` on the monotonic clock. */
+/** `nowMs` is on the monotonic clock. */
 export function isTrusted(term: Term, nowMs: number): boolean {
   return nowMs < term.trustedUntilMs;
 }
 
-/** Whether both are the same holder's same term. */
 export function isSameTerm(a: Fence, b: Fence): boolean {
   return a.lease === b.lease && a.holder === b.holder && a.token === b.token;
 }
 
-/** Whether the term still holds after an answer: not refused, and under the same token. */
 export function renews(term: Term, answer: ClaimedLease): boolean {
   return answer.granted && isSameTerm(term, answer);
 }
 
-/** When a candidate that was refused should ask again. */
+/** The monotonic time at which a denied candidate should claim again. */
 export function nextCampaignMs(
   answer: LeaseRow,
   answeredMs: number,

@@ -6,18 +6,17 @@
 import type { Clock } from '../time/clock.js';
 import type { Fence, Term } from './lease.js';
 
-/** What a thread is started with to see the board; structured-cloneable. */
+/** Passed to each thread at startup; structured-cloneable. */
 export interface TermBoardData {
-  /** Which leases there are, in the order of their slots. */
+  /** Lease names, in slot order. */
   readonly leases: readonly string[];
-  /** Two 64-bit integers for each: the deadline in µs on the monotonic clock, and the token. */
+  /** Two 64-bit integers per lease: the deadline in µs on the monotonic clock, and the token. */
   readonly memory: SharedArrayBuffer;
 }
 
 const BYTES_PER_SLOT = 16;
 const US_PER_MS = 1_000;
 
-/** A fresh board, on which no lease has a term. */
 export function termBoardData(leases: readonly string[]): TermBoardData {
   return { leases, memory: new SharedArrayBuffer(Math.max(1, leases.length) * BYTES_PER_SLOT) };
 }
@@ -35,26 +34,25 @@ export class TermBoard {
     this.slots = new Map(data.leases.map((lease, index) => [lease, index * 2]));
   }
 
-  /** A new term, or a later deadline of the same one. */
+  /** Records a new term, or extends the deadline of the current one. */
   write(term: Term): void {
     const slot = this.slot(term.lease);
     if (Atomics.load(this.words, slot + 1) !== BigInt(term.token)) {
-      // In this order, no reader ever sees an earlier term's token beside a later one's deadline.
+      // In this order, no reader sees an earlier term's token with a later term's deadline.
       Atomics.store(this.words, slot, 0n);
       Atomics.store(this.words, slot + 1, BigInt(term.token));
     }
     Atomics.store(this.words, slot, BigInt(Math.floor(term.trustedUntilMs * US_PER_MS)));
   }
 
-  /** From now on no thread acts under any term of the lease. */
   clear(lease: string): void {
     Atomics.store(this.words, this.slot(lease), 0n);
   }
 
-  /** Whether the term may be acted under at this moment. */
+  /** Whether the holder may act under the term right now. */
   isTrusted({ lease, token }: Fence): boolean {
     const slot = this.slot(lease);
-    // The deadline first: see `write`.
+    // Load the deadline first: see `write`.
     const deadlineUs = Atomics.load(this.words, slot);
     if (Atomics.load(this.words, slot + 1) !== BigInt(token)) return false;
     return BigInt(Math.ceil(this.clock.monotonicMs() * US_PER_MS)) < deadlineUs;

@@ -3,7 +3,7 @@
 import { CodedError } from '../failure.js';
 import type { Clock } from '../time/clock.js';
 
-/** Resolves after that time, or when the signal aborts. */
+/** Resolves after `maxMs`, or when the signal aborts. */
 export function untilAborted(clock: Clock, maxMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => {
@@ -17,19 +17,18 @@ export function untilAborted(clock: Clock, maxMs: number, signal: AbortSignal): 
   });
 }
 
-/** How long `withTermTimeout` waits, and whom it tells to stop when that is over. */
 export interface WaitingBounds {
   readonly clock: Clock;
   readonly maxMs: number;
-  /** Of the term. */
+  /** Aborts when the term ends. */
   readonly signal: AbortSignal;
-  /** Aborted when the waiting ends first. */
+  /** Aborted to cancel the work after a timeout or the end of the term. */
   readonly stop: AbortController;
 }
 
 /**
- * Settles as `work` does, or rejects with `CodedError` `sink_timeout` after `maxMs`, or with
- * `term_over`, and tells the work to stop. Does not wait until it has.
+ * Settles as `work` does, or rejects with `sink_timeout` after `maxMs` or with `term_over` when the
+ * term ends. It then aborts `stop`, without waiting for the work to finish.
  */
 export function withTermTimeout(
   work: Promise<void>,
@@ -41,13 +40,13 @@ export function withTermTimeout(
       signal.removeEventListener('abort', ended);
       how();
     };
-    const give = (code: string, message: string): void => {
+    const fail = (code: string, message: string): void => {
       settle(() => reject(new CodedError(code, message)));
       stop.abort();
     };
-    const ended = (): void => give('term_over', 'the leadership term ended');
+    const ended = (): void => fail('term_over', 'the leadership term ended');
     const timer = clock.schedule(() => {
-      give('sink_timeout', `the sink did not accept a batch within ${maxMs / 1_000} s`);
+      fail('sink_timeout', `the sink did not accept a batch within ${maxMs / 1_000} s`);
     }, maxMs);
     signal.addEventListener('abort', ended);
     work.then(

@@ -10,22 +10,21 @@ import { type Clock, delay } from '../time/clock.js';
 import { type Fence, isSameTerm } from './lease.js';
 import type { TermBoard } from './term-board.js';
 
-/** What a write under a fence fails with when the term is not the lease's any more. */
+/** The error code of a write whose term is no longer the lease's current one. */
 export const FENCED = 'fenced';
 
-/** A term while it is acted under. */
 export interface ActiveTerm {
-  /** For every write: `UnitOfWork.fence`. */
+  /** Pass it with every write, as `UnitOfWork.fence`. */
   readonly fence: Fence;
-  /** Aborts when the term ends; a little later than `isTrusted` may know it. */
+  /** Aborts when the term ends, possibly a little after `isTrusted` turns false. */
   readonly signal: AbortSignal;
-  /** To be asked immediately before each effect. */
+  /** Check this immediately before each side effect. */
   isTrusted(): boolean;
 }
 
 /**
- * Does a leader's work until the signal aborts. One that rejects with `fenced` ends the term; any
- * other failure is logged and the work begun again.
+ * A leader task, which runs until the signal aborts. Rejecting with `fenced` ends the term. Any
+ * other failure is logged, and the task is restarted.
  */
 export type TermWork = (term: ActiveTerm) => Promise<void>;
 
@@ -35,19 +34,17 @@ interface RunningTerm {
   readonly working: Set<Promise<void>>;
 }
 
-/** What the terms of a thread need of it. */
 export interface ThreadTermsEnvironment {
   readonly board: TermBoard;
   readonly clock: Clock;
   readonly log: Log;
-  /** A write was refused under that fence: the elector should know that the term is over. */
+  /** Tells the elector that storage rejected a write with this fence. */
   readonly onFenced: (fence: Fence) => void;
 }
 
-/** Work that failed of something else than its fence is begun again after this. */
-const WORK_AGAIN_MS = 1_000;
+/** The delay before a failed leader task is restarted. */
+const RESTART_DELAY_MS = 1_000;
 
-/** One for each thread of actors. */
 export class ThreadTerms {
   private readonly running = new Map<string, RunningTerm>();
   private readonly followers = new Map<string, Set<TermWork>>();
@@ -55,8 +52,8 @@ export class ThreadTerms {
   constructor(private readonly environment: ThreadTermsEnvironment) {}
 
   /**
-   * Calls `work` for each term of the lease from now on, the present one included. The function
-   * that is returned ends that, and resolves when no work is left.
+   * Calls `work` for the current term of the lease and every later one. Returns a function that
+   * unsubscribes, aborts the work and resolves when it has stopped.
    */
   follow(lease: string, work: TermWork): () => Promise<void> {
     const own = new AbortController();
@@ -79,7 +76,7 @@ export class ThreadTerms {
     };
   }
 
-  /** Told by the supervisor; the same term twice is told once. An earlier one ends first. */
+  /** Called by the supervisor. Ignores a repeat of the current term, and aborts an earlier one. */
   begin(fence: Fence): void {
     const earlier = this.running.get(fence.lease);
     if (earlier !== undefined) {
@@ -91,7 +88,7 @@ export class ThreadTerms {
     for (const work of this.followers.get(fence.lease) ?? []) this.start(running, work);
   }
 
-  /** Resolves when everything that was done under that term has stopped. */
+  /** Resolves when all tasks of the term have stopped. */
   async end(fence: Fence): Promise<void> {
     const running = this.running.get(fence.lease);
     if (running === undefined || !isSameTerm(running.fence, fence)) return;
@@ -122,7 +119,7 @@ export class ThreadTerms {
         }
         if (signal.aborted) return;
         log.error({ lease: fence.lease, error: describe(error) }, 'A leader task failed.');
-        await delay(clock, WORK_AGAIN_MS);
+        await delay(clock, RESTART_DELAY_MS);
       }
     }
   }

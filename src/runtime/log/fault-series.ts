@@ -5,7 +5,6 @@
 import type { Clock } from '../time/clock.js';
 import type { Log, LogFields } from './log.js';
 
-/** Of one thing that is tried again and again. */
 export class FaultSeries {
   private failures = 0;
   private sinceMs = 0;
@@ -13,13 +12,13 @@ export class FaultSeries {
   constructor(
     private readonly log: Log,
     private readonly clock: Clock,
-    /** Completes both lines: who it is about. */
-    private readonly of: LogFields = {},
+    /** Fields added to both lines, to identify the operation. */
+    private readonly context: LogFields = {},
   ) {}
 
   failed(fields: LogFields, message: string): void {
     this.failures += 1;
-    const own = { ...this.of, ...fields };
+    const own = { ...this.context, ...fields };
     if (this.failures > 1) {
       this.log.debug(own, message);
       return;
@@ -32,7 +31,7 @@ export class FaultSeries {
     if (this.failures === 0) return;
     const forMs = Math.round(this.clock.monotonicMs() - this.sinceMs);
     this.log.info(
-      { ...this.of, failures: this.failures, forMs },
+      { ...this.context, failures: this.failures, forMs },
       'Recovered from an earlier failure.',
     );
     this.failures = 0;

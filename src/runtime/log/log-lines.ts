@@ -10,37 +10,37 @@
 import { writeSync } from 'node:fs';
 import type { Clock, Timer } from '../time/clock.js';
 
-/** Writes what it can of the bytes now and returns how many; throws `EAGAIN` without any room. */
+/** Returns the number of bytes written. Throws `EAGAIN` if the pipe is full. */
 export type WriteNow = (bytes: Uint8Array) => number;
 
-/** Told how many lines were dropped since it was told last, once there is room again. */
+/** Called when the buffer has drained, with the number of lines dropped since the last call. */
 export type OnDropped = (lines: number) => void;
 
-/** What waits for one thread's reader at most: seconds of an access log, little beside a heap. */
+/** The buffer limit per thread: seconds of access log, and small compared with the heap. */
 const WAITING_BYTES_MAX = 1_048_576;
-/** How often a reader that stopped is looked after. */
+/** The retry interval while the reader is stalled. */
 const RETRY_MS = 20;
-/** What a process that ends waits for its reader to take the last lines. */
+/** How long an exiting process waits for the reader to take the last lines. */
 const FLUSH_WITHIN_MS = 500;
 const FLUSH_PAUSE_MS = 5;
 
-/** The lines of one thread, in order and each whole. */
+/** Writes one thread's lines in order. A full buffer drops only whole lines. */
 export class LogLines {
   private waiting: Uint8Array[] = [];
   private waitingBytes = 0;
-  /** Lines not yet told of. */
+  /** Dropped lines that have not been reported yet. */
   private dropped = 0;
   private timer: Timer | undefined;
 
   constructor(
     private readonly clock: Clock,
-    /** Counted for each line that is dropped: for all threads together. */
+    /** Increments the process-wide count of dropped lines. */
     private readonly countDropped: () => void,
-    private readonly onRoom: OnDropped = () => undefined,
+    private readonly onDrained: OnDropped = () => undefined,
     private readonly writeNow: WriteNow = (bytes) => writeSync(1, bytes),
   ) {}
 
-  /** Takes a line with its end. Never waits and never throws. */
+  /** `line` includes its newline. Never blocks or throws. */
   write(line: string): void {
     const bytes = Buffer.from(line);
     if (this.waitingBytes + bytes.length > WAITING_BYTES_MAX) {
@@ -53,7 +53,7 @@ export class LogLines {
     if (this.timer === undefined) this.pump();
   }
 
-  /** Gives a reader that still reads a moment to take what waits; for the end of the process. */
+  /** Blocks for up to `FLUSH_WITHIN_MS` to write the buffer. For process exit. */
   flush(): void {
     const endMs = this.clock.monotonicMs() + FLUSH_WITHIN_MS;
     const sleeping = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
@@ -76,10 +76,10 @@ export class LogLines {
     if (this.dropped === 0) return;
     const lines = this.dropped;
     this.dropped = 0;
-    this.onRoom(lines);
+    this.onDrained(lines);
   }
 
-  /** Whether there may be room for more. */
+  /** Returns false if the pipe is full. */
   private writeFirst(): boolean {
     const first = this.waiting[0] ?? new Uint8Array();
     let written: number;
@@ -87,7 +87,7 @@ export class LogLines {
       written = this.writeNow(first);
     } catch (error) {
       if (isFull(error)) return false;
-      // The reader is gone, or its disk is full. To say so would only be the next line lost.
+      // The reader is gone, or its disk is full. An error line would be lost too.
       this.countDropped();
       written = first.length;
     }

@@ -3,10 +3,10 @@
  * starts. Fields are not filtered, so callers must omit secrets and request bodies.
  */
 
-/** Plain data by name; one JSON property each. */
+/** Plain data; each entry becomes a JSON property. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Where lines go. The message is a full sentence that stays the same; what varies is a field. */
+/** The message is a constant full sentence. Variable data goes in the fields. */
 export interface Log {
   debug(fields: LogFields, message: string): void;
   info(fields: LogFields, message: string): void;
@@ -14,7 +14,6 @@ export interface Log {
   error(fields: LogFields, message: string): void;
 }
 
-/** Drops every line: for tests, simulations and callers that have no log. */
 export const silentLog: Log = {
   debug: () => undefined,
   info: () => undefined,

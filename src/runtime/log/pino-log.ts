@@ -8,29 +8,29 @@ import { LogLines } from './log-lines.js';
 import { RepeatLimit } from './repeat-limit.js';
 import { terminalLine } from './terminal-line.js';
 
-/** Under which the threads of a process find the counter that they share. */
+/** The environment data key of the counter that all threads share. */
 const DROPPED_KEY = 'log-lines-dropped';
 
-/** Lines that were dropped, in one cell for all threads: the first makes it, the rest inherit. */
+/** The first thread creates the counter of dropped lines, and its workers inherit it. */
 function droppedCounter(): Int32Array {
   const found = getEnvironmentData(DROPPED_KEY);
   if (found instanceof SharedArrayBuffer) return new Int32Array(found);
-  const made = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
-  setEnvironmentData(DROPPED_KEY, made as never);
-  return new Int32Array(made);
+  const created = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
+  setEnvironmentData(DROPPED_KEY, created as never);
+  return new Int32Array(created);
 }
 
 const dropped = droppedCounter();
 
-/** Log lines that the whole process has dropped because nobody read them. */
+/** The number of log lines dropped by all threads. */
 export function droppedLogLines(): number {
   return Atomics.load(dropped, 0);
 }
 
 /**
- * `name` tells threads apart; `level` is pino's. Lines are written at once and in order as long as
- * somebody reads them; whoever stops reading loses lines and stops nobody (`LogLines`). The main
- * thread opens its log first: that makes standard output non-blocking for all threads.
+ * `name` identifies the thread, and `level` is a pino level. A stalled reader loses lines but
+ * blocks nothing (`LogLines`). The main thread must open its log first, which makes standard output
+ * non-blocking for all threads.
  */
 export function openLog(name: string, level: string): Log {
   if (isMainThread) makeOutputNonBlocking();
@@ -63,9 +63,8 @@ export function openLog(name: string, level: string): Log {
 }
 
 /**
- * Node makes a pipe or a socket non-blocking when it makes the stream of it, and puts the flags
- * back when the process ends. A file never waits for a reader. A terminal stays as it is: who
- * holds one with Ctrl-S wants it held.
+ * Node makes a pipe or socket non-blocking when it creates `process.stdout`, and restores the flags
+ * on exit. A file never waits for a reader. A terminal stays blocking, so Ctrl-S works as usual.
  */
 function makeOutputNonBlocking(): void {
   void process.stdout;

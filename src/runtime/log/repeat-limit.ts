@@ -21,7 +21,7 @@ interface Window {
 
 /** Wraps one level of a log. At the end of a window, one line reports what was suppressed. */
 export class RepeatLimit {
-  /** By message, of which a program has a fixed number. */
+  /** By message. A program has a fixed number of messages, so this is bounded. */
   private readonly windows = new Map<string, Window>();
 
   constructor(
@@ -31,7 +31,7 @@ export class RepeatLimit {
 
   write(fields: LogFields, message: string): void {
     const window = this.windows.get(message) ?? this.open(message);
-    if (admits(window, fields)) {
+    if (allows(window, fields)) {
       this.output(fields, message);
       return;
     }
@@ -58,7 +58,7 @@ export class RepeatLimit {
   }
 }
 
-function admits(window: Window, fields: LogFields): boolean {
+function allows(window: Window, fields: LogFields): boolean {
   if (window.written >= SAME_MESSAGE_MAX) return false;
   const key = Object.entries(fields)
     .filter(([name, value]) => typeof value === 'string' && !VARYING_FIELDS.has(name))

@@ -9,7 +9,7 @@ import { type SharedStreams, SharedView, type SharedViews } from './shared-view.
 import type { StreamBehavior } from './stream-behavior.js';
 import type { StoreTypes, StreamStore } from './stream-store.js';
 
-/** From one replay until the next, or until the actor closes. */
+/** Lives from one replay until the next, or until the actor closes. */
 export class FollowedStreams<State, T extends StoreTypes> {
   /** The position of each view when its cursors were last adopted. */
   private readonly adopted: Array<T['position'] | undefined> = [];
@@ -67,7 +67,6 @@ export class FollowedStreams<State, T extends StoreTypes> {
     return this.reached;
   }
 
-  /** See `SharedView.isPartial`. */
   get isPartial(): boolean {
     return this.views.some((view) => view.isPartial);
   }
@@ -91,7 +90,7 @@ export class FollowedStreams<State, T extends StoreTypes> {
     this.reached = furthest(this.reached, reached, reached);
   }
 
-  /** The store's history changed, so no other actor may keep using the shared views either. */
+  /** The storage history changed, so no other actor may keep using the shared views either. */
   invalidate(): void {
     for (const view of this.views) view.break();
   }

@@ -4,28 +4,28 @@
  */
 
 /**
- * Read lease: for so long after a catch-up began, whoever it let in may be let in again without
- * another. Far above the time that the next catch-up takes, so that there is always one that holds.
+ * The read lease: for this long after a catch-up read began, cached authentications stay valid
+ * without another. It is far longer than a catch-up read takes, so it can be renewed without a gap.
  */
 export const READ_LEASE_MS = 20;
 /**
- * Commit wait: a write that ends an allow is answered so long after its commit. Whatever a replica
- * goes by then was read after the commit, so nobody whose request begins after the answer is let in
- * by what was true before. Longer than the lease, since a timer may be early by a millisecond and
- * two clocks run at slightly different rates.
+ * The commit wait: a write that revokes access is acknowledged this long after its commit. By then,
+ * every earlier read lease has expired, so a request that starts after the acknowledgment sees the
+ * revocation on every replica. It is longer than the lease, because a timer may fire a millisecond
+ * early and clocks run at slightly different rates.
  */
 export const COMMIT_WAIT_MS = 25;
 
 /**
- * An allow older than this, counted from the beginning of the catch-up behind it, is not given: a
- * process that was stopped and continued lets nobody in on old knowledge. A second is
- * far above a slow catch-up's time and far below that of a person who revokes and looks.
+ * The maximum age of a successful authentication, from the start of its catch-up read. It keeps a
+ * suspended and resumed process from allowing a request on old state. A second is far longer than a
+ * slow catch-up read, and far shorter than an operator takes to revoke and then check.
  */
 export const FRESHNESS_MAX_MS = 1000;
 
 /**
- * Whether an allow must not leave any more. Both times are on the monotonic clock, `nowMs` read at
- * the moment at which the answer leaves; `freshSinceMs` 0 is an answer that does not age.
+ * Both times are monotonic. Read `nowMs` just before the response is sent. A `freshSinceMs` of 0
+ * marks a response that cannot become stale.
  */
 export function isStale(freshSinceMs: number, nowMs: number): boolean {
   return freshSinceMs !== 0 && nowMs - freshSinceMs > FRESHNESS_MAX_MS;

@@ -24,13 +24,12 @@ export interface SharedViews<Rec> {
 /** For a state that follows nothing, such as that of an actor before its replay. */
 export const EMPTY_VIEWS: SharedViews<never> = { use: (definition) => definition.emptyState() };
 
-/** Any definition, whatever its state. */
 export type AnySharedStreams<Rec> = SharedStreams<unknown, unknown, Rec>;
 
-/** A store belongs to one thread, so its views are that thread's. */
+/** A store belongs to one thread, so these views are per thread. */
 const viewsByStore = new WeakMap<object, Map<object, unknown>>();
 
-/** One shared view, for as long as an actor uses it. */
+/** Reference-counted: it lives as long as an actor uses it. */
 export class SharedView<T extends StoreTypes> {
   readonly state: unknown;
   readonly listeners = new Set<(change: unknown) => void>();
@@ -41,8 +40,8 @@ export class SharedView<T extends StoreTypes> {
   /** The view is unusable: its users have to replay. */
   isBroken = false;
   /**
-   * It was advanced by a page that has a successor. Its cursor may then have passed a record whose
-   * newer version is still to come, so it must not be read until a catch-up reaches the end.
+   * The last page applied was not the final one. The cursor may then have passed a record whose
+   * newer version is still to come, so the view must not be read until a catch-up reaches the end.
    */
   isPartial = false;
   private users = 0;

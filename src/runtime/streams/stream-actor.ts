@@ -32,19 +32,19 @@ import {
   WRITE_REFUSED,
 } from './stream-store.js';
 
-/** A replay says how far it is each time this many records have been applied. */
+/** A replay logs its progress after this many records. */
 const REPLAY_PROGRESS_RECORDS = 100_000;
-/** How old an answer of the store may be that others have overtaken: above its bounds for one. */
-const OVERTAKEN_MAX_MS = 10_000;
-/** Catch-up pages in one refresh: beyond it the view is replayed rather than chased. */
+/** Storage responses can arrive out of order by at most this much: it exceeds their timeouts. */
+const REORDERED_MAX_MS = 10_000;
+/** The page limit of one refresh. A view that is further behind is replayed instead. */
 const CATCH_UP_PAGES_MAX = 1_000;
-/** Nobody is let in on knowledge older than a second: after this, readiness has to say so. */
+/** State older than a second authenticates no caller, so soon after that the replica is unready. */
 const SILENCE_MAX_MS = 1_500;
 
 /**
- * Runs a behavior on a store. A failure of the store is answered with its own code, but a changed
- * history or a record that cannot be applied is a `MustReopen`, and a write that is refused even
- * alone is a bug, answered `internal_error`.
+ * Runs a behavior on a store. A storage error is passed to the caller with its own code. A changed
+ * history, or a record that cannot be applied, throws `MustReopen`. A write that storage rejects
+ * even on its own is a bug, and fails with `internal_error`.
  */
 export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   /** Undefined until the first replay is complete, and after `close`. */
@@ -53,13 +53,13 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   /** Monotonic time of the last successful catch-up. */
   private caughtUpMs = 0;
   private replayedRecords = 0;
-  /** Of the current read batch; there is one at a time. */
+  /** The documents of the current read batch. Only one batch runs at a time. */
   private prefetched: T['documents'] | undefined;
-  /** Writes that are due and were offered, not answered yet. */
+  /** The number of scheduled writes that are queued or running. */
   private dueOffered = 0;
-  /** Settles when all pages of a long catch-up have been applied, or could not be read. */
+  /** Settles when a multi-page catch-up read has been applied or has failed. */
   private paging: Promise<void> | undefined;
-  /** When the first catch-up began that no answer has followed. */
+  /** The start of the first catch-up read since the last successful one. */
   private silentSinceMs: number | undefined;
   private lastFault = 'no response';
 
@@ -94,7 +94,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     let caughtUp: ReturnType<StreamStore<T>['catchUp']>;
     try {
       const wanted = batch && this.store.isShared ? this.behavior.prefetch?.(batch) : undefined;
-      caughtUp = this.store.catchUp(this.known(), wanted);
+      caughtUp = this.store.catchUp(this.currentPosition(), wanted);
     } catch (error) {
       return this.catchUpFailed(error);
     }
@@ -118,7 +118,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
 
   read(kind: string, payload: unknown): unknown {
     return this.behavior.read(this.state, kind, payload, {
-      position: this.known(),
+      position: this.currentPosition(),
       storeTimeMs: this.storeTimeMs,
       documents: this.prefetched,
     });
@@ -165,7 +165,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       return [...first, ...(await this.write(batch.slice(at)))];
     } catch (error) {
       if (!(error instanceof MustReopen)) throw error;
-      // The first part is committed: nobody of the batch may be told that nothing happened.
+      // The first part is committed, so the batch must not report that nothing happened.
       throw new MustReopen(error.message, error.cause, 'outcome_unknown');
     }
   }
@@ -174,16 +174,16 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return this.behavior.expired?.(ask, running);
   }
 
-  /** Keeps an idle view warm and notices a changed history without traffic. */
+  /** Keeps an idle view current, and detects a changed history without traffic. */
   async background(): Promise<void> {
-    // One that follows nothing has no view that could grow old.
-    if (Object.keys(this.known().cursors).length > 0) await this.refresh();
+    // An actor that follows no streams has nothing to catch up on.
+    if (Object.keys(this.currentPosition().cursors).length > 0) await this.refresh();
     this.offerDue();
     await this.behavior.background?.(this.state);
-    this.tell(true);
+    this.publishChanges(true);
   }
 
-  /** In the lane as all writes are, so that a drain waits for them. */
+  /** Scheduled writes go through the write queue, so that a drain waits for them. */
   private offerDue(): void {
     if (this.dueOffered > 0) return;
     const due = this.behavior.due?.(this.state, this.storeTimeMs) ?? [];
@@ -233,12 +233,12 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     while (this.streams().isPartial) await this.allPages(true);
     let answers: unknown[] = [];
     let decided: Overlay<T> | undefined;
-    const unit = {
+    const work = {
       streams: behavior.writes,
-      position: this.known(),
+      position: this.currentPosition(),
       ...behavior.needs(batch, this.state),
     };
-    const committed = await store.commit(unit, (locked) => {
+    const committed = await store.commit(work, (locked) => {
       this.streams().apply(locked.records, locked.position);
       if (this.streams().isPartial)
         throw new CodedError('store_unavailable', 'The view is still catching up.');
@@ -258,22 +258,22 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     });
     decided?.committed?.();
     this.applyCommitted(committed);
-    return answers.map((answer, at) => this.waitedFor(batch[at]?.kind ?? '', answer));
+    return answers.map((answer, at) => this.afterCommitWait(batch[at]?.kind ?? '', answer));
   }
 
-  /** The answer, or a promise of it where other replicas have to hear of it first. */
-  private waitedFor(kind: string, answer: unknown): unknown {
+  /** Delays the response to a revocation until other replicas' read leases have expired. */
+  private afterCommitWait(kind: string, answer: unknown): unknown {
     const { behavior, store, context } = this;
     if (!store.isShared || !behavior.revokes?.(kind) || isFailure(answer)) return answer;
     return delay(context.clock, COMMIT_WAIT_MS).then(() => answer);
   }
 
-  /** It is done: whatever goes wrong now, nobody may be told otherwise or do it again. */
+  /** The commit is durable, so an error here must not tell callers that nothing was written. */
   private applyCommitted(committed: Awaited<ReturnType<StreamStore<T>['commit']>>): void {
     try {
       this.streams().apply(committed.records, committed.position);
       this.noteTime(committed.storeTimeMs);
-      this.tell(false);
+      this.publishChanges(false);
     } catch (cause) {
       const message = 'Failed to apply committed records.';
       throw new MustReopen(message, cause, 'outcome_unknown');
@@ -286,29 +286,30 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     this.caughtUpMs = this.context.clock.monotonicMs();
     const more = result.more || this.streams().isPartial;
     if (more || this.paging) return this.allPages(more);
-    this.tell(false);
+    this.publishChanges(false);
   }
 
   /**
-   * A store's clock that was ahead and is put right must be followed, as the decisions follow it:
-   * until a restart, whatever they make to end at some time would have ended here already.
+   * Ignores out-of-order responses, but follows a storage clock that was corrected backward. Writes
+   * use the corrected clock, so otherwise their expirations would look already past until a
+   * restart.
    */
   private noteTime(storeTimeMs: number): void {
     const behindMs = this.storeTimeMs - storeTimeMs;
-    if (behindMs < 0 || behindMs > OVERTAKEN_MAX_MS) this.storeTimeMs = storeTimeMs;
+    if (behindMs < 0 || behindMs > REORDERED_MAX_MS) this.storeTimeMs = storeTimeMs;
   }
 
-  private tell(routine: boolean): void {
+  private publishChanges(routine: boolean): void {
     if (!this.behavior.broadcast) return;
-    const view = { position: this.known(), storeTimeMs: this.storeTimeMs };
+    const view = { position: this.currentPosition(), storeTimeMs: this.storeTimeMs };
     const broadcast = this.behavior.broadcast(this.state, view, routine);
     if (broadcast !== undefined) this.context.publish(broadcast);
   }
 
   /**
-   * One after the other, and whoever catches up meanwhile waits for it, even with nothing more to
-   * read itself: between two pages the cursor may have passed a record whose newer version is on a
-   * page to come, so that a catch-up that brought the older one had it dropped as known.
+   * Runs one paging loop at a time. Concurrent catch-up reads wait for it even if they have no more
+   * pages: between pages, the cursor may have passed a record whose newer version is on a later
+   * page, so a read that returned the older version had it dropped as already applied.
    */
   private async allPages(more: boolean): Promise<void> {
     while (this.paging) await this.paging;
@@ -318,14 +319,14 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       });
       await this.paging;
     }
-    this.tell(false);
+    this.publishChanges(false);
   }
 
   private async nextPages(): Promise<void> {
     for (let page = 0; page < CATCH_UP_PAGES_MAX; page += 1) {
       let result: StreamCatchUp<T>;
       try {
-        result = await this.store.catchUp(this.known());
+        result = await this.store.catchUp(this.currentPosition());
       } catch (error) {
         return this.catchUpFailed(error);
       }
@@ -339,7 +340,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return this.streams().state;
   }
 
-  private known(): T['position'] {
+  private currentPosition(): T['position'] {
     return this.streams().position;
   }
 
@@ -358,7 +359,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   }
 
   private async historyChanged(cause: CodedError): Promise<never> {
-    await this.store.replaceEpoch(this.known().epoch);
+    await this.store.replaceEpoch(this.currentPosition().epoch);
     this.followed?.invalidate();
     throw new MustReopen('The storage history changed.', cause);
   }

@@ -3,12 +3,11 @@ import type { WriteAsk } from '../actors/actor.js';
 import type { AnySharedStreams, SharedViews } from './shared-view.js';
 import type { StoreTypes } from './stream-store.js';
 
-/** What is known when reads are answered. */
 export interface ReadView<T extends StoreTypes> {
   readonly position: T['position'];
-  /** The store's clock at the catch-up behind this batch. */
+  /** The storage clock at this batch's catch-up read. */
   readonly storeTimeMs: number;
-  /** What `prefetch` asked for, if the backend read it with that catch-up. */
+  /** The documents from `prefetch`, if the backend returned them with the catch-up read. */
   readonly documents?: T['documents'] | undefined;
   /** Set only if the catch-up failed: the time since the last successful one. */
   readonly staleMs?: number;
@@ -22,50 +21,50 @@ export interface AllowsStale {
 /** Decides one batch on an overlay of the state; thrown away if the commit fails. */
 export interface Overlay<T extends StoreTypes> {
   /**
-   * Decides one write, in lane order: returns its answer, throws a `CodedError` to refuse it. It
-   * must change the overlay only after it can no longer throw.
+   * Decides one write, in queue order. Returns the response, or throws a `CodedError` to reject the
+   * write. It must change the overlay only after it can no longer throw.
    */
   decide(kind: string, payload: unknown): unknown;
   changes(): T['changes'];
-  /** Called once, after the commit: for what is not in the store. Must not throw. */
+  /** Called once after the commit, to update state that is not stored. Must not throw. */
   committed?(): void;
 }
 
 /**
- * What one kind of actor means: what its state is, how a record changes it, what it answers. It
- * knows neither cursors nor commits; `StreamActor` does.
+ * An actor's domain logic: its state, how a record changes it, and its responses. `StreamActor`
+ * handles cursors and commits.
  */
 export interface StreamBehavior<State, T extends StoreTypes> {
-  /** Streams that the state is made of, in the order they are replayed. */
+  /** The streams that the state is built from, in replay order. */
   readonly follows: readonly string[];
   /** The streams that this actor appends to, its own or shared ones. */
   readonly writes: readonly string[];
   /** Views of further streams, which it shares with the other actors of its thread. */
   readonly shares?: readonly AnySharedStreams<T['record']>[];
   emptyState(views: SharedViews<T['record']>): State;
-  /** Pure but for `state`. Throws a `CodedError` for a record it does not know. */
+  /** Must change nothing but `state`. Throws a `CodedError` for an unknown record. */
   apply(state: State, record: T['record']): void;
-  /** Documents that these reads need, so that the catch-up can bring them along. */
+  /** Documents that these reads need, fetched together with the catch-up read. */
   prefetch?(batch: readonly WriteAsk[]): readonly T['documentKey'][] | undefined;
   /** See `ActorHandlers.read`. */
   read(state: State, kind: string, payload: unknown, view: ReadView<T>): unknown;
   /** Consecutive writes share a commit only if this is equal for them. */
   commitGroup?(ask: WriteAsk): string;
-  /** What deciding these writes needs to read under the lock. */
+  /** The rows to read under the lock for these writes. */
   needs(batch: readonly WriteAsk[], state: State): T['needs'];
   overlay(state: State, locked: T['locked']): Overlay<T>;
   expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
-  /** Whether a write of this kind may end what others were allowed: see `COMMIT_WAIT_MS`. */
+  /** Whether a write of this kind may revoke access: see `COMMIT_WAIT_MS`. */
   revokes?(kind: string): boolean;
   background?(state: State): Promise<void>;
-  /** Writes that are due by the store's clock, looked for in the background; none: empty. */
+  /** Scheduled writes that are due by the storage clock. Polled in the background. */
   due?(state: State, storeTimeMs: number): readonly WriteAsk[];
   /**
-   * What every front thread should hear since the last call, if anything; `routine` when called
-   * after a round of background work, so that subscribers can tell how fresh they are.
+   * The changes since the last call, if any, to send to every HTTP thread. `routine` is true after
+   * background work, when a heartbeat lets subscribers track their freshness.
    */
   broadcast?(state: State, view: ReadView<T>, routine: boolean): unknown;
-  /** Writes what must not be lost by an orderly stop. */
+  /** Flushes buffered data during an orderly shutdown. */
   close?(): Promise<void>;
   /** See `ActorHandlers.problem`. */
   problem?(): string | undefined;

@@ -3,29 +3,28 @@
  * the concrete types; the runtime only passes them between storage and the actor's behavior.
  */
 
-/** How far one stream was applied: the id of its newest record, 0 before the first. */
+/** The ID of the last record applied from a stream; 0 before the first. */
 export interface StreamCursor {
   readonly id: number;
 }
 
-/** How far a view has applied all of its streams, and of which history. */
 export interface StreamPosition {
-  /** Identity of the history; a store that was restored gets another. */
+  /** Identifies the storage history. It changes after a restore. */
   readonly epoch: string;
   /** Differs after the database server restarts. */
   readonly serverStart?: string;
   readonly cursors: Readonly<Record<string, StreamCursor>>;
 }
 
-/** As much of a record as the runtime looks at; ids grow within a stream, with gaps. */
+/** IDs increase within a stream, and may have gaps. */
 export interface StreamRecord {
   readonly stream: string;
   readonly id: number;
 }
 
 /**
- * What was committed after a position, read when it was asked for. With `more` the page was full:
- * one must catch up again before the view is used.
+ * The records committed after a position. If `more` is true, the page was full, and the caller must
+ * catch up again before it uses the view.
  */
 export interface StreamCatchUp<T extends StoreTypes> {
   readonly position: T['position'];
@@ -35,7 +34,7 @@ export interface StreamCatchUp<T extends StoreTypes> {
   readonly documents?: T['documents'];
 }
 
-/** A unit's own records as they were committed, and the position after them. */
+/** The records that a unit of work committed, and the position after them. */
 export interface StreamCommitted<Position, Rec> {
   readonly records: readonly Rec[];
   readonly position: Position;
@@ -46,19 +45,19 @@ export interface StreamCommitted<Position, Rec> {
 export interface StoreTypes {
   position: StreamPosition;
   record: StreamRecord;
-  /** What is known under the lock. */
+  /** The data read under the lock. */
   locked: { readonly records: readonly StreamRecord[]; readonly position: StreamPosition };
-  /** What a unit of work reads beside its streams. */
+  /** The rows that a unit of work reads in addition to its streams. */
   needs: object;
-  /** What a catch-up can read for a batch of reads, and what it returns for them. */
+  /** The key of a document to fetch with a catch-up read; `documents` is the result. */
   documentKey?: unknown;
   documents?: unknown;
   changes: object;
 }
 
 /**
- * The calls of `Store` in `src/storage/store.ts` that the runtime makes itself; what they promise,
- * and which codes they fail with, is written there.
+ * The subset of `Store` that the runtime calls. `src/storage/store.ts` documents its guarantees and
+ * error codes.
  */
 export interface StreamStore<T extends StoreTypes> {
   readonly isShared: boolean;
@@ -71,13 +70,13 @@ export interface StreamStore<T extends StoreTypes> {
     documents?: readonly T['documentKey'][],
   ): StreamCatchUp<T> | Promise<StreamCatchUp<T>>;
   commit(
-    unit: T['needs'] & { readonly streams: readonly string[]; readonly position: T['position'] },
+    work: T['needs'] & { readonly streams: readonly string[]; readonly position: T['position'] },
     decide: (locked: T['locked']) => T['changes'],
   ): Promise<StreamCommitted<T['position'], T['record']>>;
   replaceEpoch(seenEpoch: string): Promise<unknown>;
 }
 
-/** The view is not of the store's history any more: replace the epoch and replay. */
+/** The view's position is not in the storage history: replace the epoch and replay. */
 export const HISTORY_CHANGED = 'history_changed';
-/** The store refused the unit and wrote nothing of it; a part of the batch may still succeed. */
+/** Storage rejected the unit of work and wrote nothing. A part of the batch may still succeed. */
 export const WRITE_REFUSED = 'write_refused';

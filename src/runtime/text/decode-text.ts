@@ -3,7 +3,7 @@
  * editors and parsers interpret differently is rejected with its line number.
  */
 
-/** What is wrong with a text, and where; it repeats nothing of the text. */
+/** The message has the line number, but never quotes the text. */
 export class TextError extends Error {
   override readonly name = 'TextError';
 
@@ -15,27 +15,29 @@ export class TextError extends Error {
   }
 }
 
-/** What a decoder puts where there was no character. */
-const LOST = '\uFFFD\0';
-/** Controls and line ends that only some programs know; what has no width, or turns text round. */
-const UNSEEN = '\\p{Cc}\\p{Zl}\\p{Zp}\u00AD\u200B\u2060\uFEFF\u202A-\u202E\u2066-\u2069';
-const FOREIGN = new RegExp(`(?![\t\n])[${LOST}${UNSEEN}]`, 'u');
+/** Signs of a wrong encoding: the replacement character, and NUL. */
+const MISDECODED = '\uFFFD\0';
+/**
+ * Control characters, unusual line separators, zero-width characters and bidirectional controls.
+ */
+const INVISIBLE = '\\p{Cc}\\p{Zl}\\p{Zp}\u00AD\u200B\u2060\uFEFF\u202A-\u202E\u2066-\u2069';
+const FORBIDDEN = new RegExp(`(?![\t\n])[${MISDECODED}${INVISIBLE}]`, 'u');
 
 /**
- * A file's text: UTF-8, or UTF-16 with its byte-order mark. Each line ends with `\n`, however it
- * was saved. Throws `TextError`.
+ * Decodes UTF-8, or UTF-16 with a byte-order mark, and normalizes line endings to LF. Throws
+ * `TextError`.
  */
 export function decodeText(bytes: Uint8Array): string {
   const text = new TextDecoder(encodingOf(bytes))
     .decode(bytes)
     .replace(/\r\n?/g, '\n')
-    // Of files that were appended to each other.
+    // Concatenated files leave byte-order marks at the start of a line.
     .replace(/^\uFEFF/gm, '');
-  const at = text.search(FOREIGN);
+  const at = text.search(FORBIDDEN);
   if (at < 0) return text;
   const line = text.slice(0, at).split('\n').length;
   const character = text.charAt(at);
-  if (LOST.includes(character)) {
+  if (MISDECODED.includes(character)) {
     throw new TextError(line, 'is not valid UTF-8: save the file as UTF-8');
   }
   const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');

@@ -4,7 +4,7 @@
  */
 import { TextError } from './decode-text.js';
 
-/** A line that says something, without white space around it. */
+/** A nonempty line, trimmed and without its comment. */
 export interface SecretLine {
   readonly line: number;
   readonly text: string;
@@ -13,26 +13,25 @@ export interface SecretLine {
 /** A secret for the `Authorization` header. */
 export interface ParsedToken {
   readonly line: number;
-  /** What stands before the first colon. */
+  /** The text before the first colon. */
   readonly name: string | undefined;
-  /** What stands between the first colon and the last. */
+  /** The text between the first and last colons. */
   readonly role: string | undefined;
   readonly token: string;
 }
 
-/** How comments begin elsewhere. */
+/** Comment markers of other file formats. */
 const OTHER_COMMENT = /^(;|\/\/|--|<!)/;
-/** What a bearer's token consists of (RFC 6750 §2.1), but for the padding at its end. */
+/** The characters of a bearer token (RFC 6750 §2.1), including trailing padding. */
 const PLAIN = /[\w.~+/-]|=+$/g;
-/** All else in a secret that was written as in another kind of file; a chosen one has more. */
-const AROUND = /^["'`,;:=|#<>(){}[\]]{1,4}$/;
+/** Leftover syntax of another file format. A password with symbols has more, or other ones. */
+const STRAY_SYNTAX = /^["'`,;:=|#<>(){}[\]]{1,4}$/;
 
-/** Takes each `#` that begins a word as the beginning of a comment. Lines stay where they are. */
+/** Strips comments, which start with a `#` at the start of a word. Preserves line numbers. */
 export function withoutComments(text: string): string {
   return text.replace(/(?<=^|\s)#.*/gm, '');
 }
 
-/** The lines that say something. */
 export function secretLines(text: string): SecretLine[] {
   return withoutComments(text)
     .split('\n')
@@ -40,31 +39,31 @@ export function secretLines(text: string): SecretLine[] {
     .filter((line) => line.text !== '');
 }
 
-/** Each line that is `token`, `name:token` or `name:role:token`. Throws `TextError` at a slip. */
+/** Parses lines of the form `token`, `name:token` or `name:role:token`. Throws `TextError`. */
 export function* parseTokens(text: string): Generator<ParsedToken> {
-  for (const { line, text: said } of secretLines(text)) {
-    if (OTHER_COMMENT.test(said)) {
+  for (const { line, text: content } of secretLines(text)) {
+    if (OTHER_COMMENT.test(content)) {
       throw new TextError(
         line,
         'looks like a comment: start comments with #, or put a name before the token',
       );
     }
-    const [first, last] = [said.indexOf(':'), said.lastIndexOf(':')];
-    const token = said.slice(last + 1).trim();
+    const [first, last] = [content.indexOf(':'), content.lastIndexOf(':')];
+    const token = content.slice(last + 1).trim();
     requirePlain({ line, text: token });
-    const name = first < 0 ? undefined : said.slice(0, first).trim();
-    const role = first === last ? undefined : said.slice(first + 1, last).trim();
+    const name = first < 0 ? undefined : content.slice(0, first).trim();
+    const role = first === last ? undefined : content.slice(first + 1, last).trim();
     yield { line, name, role, token };
   }
 }
 
-/** The first token of a text, or ''. Throws `TextError` at a slip. */
+/** Returns '' if there is none. Throws `TextError` if its line is malformed. */
 export function firstToken(text: string): string {
   const [first] = parseTokens(text);
   return first?.token ?? '';
 }
 
-/** The only secret of a text, or ''. Throws `TextError` at a slip, and for a second one. */
+/** Returns '' if there is none. Throws `TextError` for a malformed line or a second secret. */
 export function onlySecret(text: string): string {
   const [secret, second] = secretLines(text);
   if (second !== undefined)
@@ -73,8 +72,10 @@ export function onlySecret(text: string): string {
   return secret?.text ?? '';
 }
 
-/** In quotes, behind `NAME=`, before a comma: it would be another secret. */
+/**
+ * Rejects quotes, `NAME=`, a trailing comma and the like, which would become part of the secret.
+ */
 function requirePlain({ line, text }: SecretLine): void {
-  if (!AROUND.test(text.replace(PLAIN, ''))) return;
+  if (!STRAY_SYNTAX.test(text.replace(PLAIN, ''))) return;
   throw new TextError(line, 'contains quotes, NAME=, a comma or similar: write only the secret');
 }

@@ -4,20 +4,19 @@ import { CodedError } from '../failure.js';
 import { systemClock } from '../time/clock.js';
 
 /**
- * Runs functions of one module on worker threads. A task rejects with what its function threw, with
- * a `CodedError` of `overloaded` when the queue is full or no worker can start, and when the pool
- * is closed.
+ * Runs the functions of one module on worker threads. A task rejects with the function's error,
+ * with `overloaded` if the queue is full or no worker can start, or because the pool is closed.
  */
 export interface CpuPool {
-  /** Runs the exported function `task` of the pool's module. A signal ends it, and its worker. */
+  /** Runs the module's export `task`. Aborting `signal` terminates the task and its worker. */
   run<Result>(task: string, input: unknown, signal?: AbortSignal): Promise<Result>;
   /** Ends the workers. Idempotent. */
   close(): Promise<void>;
 }
 
-/** Tasks that may wait: a second of the work of one core; more is refused by the pool. */
+/** About a second of work for one core. */
 const QUEUE_MAX = 10_000;
-/** A worker that had nothing to do for so long ends; an idle server has none. */
+/** Idle workers exit after this, so an idle server has none. */
 const IDLE_MS = 30_000;
 
 /** Workers start with the first task, at most `threadsMax` of them. */
@@ -29,7 +28,7 @@ export function openCpuPool(module: URL, threadsMax: number): CpuPool {
     if (isClosed) throw new CodedError('actor_restarted', 'The server is shutting down.');
     if (workers.isAbandoned) workers = new Workers(module, threadsMax);
     const used = workers;
-    // The pool would refuse it with an error that has no code, which is taken for a bug.
+    // Piscina's own error has no code, and would be treated as a bug.
     if (used.pool.queueSize >= QUEUE_MAX) {
       throw new CodedError('overloaded', 'Too many tasks are queued.', { retryAfterSeconds: 1 });
     }

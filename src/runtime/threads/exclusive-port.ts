@@ -7,17 +7,16 @@ import { type AddressInfo, createServer } from 'node:net';
 import { CodedError } from '../failure.js';
 
 /**
- * Ports that Linux gives to no outgoing connection: one of those could have taken the port again
- * before the front threads listen, some hundred milliseconds later.
+ * Stays below Linux's ephemeral port range. An outgoing connection could otherwise take the port in
+ * the few hundred milliseconds before the HTTP threads listen.
  */
 const FIRST_PORT = 10_240;
 const PORTS = 22_528;
 const ATTEMPTS = 64;
 
 /**
- * Binds the port exclusively and closes it again; with port 0 it picks one, and processes that
- * start together begin to look in different places. Returns the port. Throws a `CodedError`
- * as `listenFailure` makes it.
+ * Binds the port exclusively, closes it and returns it. For port 0 it picks one, starting from the
+ * process ID so that concurrent processes try different ports. Throws a `listenFailure`.
  */
 export async function proveFreePort(host: string, port: number): Promise<number> {
   for (let attempt = 0; port === 0 && attempt < ATTEMPTS; attempt += 1) {
@@ -42,14 +41,14 @@ async function bind(host: string, port: number): Promise<number> {
   return address.port;
 }
 
-/** What no other port and no end of another server would help against. */
+/** Errors that are not caused by another server on the port. */
 const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied for this port',
   EADDRNOTAVAIL: 'the address is not available on this machine',
   ENOTFOUND: 'host not found',
 };
 
-/** `port_taken` where somebody has the port, `port_refused` with the reason where it is another. */
+/** `port_taken` if the port is in use; otherwise `port_refused`, with the reason. */
 export function listenFailure(
   what: string,
   { host, port }: { readonly host: string; readonly port: number },

@@ -1,14 +1,14 @@
 /** A server's thread counts. Actor contracts determine which thread each actor runs on. */
 
-/** Threads beside the main one: `front` ones answer HTTP, `actors` ones host actors. */
+/** The numbers of HTTP threads (`front`) and actor threads, in addition to the main thread. */
 export interface ThreadCounts {
   readonly front: number;
   readonly actors: number;
 }
 
 /**
- * Half of the cores for front threads, since parsing and answering take two thirds of a request,
- * a quarter for actors; at least one each. On two cores that is one of each beside the main thread.
+ * Half of the cores for HTTP threads, since parsing and responding take two thirds of a request's
+ * time, and a quarter for actors; at least one of each.
  */
 export function defaultThreadCounts(cores: number): ThreadCounts {
   return { front: Math.max(1, Math.floor(cores / 2)), actors: Math.max(1, Math.floor(cores / 4)) };

@@ -1,17 +1,18 @@
 /** Restart backoff, and the limit after which repeated crashes are fatal to the process. */
 
-/** How fast and how often something that died is started again. */
 export interface RestartBounds {
-  /** First pause; it doubles with each restart inside the window. */
+  /** The first delay. It doubles with each restart within the window. */
   readonly backoffMinMs: number;
-  /** No pause is longer: a store that is back should find its actors within seconds. */
+  /** Short enough that actors recover within seconds after storage does. */
   readonly backoffMaxMs: number;
-  /** More restarts than this within `windowMs` are not an accident any more. */
+  /** More crashes than this within `windowMs` are fatal. */
   readonly restartsMax: number;
   readonly windowMs: number;
 }
 
-/** The sixth crash in a minute is no accident that a restart mends: an orchestrator should know. */
+/**
+ * Restarting will not fix a sixth crash in a minute. The process exits, to alert its orchestrator.
+ */
 export const RESTART_BOUNDS: RestartBounds = {
   backoffMinMs: 50,
   backoffMaxMs: 5_000,
@@ -19,13 +20,13 @@ export const RESTART_BOUNDS: RestartBounds = {
   windowMs: 60_000,
 };
 
-/** Counts crashes in a sliding window. Pure but for what it remembers. */
+/** Counts crashes in a sliding window. */
 export class RestartIntensity {
   private crashesMs: number[] = [];
 
   constructor(private readonly bounds: RestartBounds) {}
 
-  /** Notes a crash; returns how many the window holds, or 'exhausted' when there were too many. */
+  /** Records a crash. Returns the number in the window, or 'exhausted' if it exceeds the limit. */
   crashed(nowMs: number): number | 'exhausted' {
     this.crashesMs = this.crashesMs.filter((atMs) => nowMs - atMs < this.bounds.windowMs);
     this.crashesMs.push(nowMs);

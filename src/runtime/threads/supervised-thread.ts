@@ -18,41 +18,40 @@ import { type Clock, delay, repeat } from '../time/clock.js';
 import { RESTART_BOUNDS, RestartIntensity } from './restart-policy.js';
 import type { PingedControl, ThreadControl, ThreadEvent, ThreadStart } from './thread-control.js';
 
-/** How one thread is started, at first and after each death. */
 export interface ThreadSpec {
   readonly name: string;
   /** The module that the thread runs; it calls `serveControl`. */
   readonly entry: URL;
-  /** Called at each start: fresh data and fresh ports. */
+  /** Called at each start, because ports can be transferred only once. */
   readonly data: () => { data: unknown; transferList?: readonly TransferListItem[] };
-  /** A thread that holds native handles ends itself; it is never terminated. */
+  /** For a thread that holds native handles: it must exit on its own, and is never terminated. */
   readonly endsItself: boolean;
-  /** Limit of the heap in MiB, past which the thread dies. Without it, Node's own. */
+  /** The thread dies if its heap exceeds this. Default: Node's limit. */
   readonly heapMaxMib?: number;
 }
 
-/** What all supervised threads of a process share. */
 export interface SupervisionEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** The process should end: too many deaths, or an actor that crashes again and again. */
+  /** A thread or an actor cannot be recovered, so the process should exit. */
   readonly onFatal: (reason: string) => void;
-  /** A thread was refused a write under a term. */
+  /** Storage rejected a thread's write with this fence. */
   readonly onFenced?: (fence: Fence) => void;
-  /** A thread has something for all threads: see `ThreadEvent`. */
+  /** A thread published a value for all threads: see `ThreadEvent`. */
   readonly onShares?: (name: string, value: unknown) => void;
-  /** Default: `ANSWER_BOUNDS`. */
+  /** Default: `PING_TIMEOUTS`. */
   readonly answers?: PingTimeouts;
 }
 
-/** When a thread that does not answer is taken for stuck. */
+/** When an unresponsive thread is considered stuck. */
 export interface PingTimeouts {
   /** How long a thread may take to load its modules. */
   readonly loadWithinMs: number;
-  /** How often a thread that runs is asked for a sign of life. */
   readonly pingPeriodMs: number;
-  /** Periods in a row without one. Counted, not timed: while the process is stopped none passes. */
+  /**
+   * Consecutive periods without a reply. Counted, not timed, so a suspended process misses none.
+   */
   readonly pingsMissedMax: number;
 }
 
@@ -60,24 +59,21 @@ type ThreadState = 'stopped' | 'starting' | 'running' | 'restarting' | 'stopping
 
 /**
  * With a tenth of a core, as in a throttled container, modules take over 30 s to load. Ten seconds
- * without a response are far more than a collection of a large heap or a page of a replay takes.
+ * without a response is far longer than a major garbage collection or one page of a replay.
  */
-const ANSWER_BOUNDS: PingTimeouts = {
+const PING_TIMEOUTS: PingTimeouts = {
   loadWithinMs: 120_000,
   pingPeriodMs: 2_000,
   pingsMissedMax: 5,
 };
-/** How long a thread that was closed may take to say so, and then to end. */
+/** The timeout for a thread to acknowledge `close`, and again for it to exit. */
 const EXIT_TIMEOUT_MS = 2_000;
 
-/**
- * One thread that is kept running. After a death it starts again after a pause that grows; more
- * than `RESTART_BOUNDS` allows is `onFatal`, since a restart does not help then.
- */
+/** Restarts use exponential backoff. Exceeding `RESTART_BOUNDS` calls `onFatal`. */
 export class SupervisedThread<Control extends ThreadControl> {
   /** Only this class changes it. */
   state: ThreadState = 'stopped';
-  /** Whether a worker of it is there, in whatever state it is. */
+  /** Whether its worker exists, in any state. */
   alive = false;
   private worker: Worker | undefined;
   private remote: Remote<Control> | undefined;
@@ -90,15 +86,15 @@ export class SupervisedThread<Control extends ThreadControl> {
   constructor(
     readonly spec: ThreadSpec,
     private readonly environment: SupervisionEnvironment,
-    /** Called after each start, once the control surface answers. */
+    /** Called after each start, once the control interface responds. */
     private readonly onStarted: () => void,
-    /** Called at each death, before any restart. */
+    /** Called when the thread dies, before any restart. */
     private readonly onDied: () => void,
   ) {}
 
   /**
-   * Starts the thread; resolves when its control surface has answered, which is after its modules
-   * have loaded. Rejects if it dies before, or does not answer in time.
+   * Resolves when the thread has loaded its modules and its control interface responds. Rejects if
+   * the thread dies first or times out.
    */
   async start(): Promise<void> {
     this.state = 'starting';
@@ -141,7 +137,7 @@ export class SupervisedThread<Control extends ThreadControl> {
     this.onStarted();
   }
 
-  /** Calls the control surface; rejects if the thread ends first. */
+  /** Calls the control interface. Rejects if the thread exits first. */
   call<Result>(use: (control: Remote<Control>) => Promise<Result>): Promise<Result> {
     if (!this.remote || !this.lifetime) {
       return Promise.reject(new CodedError('actor_restarted', `${this.spec.name} is not running.`));
@@ -149,7 +145,7 @@ export class SupervisedThread<Control extends ThreadControl> {
     return this.lifetime.within(use(this.remote));
   }
 
-  /** Hands a value over together with what it owns. */
+  /** Marks a value, such as a port, to be transferred instead of cloned. */
   static handOver<Value extends TransferListItem>(value: Value): Value {
     return transfer(value as never, [value as never]) as Value;
   }
@@ -212,14 +208,14 @@ export class SupervisedThread<Control extends ThreadControl> {
     });
   }
 
-  /** Asks a thread that runs for a sign of life, again and again, as long as it is this one. */
+  /** Pings the worker periodically, until it stops or is replaced. */
   private watch(worker: Worker): void {
     const { clock } = this.environment;
     const { pingPeriodMs, pingsMissedMax } = this.bounds;
     let missed = 0;
     let waiting = false;
-    const looking = repeat(clock, pingPeriodMs, () => {
-      if (this.worker !== worker || !this.is('running')) return looking.cancel();
+    const pinging = repeat(clock, pingPeriodMs, () => {
+      if (this.worker !== worker || !this.is('running')) return pinging.cancel();
       if (!waiting) {
         waiting = true;
         missed = 0;
@@ -231,14 +227,14 @@ export class SupervisedThread<Control extends ThreadControl> {
       }
       missed += 1;
       if (missed < pingsMissedMax) return;
-      looking.cancel();
+      pinging.cancel();
       void this.stuck();
     });
   }
 
   /**
-   * A thread that does not answer is made to die and starts again like any other that died. One
-   * that holds native handles cannot be: the process has to go.
+   * Terminates an unresponsive thread, which then restarts like any other. A thread that holds
+   * native handles cannot be terminated, so the process must exit.
    */
   private async stuck(): Promise<void> {
     const { log, onFatal } = this.environment;
@@ -247,13 +243,13 @@ export class SupervisedThread<Control extends ThreadControl> {
     if (!died) onFatal(`The thread ${this.spec.name} is not responding.`);
   }
 
-  /** Resolves when the thread has loaded and its loop turns. */
+  /** Resolves when the thread has loaded and its event loop is running. */
   private async ping(): Promise<void> {
-    // Every control surface has it: `serveControl` adds it.
+    // `serveControl` adds `ping` to every control interface.
     await (this.remote as unknown as Remote<PingedControl> | undefined)?.ping();
   }
 
-  /** Whether it was done within `EXIT_TIMEOUT_MS`. */
+  /** Whether the work finished within `EXIT_TIMEOUT_MS`. */
   private inTime(work: Promise<unknown> | undefined): Promise<boolean> {
     const late = delay(this.environment.clock, EXIT_TIMEOUT_MS).then(() => false);
     return Promise.race([Promise.resolve(work).then(() => true), late]);
@@ -265,10 +261,10 @@ export class SupervisedThread<Control extends ThreadControl> {
   }
 
   private get bounds(): PingTimeouts {
-    return this.environment.answers ?? ANSWER_BOUNDS;
+    return this.environment.answers ?? PING_TIMEOUTS;
   }
 
-  /** Asked after a wait, in which the state may have changed. */
+  /** A method, so that the compiler does not narrow `state` across an `await`. */
   private is(state: ThreadState): boolean {
     return this.state === state;
   }

@@ -19,12 +19,10 @@ import {
   portPair,
 } from './thread-control.js';
 
-/** A thread of actors, and which ones it hosts: every front thread is told. */
 export interface ActorThreadSpec extends ThreadSpec {
   readonly actors: readonly string[];
 }
 
-/** One actor's snapshot and the thread it runs on. */
 export interface PlacedActor extends ActorSnapshot {
   readonly thread: string;
 }
@@ -33,9 +31,9 @@ export interface PlacedActor extends ActorSnapshot {
 export interface Inspection {
   readonly actors: readonly PlacedActor[];
   readonly store: Readonly<Record<string, number>>;
-  /** By thread: the name of what it was told last of what threads share. */
+  /** By thread: the name of the last shared value that it received. */
   readonly heard: Readonly<Record<string, string>>;
-  /** Threads that are down or silent, and actors that are not running; empty when all is well. */
+  /** Threads that are down or unresponsive, and actors that cannot serve. Empty when healthy. */
   readonly problems: readonly string[];
 }
 
@@ -44,9 +42,9 @@ interface ActorThread {
   readonly thread: SupervisedThread<ActorThreadControl>;
 }
 
-/** A snapshot that takes longer says that the thread is stuck. */
+/** A thread whose snapshot takes longer is reported as not responding. */
 const SNAPSHOT_TIMEOUT_MS = 1_000;
-/** The same for what front threads are told, unless the caller knows that it takes longer. */
+/** The default timeout of a call to the HTTP threads. */
 const FRONT_TIMEOUT_MS = 1_000;
 
 /** The threads of one process. `stop` may be called at any time: before `start`, and again. */
@@ -64,32 +62,32 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     actorSpecs: readonly ActorThreadSpec[],
     frontSpecs: readonly ThreadSpec[],
     environment: SupervisionEnvironment,
-    /** Called when a front thread (re)started, before it opens: to hand it what it must know. */
+    /** Called when an HTTP thread has started or restarted, to initialize it before it opens. */
     private readonly onFrontStarted: (front: SupervisedThread<FrontControl>) => Promise<void>,
-    /** The terms that hold now: what a thread of actors that (re)started is told. */
+    /** The current terms, which are sent to an actor thread when it starts or restarts. */
     private readonly terms: () => readonly Fence[] = () => [],
   ) {
     this.environment = {
       ...environment,
       onShares: (name, value) => {
         this.shared = { name, value };
-        for (const { thread } of this.actorThreads) void this.tellShared(thread);
-        for (const front of this.fronts) void this.tellShared(front);
+        for (const { thread } of this.actorThreads) void this.sendShared(thread);
+        for (const front of this.fronts) void this.sendShared(front);
       },
     };
     this.actorThreads = actorSpecs.map((spec) => this.actorThread(spec));
     this.fronts = frontSpecs.map((spec) => this.frontThread(spec));
   }
 
-  /** Starts all threads. Views go on being opened in the background: see `inspect`. */
+  /** Starts all threads. Actors continue to load in the background: see `inspect`. */
   async start(): Promise<void> {
     const threads = [...this.actorThreads.map(({ thread }) => thread), ...this.fronts];
     await Promise.all(threads.map((thread) => thread.start()));
   }
 
   /**
-   * Calls every running front thread. One that dies meanwhile, or has not answered within
-   * `withinMs`, is left out: a stuck thread must not hold what all are told.
+   * Calls every running HTTP thread. One that dies or does not respond within `withinMs` is left
+   * out of the results, so that a stuck thread cannot block the caller.
    */
   async eachFront<Result>(
     use: (control: Remote<FrontControl>) => Promise<Result>,
@@ -106,14 +104,14 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 
-  /** Tells every thread of actors; one that is down is told at its start (`terms`). */
+  /** Notifies every actor thread. One that is down is notified when it starts. */
   beginTerm(fence: Fence): void {
     for (const { spec, thread } of this.actorThreads) {
-      if (thread.state === 'running') this.tellTerm(spec.name, thread, fence);
+      if (thread.state === 'running') this.sendTerm(spec.name, thread, fence);
     }
   }
 
-  /** Resolves when no thread does anything under that term; one that dies has stopped as well. */
+  /** Resolves when every thread has stopped the term's tasks, or has died. */
   async endTerm(fence: Fence): Promise<void> {
     const ends = this.actorThreads.map(({ thread }) =>
       thread.call((control) => control.endTerm(fence) as Promise<void>).catch(() => undefined),
@@ -121,14 +119,14 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     await Promise.all(ends);
   }
 
-  private tellTerm(name: string, thread: SupervisedThread<ActorThreadControl>, fence: Fence): void {
+  private sendTerm(name: string, thread: SupervisedThread<ActorThreadControl>, fence: Fence): void {
     thread
       .call((control) => control.beginTerm(fence) as Promise<void>)
       .catch((error: unknown) => this.report(name, error));
   }
 
-  /** What threads share, if there is anything; a thread that starts later is told then. */
-  private async tellShared(
+  /** Sends the latest shared value, if any. A thread that is down receives it when it starts. */
+  private async sendShared(
     thread: SupervisedThread<FrontControl | ActorThreadControl>,
   ): Promise<void> {
     const { shared } = this;
@@ -142,14 +140,14 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     }
   }
 
-  /** Asks an actor for the main thread itself. Rejects while the actor's thread is down. */
+  /** Calls an actor from the main thread. Rejects while the actor's thread is down. */
   async ask(actor: string, kind: string, payload: unknown): Promise<unknown> {
     const hosting = this.actorThreads.find(({ spec }) => spec.actors.includes(actor));
     if (hosting === undefined) throw new RangeError(`Unknown actor ${actor}.`);
     return hosting.thread.call(async (control) => control.ask(actor, kind, payload));
   }
 
-  /** All actors as they are now, the stores' facts added up, and what is wrong, as phrases. */
+  /** Storage figures are summed over the threads. */
   async inspect(): Promise<Inspection> {
     const actors: PlacedActor[] = [];
     const store: Record<string, number> = {};
@@ -182,7 +180,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     return Promise.race([asked.catch(() => undefined), late]);
   }
 
-  /** Resolves when no mailbox holds anything; threads that are down hold nothing. */
+  /** Resolves when all mailboxes are empty. Threads that are down count as empty. */
   async drained(): Promise<void> {
     await Promise.all(
       this.actorThreads.map(({ thread }) =>
@@ -191,12 +189,12 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     );
   }
 
-  /** Whether a thread is left that must end by itself, such as one that hung at the stop. */
-  get endless(): boolean {
+  /** Whether a thread that cannot be terminated is still alive, as after a hung shutdown. */
+  get hasUnterminableThread(): boolean {
     return this.fronts.some(({ spec, alive }) => spec.endsItself && alive);
   }
 
-  /** Stops the front threads first, so that nobody asks, then the actors. Idempotent. */
+  /** Stops the HTTP threads first, so that no calls arrive, then the actors. Idempotent. */
   async stop(): Promise<void> {
     this.stopping = true;
     await Promise.all(this.fronts.map((front) => front.stop()));
@@ -222,8 +220,8 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       this.connectPeer(own, peer);
       this.connectPeer(peer, own);
     }
-    void this.tellShared(own.thread);
-    for (const fence of this.terms()) this.tellTerm(own.spec.name, own.thread, fence);
+    void this.sendShared(own.thread);
+    for (const fence of this.terms()) this.sendTerm(own.spec.name, own.thread, fence);
     own.thread
       .call((control) => control.open() as Promise<void>)
       .catch((error: unknown) => this.report(own.spec.name, error));
@@ -277,7 +275,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       for (const own of this.actorThreads) {
         if (own.thread.state === 'running') this.connect(front, own);
       }
-      await this.tellShared(front);
+      await this.sendShared(front);
       await this.onFrontStarted(front);
       await front.call((control) => control.open() as Promise<void>);
       this.opened.add(front.spec.name);

@@ -13,90 +13,86 @@ import type { AskMessage } from '../actors/protocol.js';
 import type { Fence } from '../leases/lease.js';
 import type { ThreadTerms } from '../leases/thread-terms.js';
 
-/** What every thread of a process can be told. */
 export interface ThreadControl {
-  /** What one thread shares with all: see `ThreadEvent`. */
+  /** Receives a value that a thread published for all threads: see `ThreadEvent`. */
   heard(shared: unknown): void;
-  /** Resolves when the thread can be used; its control surface answers before that. */
+  /** Resolves when the thread is ready. The control interface responds before that. */
   open(): Promise<void>;
-  /** Lets go of everything. Idempotent. The thread ends afterwards. */
+  /** Releases all resources, after which the thread exits. Idempotent. */
   close(): Promise<void>;
 }
 
-/** What `serveControl` adds to every control surface: a sign of life, to be waited for. */
+/** The liveness check that `serveControl` adds to every control interface. */
 export interface PingedControl {
   ping(): void;
 }
 
-/** What a thread of actors can be told. */
 export interface ActorThreadControl extends ThreadControl {
-  /** One front thread's port; asks come over it from now on. */
+  /** Serves calls from an HTTP thread's port, and sends broadcasts to it. */
   attach(port: MessagePort): void;
   /** Another actor thread's port. Calls come over it, and it gets no broadcasts. */
   servePeer(port: MessagePort): void;
   /** The port for calling the actors of another thread; replaces an earlier one. */
   attachPeer(thread: string, actors: readonly string[], port: MessagePort): void;
-  /** That actor thread is gone: every call pending on it rejects. */
+  /** Fails all calls that are pending on an actor thread that has exited. */
   detachPeer(thread: string): void;
   snapshots(): ActorThreadSnapshot;
-  /** A term of this process began; the same again changes nothing. */
+  /** Starts the leader tasks of a term. Idempotent. */
   beginTerm(fence: Fence): void;
-  /** Resolves when what this thread did under that term has stopped. */
+  /** Resolves when this thread's tasks of that term have stopped. */
   endTerm(fence: Fence): Promise<void>;
-  /** Asks an actor of this thread for the main thread, which has no port to any. */
+  /** Calls an actor on behalf of the main thread, which has no actor ports. */
   ask(actor: string, kind: string, payload: unknown): Promise<unknown>;
-  /** Resolves when no mailbox holds anything. */
+  /** Resolves when all mailboxes are empty. */
   drained(): Promise<void>;
 }
 
-/** One thread of actors at one moment: plain data that comlink can carry. */
+/** Plain data, so that comlink can send it. */
 export interface ActorThreadSnapshot {
   readonly actors: readonly ActorSnapshot[];
-  /** What the thread says of its store: plain numbers by name. */
+  /** The figures of this thread's storage client. */
   readonly store: Readonly<Record<string, number>>;
 }
 
-/** What a front thread can be told, as far as the supervisor does it. */
+/** The part of an HTTP thread's control interface that the supervisor uses. */
 export interface FrontThreadControl extends ThreadControl {
   /** The port to an actor thread that hosts these actors; replaces an earlier one. */
   attach(thread: string, actors: readonly string[], port: MessagePort): void;
-  /** That actor thread is gone: everything pending on it rejects. */
+  /** Fails all calls that are pending on an actor thread that has exited. */
   detach(thread: string): void;
 }
 
-/** What a thread is given at its start, beside its own data. */
 export interface ThreadStart<Data> {
   readonly name: string;
   /** For `ThreadEvent`s to the supervisor. */
   readonly events: MessagePort;
   readonly data: Data;
-  /** What the thread that had this place before left last; undefined: nothing. */
+  /** The last value that this thread's predecessor sent in a `leaves` event, if any. */
   readonly left: unknown;
 }
 
-/** What a thread tells the supervisor by itself. */
+/** Notifications from a thread to the supervisor. */
 export type ThreadEvent =
   | { readonly type: 'exhausted'; readonly actor: string; readonly error: string }
-  /** For the thread that takes its place, should it die: `ThreadStart.left`. */
+  /** A value for the thread's replacement, should it die: see `ThreadStart.left`. */
   | { readonly type: 'leaves'; readonly value: unknown }
-  /** For every thread of the process, now and whenever one starts; `name` is for the status. */
+  /** A value for all current and future threads. `name` identifies it on the status page. */
   | { readonly type: 'shares'; readonly name: string; readonly value: unknown }
-  /** A write under that term was refused. */
+  /** Storage rejected a write with this fence. */
   | { readonly type: 'fenced'; readonly fence: Fence };
 
-/** The start data of the thread that this is called in. */
+/** The start data of the current thread. */
 export function threadStart<Data>(): ThreadStart<Data> {
   return workerData as ThreadStart<Data>;
 }
 
-/** Serves the control surface of this thread. */
 export function serveControl(control: ThreadControl): void {
   if (!parentPort) throw new Error('A thread entry was run outside a worker thread.');
   const pinged: ThreadControl & PingedControl = { ...control, ping: () => undefined };
   expose(pinged, nodeEndpoint(parentPort));
 }
 
-/** The control surface of a thread of actors; `store` is asked for facts and closed last. */
+/** `store` is closed after the actors, which flush to it. */
 export function actorThreadControl(
   host: ActorHost,
   terms: ThreadTerms,
@@ -138,7 +134,6 @@ export function actorThreadControl(
   };
 }
 
-/** A direct connection between two threads: one port for each. */
 export function portPair(): { readonly front: MessagePort; readonly actors: MessagePort } {
   const { port1, port2 } = new MessageChannel();
   return { front: port1, actors: port2 };

@@ -7,9 +7,9 @@ import { ARMED_CELL, BEATS_CELL, type WatchdogData } from './watchdog.js';
 const { cells: buffer, logLevel, beatPeriodMs, missedBeatsMax } = workerData as WatchdogData;
 const cells = new Int32Array(buffer);
 
-/** Only a signal ends a process from another thread than the main one, and only this one surely. */
+/** Only a signal can end the process from a worker thread, and only SIGKILL does so reliably. */
 function kill(reason: string): void {
-  // A terminal that is held would hold this thread as well.
+  // Logging to a paused terminal would block this thread too.
   if (!isatty(1)) openLog('watchdog', logLevel).error({ reason }, 'Killing the process.');
   process.kill(process.pid, 'SIGKILL');
 }
@@ -20,7 +20,7 @@ function watch(): void {
     Atomics.wait(cells, ARMED_CELL, 0, beatPeriodMs);
     const armedMs = Atomics.load(cells, ARMED_CELL);
     if (armedMs > 0) {
-      // Nothing changes the cell again: this waits for the whole time.
+      // Nothing changes the cell again, so this waits for the full time.
       Atomics.wait(cells, ARMED_CELL, armedMs, armedMs);
       kill('Shutdown timed out.');
       return;

@@ -7,30 +7,28 @@ import { type Log, silentLog } from '../log/log.js';
 import { programFile } from '../program-file.js';
 import { type Clock, repeat } from '../time/clock.js';
 
-/** What the two threads share: one cell each. */
+/** The index of the heartbeat counter in the shared memory. */
 export const BEATS_CELL = 0;
-/** 0 until `endWithin` was called, then the milliseconds that are left from that moment. */
+/** 0 until `endWithin` is called, then its timeout in milliseconds. */
 export const ARMED_CELL = 1;
 const CELLS = 2;
 
-/** How the main thread shows that it lives, and when it is taken for dead. */
 export interface WatchdogBounds {
-  /** How often the main thread beats, and the watchdog looks. */
+  /** The interval of the main thread's heartbeat, and of the watchdog's check. */
   readonly beatPeriodMs: number;
-  /** Looks in a row without a beat. Looks, not time: a process that is stopped does not look. */
+  /** Consecutive checks without a heartbeat. Counted, so a suspended process misses none. */
   readonly missedBeatsMax: number;
 }
 
-/** Thirty seconds: longer than any machine is too busy for one turn of an idle loop. */
+/** Thirty seconds: longer than even an overloaded machine delays an idle event loop. */
 export const WATCHDOG_BOUNDS: WatchdogBounds = { beatPeriodMs: 1_000, missedBeatsMax: 30 };
 
-/** What the watchdog's thread is given. */
 export interface WatchdogData extends WatchdogBounds {
   readonly cells: SharedArrayBuffer;
   readonly logLevel: string;
 }
 
-/** Runs a loop of a few lines. */
+/** The thread runs only a short loop. */
 const HEAP_MAX_MIB = 16;
 /** Beat periods until a failed watchdog thread is replaced. */
 const RESTART_BEATS = 10;
@@ -70,7 +68,7 @@ export class Watchdog {
     });
   }
 
-  /** From now on the process is killed if it is there after `withinMs`. The first call counts. */
+  /** Kills the process if it is still running after `withinMs`. Only the first call counts. */
   endWithin(withinMs: number): void {
     const leftMs = Math.max(1, Math.ceil(withinMs));
     const before = Atomics.compareExchange(this.cells, ARMED_CELL, 0, leftMs);

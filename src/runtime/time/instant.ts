@@ -5,8 +5,8 @@ const TIME_OF_DAY = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d{1,9})?(Z|[+-]([01]\d|
 const UTC = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 
 /**
- * Dates that no calendar has are refused: `Date.parse` takes 30 February for 2 March. So are times
- * that an offset moves out of the years 0 to 9999, since in UTC they could not be written.
+ * Rejects nonexistent dates, since `Date.parse` reads February 30 as March 2. Also rejects times
+ * whose UTC year is outside 0 to 9999, which RFC 3339 cannot represent.
  */
 export function isInstant(text: string): boolean {
   const [date = '', timeOfDay = '', ...rest] = text.split(/t/i);
@@ -17,17 +17,17 @@ export function isInstant(text: string): boolean {
   return isUtcTime(timeText(instantMs(text)));
 }
 
-/** A time in UTC with milliseconds, as `timeText` writes it. */
+/** Whether the text has the format of `timeText`. */
 export function isUtcTime(text: string): boolean {
   return UTC.test(text) && !Number.isNaN(Date.parse(text));
 }
 
-/** What `isInstant` has let pass, in ms since the Unix epoch. */
+/** Converts text that passed `isInstant` to milliseconds since the Unix epoch. */
 export function instantMs(text: string): number {
   return Date.parse(text.toUpperCase());
 }
 
-/** How a time leaves the process: RFC 3339 in UTC with milliseconds; undefined for none. */
+/** The output format of times: RFC 3339 in UTC with milliseconds. */
 export function timeText<Ms extends number | null | undefined>(
   ms: Ms,
 ): Ms extends number ? string : undefined {

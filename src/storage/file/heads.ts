@@ -5,7 +5,7 @@
  */
 import type { Cursor, SharedRevision } from '../store.js';
 
-/** Streams with a place in shared memory; a stream beyond is always asked for. 24 KB. */
+/** Slots in shared memory (24 KB). A stream without one needs a message for each catch-up read. */
 export const SHARED_STREAMS_MAX = 1_000;
 
 const EPOCH = 0;
@@ -15,14 +15,14 @@ const DOCUMENT_BYTES = 3;
 const DOCUMENT_BYTES_MAX = 4;
 const FIRST_STREAM = 5;
 const WORDS_PER_STREAM = 3;
-/** Of one stream. */
+/** Word offsets within a stream's slot. */
 const ID = 0;
 const BATCH = 1;
 const IS_SHORT_LIVED = 2;
 
 export const NO_CURSOR: Cursor = { id: 0, batch: '' };
 
-/** Made once by the storage thread, and handed to every actor thread. */
+/** Created by the storage thread, and passed to every actor thread. */
 export function makeSharedHeads(): SharedArrayBuffer {
   return new SharedArrayBuffer(
     (FIRST_STREAM + SHARED_STREAMS_MAX * WORDS_PER_STREAM) * BigInt64Array.BYTES_PER_ELEMENT,
@@ -97,7 +97,7 @@ export class HeadsWriter {
     return this.heads;
   }
 
-  /** The place of a stream in shared memory; undefined when all are taken. */
+  /** Returns the stream's slot, allocating it if needed; undefined if all are taken. */
   slot(stream: string): number | undefined {
     const known = this.slots.get(stream);
     if (known !== undefined || this.slots.size === SHARED_STREAMS_MAX) return known;
@@ -111,7 +111,7 @@ export class HeadsWriter {
     const head = this.get(stream);
     const at = FIRST_STREAM + slot * WORDS_PER_STREAM;
     if (this.shortLived.has(stream)) Atomics.store(this.words, at + IS_SHORT_LIVED, 1n);
-    // Batch first: a reader between the two sees a mismatch, never a false match, and asks.
+    // Batch first: a reader between the two stores sees a mismatch, never a false match.
     Atomics.store(this.words, at + BATCH, wordOf(head.batch));
     Atomics.store(this.words, at + ID, BigInt(head.id));
   }
@@ -124,7 +124,7 @@ export class HeadsReader {
   private readonly slots = new Map<string, number>();
   private epochWord: bigint | undefined;
   private epochText = '';
-  /** The word of the batch text that was compared last, by stream. */
+  /** Caches the conversion of each stream's last compared batch ID. */
   private readonly batchWords = new Map<string, { readonly text: string; readonly word: bigint }>();
 
   constructor(shared: SharedArrayBuffer) {
@@ -132,7 +132,7 @@ export class HeadsReader {
     this.revisions = revisionsIn(shared);
   }
 
-  /** To be read before a position is compared: what is committed meanwhile makes it another. */
+  /** Call before comparing the position, so that a commit in between changes the revision. */
   revision(cursors: Readonly<Record<string, Cursor>>): SharedRevision {
     const { all, quiet } = this.revisions;
     // Loaded before the marks, so that a stream that is marked afterward changes this value.
@@ -160,7 +160,7 @@ export class HeadsReader {
     return this.epochText;
   }
 
-  /** The store's clock is never behind this. */
+  /** A lower bound of the storage clock. */
   clockMs(): number {
     return Number(Atomics.load(this.words, CLOCK));
   }
@@ -171,7 +171,7 @@ export class HeadsReader {
     return bytes / Number(Atomics.load(this.words, DOCUMENT_BYTES_MAX));
   }
 
-  /** True when the stream has nothing after the cursor; false also when it is not known here. */
+  /** True if the stream has nothing after the cursor. False if its slot is unknown. */
   isAt(stream: string, cursor: Cursor): boolean {
     const slot = this.slots.get(stream);
     if (slot === undefined) return false;
@@ -183,7 +183,7 @@ export class HeadsReader {
   private batchWord(stream: string, text: string): bigint {
     const known = this.batchWords.get(stream);
     if (known?.text === text) return known.word;
-    // A batch that is not ours at all cannot be a word; it matches nothing, and the store is asked.
+    // A malformed batch ID matches nothing here, so the storage thread evaluates the cursor.
     const word = /^([0-9a-f]{16})?$/.test(text) ? wordOf(text) : -1n;
     this.batchWords.set(stream, { text, word });
     return word;

@@ -29,22 +29,22 @@ import type {
 } from '../store.js';
 import type { KvAnswer, KvStatement } from './tables/evaluate.js';
 
-/** Files to read a journal from, kept on the disk until the pin is given back. */
+/** The files to read a journal from. They are not removed until `unpin`. */
 export interface JournalFiles {
   readonly pin: number;
   readonly snapshot: { readonly path: string; readonly generation: number } | undefined;
   readonly logs: readonly {
     readonly path: string;
     readonly generation: number;
-    /** Up to here the log is on the disk; what lies behind it does not exist yet. */
+    /** The durable length of the log. Readers must ignore anything beyond it. */
     readonly endOffset: number;
   }[];
   readonly position: Position;
-  /** Where the streams' heads are in shared memory. */
+  /** The streams' slots in shared memory. */
   readonly slots: Readonly<Record<string, number>>;
 }
 
-/** The tail in memory does not reach back to the position: read the files. */
+/** The position is older than the in-memory tail, so the client must read the files. */
 export interface Behind {
   readonly behind: true;
 }
@@ -58,7 +58,7 @@ export interface CaughtUp {
   readonly slots: Readonly<Record<string, number>>;
 }
 
-/** The locks are held, and this is all that the decision may know. */
+/** The locks are held. This is all the data that the decision may use. */
 export interface GrantedUnitOfWork extends CaughtUp {
   readonly unit: number;
   readonly kv: readonly (readonly [key: string, entry: KvEntry])[];
@@ -66,19 +66,21 @@ export interface GrantedUnitOfWork extends CaughtUp {
   readonly writeFormat: number;
 }
 
-/** The ids of the appends are `firstId`, `firstId + 1`, … in their order. */
+/** The appends have the IDs `firstId`, `firstId + 1` and so on. */
 export interface Written {
   readonly restart: false;
   readonly firstId: number;
   readonly batch: string;
   readonly storeTimeMs: number;
 }
-/** An `add` met a live row: nothing was written and the locks are free; decide again. */
+/**
+ * An `add` found a live row. Nothing was written, the locks are released, and the client retries.
+ */
 export interface Restart {
   readonly restart: true;
 }
 
-/** A unit of work before its decision, with nothing left out. */
+/** A `UnitOfWork` with its defaults filled in. */
 export interface LockRequestBody {
   readonly streams: readonly string[];
   readonly position: Position;
@@ -87,10 +89,10 @@ export interface LockRequestBody {
   readonly fence?: Fence;
 }
 
-/** A unit of work after its decision. */
+/** The decided changes of a unit of work. */
 export interface WriteBody {
   readonly unit: number;
-  /** Of one stream and key at most one. */
+  /** At most one per stream and key. */
   readonly appends: readonly Append[];
   readonly kv: readonly KvChange[];
   readonly documents: readonly DocumentChange[];
@@ -98,7 +100,6 @@ export interface WriteBody {
   readonly evidence: readonly EvidenceEvent[];
 }
 
-/** Every call that is answered: what it carries and what comes back. */
 export interface Calls {
   readJournal: { request: { readonly streams: readonly string[] }; answer: JournalFiles };
   catchUp: { request: { readonly position: Position }; answer: CaughtUp | Behind };
@@ -135,13 +136,13 @@ export interface Calls {
   leases: { request: object; answer: LeaseRow[] };
   sweep: { request: { readonly limit: number }; answer: number };
   replaceEpoch: { request: { readonly seenEpoch: string }; answer: string };
-  /** Appends a statement of the chain about itself. */
+  /** Appends one of the audit log's own records. */
   state: {
     request: { readonly statement: ChainStatement };
     answer: readonly ChainedRecord[];
   };
   chainHead: { request: object; answer: StoredHead };
-  /** Answered once a commit of nothing is on the disk: the store can be written. */
+  /** Returns once an empty commit is durable, which shows that storage is writable. */
   probe: { request: object; answer: undefined };
 }
 export type CallType = keyof Calls;
@@ -152,7 +153,7 @@ export type CallRequest = {
 
 export type Request =
   | CallRequest
-  /** The unit writes nothing; its locks are free. */
+  /** Releases the locks of a unit of work without writing. */
   | { readonly type: 'abort'; readonly unit: number }
   | { readonly type: 'unpin'; readonly pin: number };
 
@@ -160,14 +161,13 @@ export type Answer =
   | { readonly id: number; readonly ok: true; readonly value: Calls[CallType]['answer'] }
   | { readonly id: number; readonly ok: false; readonly code: string; readonly message: string };
 
-/** What a thread needs to open a `FileStore`; `port` goes into the transfer list. */
+/** The arguments for a thread's `FileStore`. `port` must be in the transfer list. */
 export interface FileStoreConnection {
   readonly port: MessagePort;
   readonly heads: SharedArrayBuffer;
   readonly dataDir: string;
 }
 
-/** The changes of a decision with nothing left out. */
 export function writeBody(unit: number, changes: Changes): WriteBody {
   return {
     unit,

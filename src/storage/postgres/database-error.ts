@@ -2,19 +2,19 @@
 import { CodedError } from '../../runtime/failure.js';
 import { StoreError } from '../store-error.js';
 
-/** Codes beside those of `store-error.ts`. All of them need a person: a retry cannot help. */
+/** Codes in addition to those of `store-error.ts`. Each needs an operator's action. */
 export const DATABASE_CODES = [
-  /** A URL to another host without `sslmode=verify-full`, and no leave to do without. */
+  /** A remote host without `sslmode=verify-full` or `--database-insecure-tls`. */
   'database_tls_required',
-  /** A URL that cannot be read, or that asks for what is not supported. */
+  /** The URL is malformed, or uses an unsupported option. */
   'database_url_invalid',
-  /** The database is older than PostgreSQL 14, not in UTF-8, or answers before it is durable. */
+  /** The server, its settings or the role do not meet the requirements in `requirements.ts`. */
   'database_unsuitable',
-  /** The database is behind this binary: run `halo-server migrate`. */
+  /** The schema is older than this release: run `halo-server migrate`. */
   'schema_behind',
-  /** The database is ahead of this binary and no longer accepts it: use a newer binary. */
+  /** The schema no longer supports this release: use a newer one. */
   'schema_ahead',
-  /** Nobody may wait for a migration's locks for long: it was tried again and again. */
+  /** A migration or import could not get its table locks. */
   'tables_in_use',
   /** The migration files are incomplete: the installation is damaged. */
   'migration_invalid',
@@ -23,7 +23,7 @@ export const DATABASE_CODES = [
 ] as const;
 export type DatabaseCode = (typeof DATABASE_CODES)[number];
 
-/** Thrown when a database or a URL needs a person. The message says what to do. */
+/** The message tells the operator what to do. */
 export class DatabaseError extends CodedError {
   constructor(
     override readonly code: DatabaseCode,
@@ -37,26 +37,26 @@ export class DatabaseError extends CodedError {
 
 /** An error as the server reports it (PostgreSQL protocol, "Error and Notice Message Fields"). */
 export interface ServerError {
-  /** Five characters: SQLSTATE. */
+  /** The SQLSTATE. */
   readonly code: string;
   readonly severity: string | undefined;
   readonly constraint: string | undefined;
   readonly column: string | undefined;
-  /** The function of the server that says it: the only part that tells some causes apart. */
+  /** The server function that raised it. Some causes differ only in this. */
   readonly routine: string | undefined;
-  /** Never to be repeated, since it may contain a value. */
+  /** Never log or return it: it may contain a value. */
   readonly message: string | undefined;
 }
 
-/** What the server said; undefined where the connection failed instead. */
+/** Undefined if the error did not come from the server, as when the connection failed. */
 export function serverError(error: unknown): ServerError | undefined {
   if (typeof error !== 'object' || error === null) return undefined;
-  const said = error as Partial<Record<string, unknown>>;
-  const { code, severity } = said;
+  const reported = error as Partial<Record<string, unknown>>;
+  const { code, severity } = reported;
   if (typeof code !== 'string' || !/^[0-9A-Z]{5}$/.test(code)) return undefined;
   if (typeof severity !== 'string') return undefined;
   const field = (name: string): string | undefined => {
-    const value = said[name];
+    const value = reported[name];
     return typeof value === 'string' ? value : undefined;
   };
   return {
@@ -70,68 +70,65 @@ export function serverError(error: unknown): ServerError | undefined {
 }
 
 /**
- * Of the connection, the end of the session, the system, or a bug. A pooler that loses the server
- * says so in place of the next answer (pgbouncer: 08P01), whatever the server has done by then.
+ * SQLSTATE classes for connection, shutdown, system and internal errors. A pooler that loses its
+ * server sends one (PgBouncer: 08P01) in place of the next response, whatever the server has done.
  */
-const NOT_OF_THE_STATEMENT = /^(08|57P|58|XX)/;
-/** Of its data, transaction or locks: known by the code, since severities are translated. */
-const OF_THE_STATEMENT = /^(2|40|44|54|55)/;
+const CONNECTION_CLASSES = /^(08|57P|58|XX)/;
+/** Classes for data, transaction and lock errors. Needed because severities are localized. */
+const STATEMENT_CLASSES = /^(2|40|44|54|55)/;
 
-/** True when the error proves that the statement has failed, and its transaction with it. */
+/** Whether the error proves that the statement failed and its transaction was rolled back. */
 export function provesRollback(error: unknown): boolean {
-  const said = serverError(error);
-  if (said === undefined || NOT_OF_THE_STATEMENT.test(said.code)) return false;
+  const reported = serverError(error);
+  if (reported === undefined || CONNECTION_CLASSES.test(reported.code)) return false;
   // A full disk may be a PANIC after the commit record was written.
-  return said.severity === 'ERROR' || OF_THE_STATEMENT.test(said.code);
+  return reported.severity === 'ERROR' || STATEMENT_CLASSES.test(reported.code);
 }
 
-/** Two units met in opposite order; either may simply start over. */
+/** Serialization failure and deadlock. */
 const SERIALIZATION_FAILURES = new Set(['40001', '40P01']);
 
-/** True for a unit that met others in opposite order: it may start over at once. */
+/** Such a transaction can be retried immediately. */
 export function isSerializationFailure(error: unknown): boolean {
   return SERIALIZATION_FAILURES.has(serverError(error)?.code ?? '');
 }
 
 /**
- * What is said about a prepared statement that the connection no longer has, has already, or that
- * fits the tables no more. A new connection prepares it anew.
+ * A prepared statement is missing, already exists, or no longer matches the schema. A new
+ * connection prepares it again.
  */
 const LOST_STATEMENTS = new Set(['26000', '42P05', '0A000']);
 
-/** True when the connection must be replaced, since its prepared statements are gone. */
+/** Whether the connection must be replaced because its prepared statements are unusable. */
 export function losesStatements(error: unknown): boolean {
   return LOST_STATEMENTS.has(serverError(error)?.code ?? '');
 }
 
-/** What a pooler answers to named statements and to settings at the start of a connection. */
-const UNTOLD_OF_POOLER = 'a URL that points to a pooler requires --database-pooled';
-/** A protocol violation: with this pgbouncer says everything that it says itself. */
-const POOLER_SPEAKS = '08P01';
-/** By its own words, which are of one language. */
+/** The likely cause when named statements or startup options are rejected. */
+const UNDECLARED_POOLER = 'a URL that points to a pooler requires --database-pooled';
+/** `protocol_violation`, which PgBouncer uses for all of its own errors. */
+const POOLER_ERROR = '08P01';
+/** Matched by text, because PgBouncer's messages are not localized. */
 const POOLER_MEANINGS: readonly (readonly [RegExp, string])[] = [
-  [/startup parameter/, UNTOLD_OF_POOLER],
+  [/startup parameter/, UNDECLARED_POOLER],
   [/connection(s| slots)|too many clients/, 'the pooler has no free connections'],
   [/query_wait_timeout/, 'the pooler timed out waiting for a database connection'],
   [/no such (user|database)|password|auth/, 'the pooler rejected the role in the URL'],
 ];
 
-/**
- * The classes of SQLSTATE that blame the statement's data, too long a key included: trying a part
- * of it may succeed.
- */
+/** SQLSTATE classes for bad data, including an oversized key. A part of the batch may succeed. */
 const DATA_CLASSES = new Set(['21', '22', '23', '44', '54']);
-/** The schema is not what this binary expects. */
+/** The schema is not what this release expects. */
 const SCHEMA_CLASS = '42';
-/** Where a server without transaction numbers refuses to write; it has the code of a long key. */
-const NUMBERS_USED_UP = /^GetNew(Transaction|MultiXact)Id$/;
-/** A role without the right: the operator has to grant it, and a retry then succeeds. */
+/** Where transaction ID wraparound protection rejects a write. It shares a long key's SQLSTATE. */
+const IDS_EXHAUSTED = /^GetNew(Transaction|MultiXact)Id$/;
+/** Temporary: a retry succeeds once an operator grants the privilege. */
 const INSUFFICIENT_PRIVILEGE = '42501';
-/** Says so too, where it would have to hide rows: `SET_FOR_STATEMENTS` forbids that. */
+/** The routine that raises the same code if `row_security=off` and rows would be hidden. */
 const ROW_SECURITY = 'check_enable_rls';
 const ROWS_HIDDEN = 'row-level security would hide rows from the role in the URL';
 
-/** A write was sent and ended with this error: it may have been done, and a look will tell. */
+/** The error for a write that was sent and may have been applied. */
 export function outcomeUnknown(error: unknown): StoreError {
   const message =
     serverError(error) === undefined
@@ -140,7 +137,7 @@ export function outcomeUnknown(error: unknown): StoreError {
   return new StoreError('outcome_unknown', message);
 }
 
-/** What operators meet, in words of ours: the server's may name a role, a host or a value. */
+/** Fixed explanations, because the server's messages may contain a role, a host or a value. */
 const SQLSTATE_MEANINGS: ReadonlyMap<string, string> = new Map([
   ['28P01', 'the password in the URL is wrong'],
   ['28000', 'the role in the URL is not allowed to log in from this host'],
@@ -157,33 +154,33 @@ const SQLSTATE_MEANINGS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The error of a statement as the seam's. The message names the SQLSTATE and never the server's
- * text, which may contain a value; nor is the server's error the `cause`, since it has the same.
+ * The message has the SQLSTATE but never the server's text, which may contain a value. For the same
+ * reason, the server's error is not kept as the `cause`.
  */
 export function toStoreError(error: unknown): StoreError {
   if (error instanceof StoreError) return error;
-  const said = serverError(error);
-  if (said === undefined) return new StoreError('store_unavailable', connectionMessage(error));
-  const { code } = said;
-  if (NUMBERS_USED_UP.test(said.routine ?? '')) {
+  const reported = serverError(error);
+  if (reported === undefined) return new StoreError('store_unavailable', connectionMessage(error));
+  const { code } = reported;
+  if (IDS_EXHAUSTED.test(reported.routine ?? '')) {
     return unavailable(code, 'it has run out of transaction IDs and must be vacuumed');
   }
   if (DATA_CLASSES.has(code.slice(0, 2))) {
-    const where = said.constraint === undefined ? '' : ` (${said.constraint})`;
+    const where = reported.constraint === undefined ? '' : ` (${reported.constraint})`;
     return new StoreError('write_refused', `The database rejected a statement: ${code}${where}.`);
   }
-  if (code === POOLER_SPEAKS) {
-    const known = POOLER_MEANINGS.find(([words]) => words.test(said.message ?? ''));
+  if (code === POOLER_ERROR) {
+    const known = POOLER_MEANINGS.find(([words]) => words.test(reported.message ?? ''));
     return unavailable(
       code,
       known?.[1] ?? 'the pooler lost its database connection or cannot reach the database',
     );
   }
-  if (code === '26000' || code === '42P05') return unavailable(code, UNTOLD_OF_POOLER);
+  if (code === '26000' || code === '42P05') return unavailable(code, UNDECLARED_POOLER);
   if (code.startsWith(SCHEMA_CLASS) && code !== INSUFFICIENT_PRIVILEGE) {
     return new StoreError('incompatible', `The database schema is incompatible: ${code}.`);
   }
-  const meaning = said.routine === ROW_SECURITY ? ROWS_HIDDEN : SQLSTATE_MEANINGS.get(code);
+  const meaning = reported.routine === ROW_SECURITY ? ROWS_HIDDEN : SQLSTATE_MEANINGS.get(code);
   return unavailable(code, meaning);
 }
 
@@ -192,11 +189,11 @@ function unavailable(code: string, meaning: string | undefined): StoreError {
   return new StoreError('store_unavailable', `The database returned ${words}.`);
 }
 
-/** What pg says in words of its own, without a host, a file or a value in them. */
-const DRIVER_SENTENCE =
+/** pg's own messages that contain no host, file or value. */
+const SAFE_DRIVER_MESSAGE =
   /^(timeout|Query read|Connection terminated|The server does not support SSL|There was an|SASL:)/;
 
-/** What to look at, for people who meet the system's codes. */
+/** Advice for common system error codes. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'check that it is running, and that the host and port in the URL are correct.',
   ENOENT: 'check that it is running, and that the socket path in the URL is correct.',
@@ -207,9 +204,9 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'the connection timed out; check for a firewall.',
 };
 
-/** Where a socket was to lead: numbers, and never the name in the URL. */
+/** The socket's numeric address or path, never the host name from the URL. */
 function addressOf(error: object): string {
-  // Of a name with several addresses, each has an error of its own.
+  // A name with several addresses fails with one error for each.
   const [first = error] = error instanceof AggregateError ? (error.errors as object[]) : [];
   const { address, port } = first as { address?: unknown; port?: unknown };
   if (typeof address !== 'string') return '';
@@ -217,7 +214,7 @@ function addressOf(error: object): string {
   return ` at ${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
-/** Node's codes are safe to repeat and its messages are not: they may name hosts and files. */
+/** Uses Node's error code but not its message, which may name hosts and files. */
 function connectionMessage(error: unknown): string {
   const { code, message } = (error ?? {}) as Partial<NodeJS.ErrnoException>;
   const failed = `The connection to the database${addressOf(Object(error))} failed`;
@@ -225,6 +222,6 @@ function connectionMessage(error: unknown): string {
     const step = NEXT_STEPS[code];
     return step === undefined ? `${failed}: ${code}.` : `${failed} (${code}): ${step}`;
   }
-  if (DRIVER_SENTENCE.test(message ?? '')) return `${failed} (${message}).`;
+  if (SAFE_DRIVER_MESSAGE.test(message ?? '')) return `${failed} (${message}).`;
   return `${failed}.`;
 }

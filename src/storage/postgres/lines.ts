@@ -5,12 +5,12 @@
  * constraints reject.
  */
 
-/** The value of such a parameter: at least one text. */
+/** `texts` must not be empty. */
 export function lines(texts: readonly string[]): string {
   return texts.join('\n');
 }
 
-/** In a statement: the array that the parameter stands for. */
+/** The SQL expression that splits such a parameter into an array. */
 export function linesOf(parameter: string): string {
   return `string_to_array(${parameter}::text, E'\\n')`;
 }

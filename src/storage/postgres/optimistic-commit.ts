@@ -1,9 +1,9 @@
 /**
  * Commits a unit of work in one round trip, if it locks nothing and writes only audit events.
  *
- * The unit is decided on the caller's view and an estimate of the database's clock. One statement
- * then checks that both still hold and, only if so, enqueues the events. Otherwise nothing is
- * written, and the caller runs the unit the usual way.
+ * It is decided on the caller's view and an estimate of the database's clock. One statement then
+ * checks that both still hold and, only if so, enqueues the events. Otherwise nothing is written,
+ * and the caller falls back to a locking commit.
  */
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Changes, Committed, Locked, Position, UnitOfWork } from '../store.js';
@@ -19,16 +19,18 @@ import { outcomeUnknown, provesRollback } from './database-error.js';
 import { flag, integer, type Row } from './row.js';
 
 /**
- * How far the estimate may lag behind the database's clock. A unit that reads first is also decided
- * some milliseconds before it commits; this keeps a stalled process from adding much to that.
+ * How far the estimate may lag behind the database's clock. A locking commit is also decided a few
+ * milliseconds before it commits; this keeps a stalled process from adding much to that.
  */
 const CLOCK_LAG_MAX_MS = 100;
-/** After a wasted attempt, so many units go the usual way: a busy stream must not cost twice. */
-const UNITS_AFTER_MISS = 8;
+/**
+ * After a miss, this many commits skip the attempt, so that a busy stream does not double the cost.
+ */
+const SKIPPED_AFTER_MISS = 8;
 
 /**
- * `is_current` is what a catch-up without new records would find, in the snapshot of the insert.
- * Index: the journal's primary key, one descent for each stream.
+ * `is_current` is true if a catch-up read in the insert's snapshot would find nothing new. Index:
+ * the journal's primary key, one descent per stream.
  */
 const ENQUEUE_IF_CURRENT: Statement = {
   name: 'halo_evidence_enqueue_if_current',
@@ -51,7 +53,7 @@ const ENQUEUE_IF_CURRENT: Statement = {
     SELECT ms, is_current, durable FROM store`,
 };
 
-/** What the database last reported, and when that arrived on the monotonic clock. */
+/** The database's last reported values, and the monotonic time of their arrival. */
 interface Observed {
   readonly storeTimeMs: number;
   readonly writeFormat: number;
@@ -60,10 +62,9 @@ interface Observed {
 
 const NOTHING_READ = { records: [], kv: new Map(), documents: new Map() } as const;
 
-/** One for each store. */
 export class OptimisticCommitter {
   private observed: Observed | undefined;
-  private unitsToSkip = 0;
+  private commitsToSkip = 0;
 
   constructor(
     private readonly connections: Connections,
@@ -71,22 +72,21 @@ export class OptimisticCommitter {
     private readonly clock: Clock,
   ) {}
 
-  /** Takes note of what a statement has just returned. */
   observe({ storeTimeMs, writeFormat }: Omit<Observed, 'atMs'>): void {
     this.observed = { storeTimeMs, writeFormat, atMs: this.clock.monotonicMs() };
   }
 
-  /** Undefined if nothing was written and the unit has to run the usual way. */
+  /** Returns undefined if nothing was written, and the caller must use a locking commit. */
   async commit(
-    unit: UnitOfWork,
+    work: UnitOfWork,
     decide: (locked: Locked) => Changes,
   ): Promise<Committed | undefined> {
-    if (readsFirst(unit) || this.observed === undefined) return undefined;
-    if (this.unitsToSkip > 0) {
-      this.unitsToSkip -= 1;
+    if (readsFirst(work) || this.observed === undefined) return undefined;
+    if (this.commitsToSkip > 0) {
+      this.commitsToSkip -= 1;
       return undefined;
     }
-    return this.connections.use((session) => this.attempt(session, unit, decide));
+    return this.connections.use((session) => this.attempt(session, work, decide));
   }
 
   private async attempt(
@@ -111,13 +111,13 @@ export class OptimisticCommitter {
     } catch (error) {
       if (isSent && !provesRollback(error)) throw outcomeUnknown(error);
       outbox.rolledBack();
-      // The usual way knows what to do about a restore or a sequence that was set back.
+      // The locking commit handles a restore or a reset sequence.
       if (isOutboxLoss(error) || isOutboxIdConflict(error)) return undefined;
       throw error;
     }
     if (row === undefined || !flag(row, 1)) {
       outbox.rolledBack();
-      this.unitsToSkip = UNITS_AFTER_MISS;
+      this.commitsToSkip = SKIPPED_AFTER_MISS;
       return undefined;
     }
     outbox.committed();

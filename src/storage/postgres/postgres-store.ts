@@ -43,17 +43,16 @@ import { listLeases } from './tables/leases.js';
 import { Epochs, sweep } from './tables/store-row.js';
 import { UnitOfWorkRunner } from './unit-of-work.js';
 
-/** What one thread needs for a store: its access, its share of connections, time and chance. */
 export interface PostgresStoreOptions extends DatabaseAccess {
-  /** The URL leads to a transaction pooler: no named prepared statements, no session settings. */
+  /** The URL points to a transaction pooler: no named prepared statements or session settings. */
   readonly pooled: boolean;
-  /** A way past the pooler, for catch-ups; without it they go the way of everything else. */
+  /** Bypasses the pooler for catch-up reads. Default: `url`. */
   readonly directUrl?: string;
   /** This thread's share of the process's connections, at least `CONNECTIONS_MIN`. */
   readonly connectionsMax: number;
-  /** What the threads of a replica know of its server; a store alone has a memory of its own. */
+  /** The process's shared `CurrentServer` memory. Without it, the store has its own. */
   readonly currentServer?: SharedArrayBuffer | undefined;
-  /** Authenticates queued evidence, and chains it; without it there can be none. */
+  /** Authenticates and links audit events. Without it, they are rejected. */
   readonly evidence?: {
     readonly seal: OutboxSeal;
     readonly linker: ChainLinker;
@@ -63,15 +62,14 @@ export interface PostgresStoreOptions extends DatabaseAccess {
   readonly random: Random;
 }
 
-/** One for the read lanes and one for everything else. */
+/** One for catch-up reads, and one for everything else. */
 export const CONNECTIONS_MIN = 2;
 
-/** Connects when it is first asked something. Throws `DatabaseError` for a URL it refuses. */
+/** Connects on first use. Throws a `DatabaseError` for an invalid URL. */
 export function openPostgresStore(options: PostgresStoreOptions): PostgresStore {
   return new PostgresStore(options);
 }
 
-/** See the top of this file. Failures reject with a `StoreError`, as the seam says. */
 export class PostgresStore implements Store {
   readonly backend = 'postgres';
   readonly isShared = true;
@@ -81,7 +79,7 @@ export class PostgresStore implements Store {
   private readonly watch: QueryTimeout;
   private readonly reader: CatchUpReader;
   private readonly connections: Connections;
-  private readonly units: UnitOfWorkRunner;
+  private readonly runner: UnitOfWorkRunner;
   private readonly optimistic: OptimisticCommitter;
   private closing: Promise<void> | undefined;
 
@@ -108,7 +106,7 @@ export class PostgresStore implements Store {
     });
     this.epochs = new Epochs(this.connections, random);
     const outbox = new OutboxWriters(random, evidence?.seal, evidence?.onEnqueued);
-    this.units = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
+    this.runner = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
     this.optimistic = new OptimisticCommitter(this.connections, outbox, clock);
     this.kv = keyValue(this.connections);
     this.evidence = evidenceStore(this.connections, evidence?.linker);
@@ -136,11 +134,11 @@ export class PostgresStore implements Store {
     return this.reader.catchUp(position, documents);
   }
 
-  async commit(unit: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
-    if (!unit.isOptimistic) return this.units.run(unit, decide);
-    const committed = await this.optimistic.commit(unit, decide);
+  async commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+    if (!work.isOptimistic) return this.runner.run(work, decide);
+    const committed = await this.optimistic.commit(work, decide);
     if (committed !== undefined) return committed;
-    return this.units.run(unit, (locked) => {
+    return this.runner.run(work, (locked) => {
       this.optimistic.observe(locked);
       return decide(locked);
     });

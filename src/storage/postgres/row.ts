@@ -1,32 +1,31 @@
 /** Parses column text into typed values. */
 import { StoreError } from '../store-error.js';
 
-/** A row as the server sent it: the text of each column. */
+/** The text of each column, as the server sent it. */
 export type Row = readonly (string | null)[];
 
-/** Values as the server wrote them: their readers know the types. */
+/** Disables pg's type parsing. */
 export const rawText = { getTypeParser: () => (value: string) => value };
 
-/** Integers of 64 bits become numbers or an error, never a rounded number. */
+/** Throws for an integer beyond 2^53 instead of rounding it. */
 export function integer(row: Row, column: number): number {
   const number = Number(text(row, column));
   if (Number.isSafeInteger(number)) return number;
   throw new StoreError('incompatible', 'The database returned an integer beyond 2^53.');
 }
 
-/** For a column that may be empty, such as an expiry that never comes. */
 export function integerOrNull(row: Row, column: number): number | null {
   return row[column] === null ? null : integer(row, column);
 }
 
-/** For a column that is never empty: an empty one means another schema. */
+/** For a non-null column. NULL means that the schema is incompatible. */
 export function text(row: Row, column: number): string {
   const value = row[column];
   if (typeof value === 'string') return value;
   throw new StoreError('incompatible', 'The database returned NULL for a required column.');
 }
 
-/** A boolean; an empty one is false. */
+/** NULL is false. */
 export function flag(row: Row, column: number): boolean {
   return row[column] === 't';
 }

@@ -1,12 +1,12 @@
 /** Encodes `text[]` parameters. */
 
 const TEXT_OID = 25;
-/** Dimensions, whether any element is null, their type, their number, the first one's index. */
+/** The header: dimensions, null flag, element type, element count and lower bound. */
 const ARRAY_HEAD_BYTES = 5 * 4;
 
 /**
- * A `text[]` in binary form (`array_recv`), which is how pg sends a buffer: neither side has to
- * quote, and JSON is full of quotes.
+ * A `text[]` in binary form (`array_recv`), which pg uses for a buffer. It needs no escaping, which
+ * matters because JSON is full of quotes.
  */
 export function encodeTextArray(items: readonly string[]): Buffer {
   let size = ARRAY_HEAD_BYTES;

@@ -65,25 +65,24 @@ import { LOCK_TERM } from './tables/leases.js';
 import { anyRowExists, isInsertConflict, writeWithNew } from './tables/new-rows.js';
 import type { Epochs } from './tables/store-row.js';
 
-/** Two histories of one stream agree on a batch mark once in 2^64. */
+/** Two histories of a stream have the same batch ID with a probability of 2^-64. */
 const BATCH_BYTES = 8;
 
-/** What one attempt came to. What `decide` threw goes to the caller as it is. */
+/** The result of one attempt. An error from `decide` reaches the caller unchanged. */
 type Outcome =
   | { readonly kind: 'committed'; readonly committed: Committed }
   | { readonly kind: 'thrown'; readonly error: unknown }
   | { readonly kind: 'again'; readonly error: StoreError }
-  /** What this process wrote is gone from the store of this epoch. */
+  /** Audit events that this process wrote in this epoch are missing. */
   | { readonly kind: 'restored'; readonly epoch: string };
 
-/** The rows of a unit in one attempt. */
 interface Rows {
   readonly locked: readonly DocumentKey[];
-  /** Taken to be new, and not locked. */
+  /** Assumed to be new, and not locked. */
   readonly absent: readonly DocumentKey[];
 }
 
-/** Runs units of work, each on a connection of the pool from begin to end. */
+/** Runs each attempt on one pool connection. */
 export class UnitOfWorkRunner {
   constructor(
     private readonly connections: Connections,
@@ -92,20 +91,20 @@ export class UnitOfWorkRunner {
     private readonly epochs: Epochs,
   ) {}
 
-  async run(unit: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
-    const all = distinctRows(unit.rows ?? []);
+  async run(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+    const all = distinctRows(work.rows ?? []);
     let rows: Rows = {
       locked: all.filter((key) => !key.isNew),
       absent: all.filter((key) => key.isNew),
     };
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await this.connections.use((session) =>
-        this.attempt(session, unit, rows, decide),
+        this.attempt(session, work, rows, decide),
       );
       if (outcome.kind === 'committed') return outcome.committed;
       if (outcome.kind === 'thrown') throw outcome.error;
       if (outcome.kind === 'restored') {
-        // Not every unit is of a stream whose actor would do it.
+        // Replace the epoch here, because the caller may not be a stream actor, which would do so.
         await this.epochs.replace(outcome.epoch);
         throw historyChanged('audit events that this process wrote are missing');
       }
@@ -116,13 +115,13 @@ export class UnitOfWorkRunner {
 
   private async attempt(
     session: Session,
-    unit: UnitOfWork,
+    work: UnitOfWork,
     rows: Rows,
     decide: (locked: Locked) => Changes,
   ): Promise<Outcome> {
     let locked: Locked | undefined;
     try {
-      locked = await lockAndRead(session, unit, rows);
+      locked = await lockAndRead(session, work, rows);
     } catch (error) {
       await rollBack(session);
       return startOver(error);
@@ -160,7 +159,7 @@ function notNew(): Outcome {
   };
 }
 
-/** Says whether the unit may be tried again from the start; throws what ends it. */
+/** Returns the outcome for a retryable error, and throws any other. */
 function startOver(error: unknown): Outcome {
   if (isOutboxIdConflict(error)) {
     const message =
@@ -178,29 +177,29 @@ function startOver(error: unknown): Outcome {
   return { kind: 'again', error: new StoreError('store_unavailable', message) };
 }
 
-/** Undefined where a row is there that was taken to be absent. */
+/** Returns undefined if a row that was assumed to be new exists. */
 async function lockAndRead(
   session: Session,
-  unit: UnitOfWork,
+  work: UnitOfWork,
   { locked, absent }: Rows,
 ): Promise<Locked | undefined> {
-  const asked = catchUpQuery(unit.position, CATCH_UP_PAGE_MAX);
-  // The journal comes last: its clock then counts from after every wait for a lock.
+  const query = catchUpQuery(work.position, CATCH_UP_PAGE_MAX);
+  // Read the journal last, so that its clock reading comes after every lock wait.
   const sent = session.inOnePiece(
     () =>
       [
-        begin(session, ...streamLocks(unit.streams)),
-        lockValues(session, unit.kv ?? []),
+        begin(session, ...streamLocks(work.streams)),
+        lockValues(session, work.kv ?? []),
         lockRows(session, locked),
-        lockDocuments(session, [...locked, ...(unit.documents ?? [])]),
+        lockDocuments(session, [...locked, ...(work.documents ?? [])]),
         anyRowExists(session, absent),
-        lockTerm(session, unit.fence),
-        session.send(CATCH_UP, catchUpParameters(asked), ROUND_TRIP_MAX_MS),
+        lockTerm(session, work.fence),
+        session.send(CATCH_UP, catchUpParameters(query), ROUND_TRIP_MAX_MS),
       ] as const,
   );
   const [, values, , documents, isFound, , rows] = await settleAll(sent);
   if (isFound) return undefined;
-  let caught = parseCatchUp(asked, rows);
+  let caught = parseCatchUp(query, rows);
   const records = [...caught.records];
   while (caught.more) {
     const next = catchUpQuery(caught.position, CATCH_UP_PAGE_MAX);
@@ -218,7 +217,7 @@ async function lockValues(session: Session, keys: readonly string[]): Promise<Ro
   return session.send(LOCK_VALUES, [[...new Set(keys)]], ROUND_TRIP_MAX_MS);
 }
 
-/** Before the documents of all units that only read them: so that two never wait for each other. */
+/** Runs before `lockDocuments`, so that all transactions take these locks in the same order. */
 async function lockRows(session: Session, keys: readonly DocumentKey[]): Promise<Row[]> {
   if (keys.length === 0) return [];
   return session.send(LOCK_ROWS, keyColumns(keys), ROUND_TRIP_MAX_MS);
@@ -229,7 +228,7 @@ async function lockDocuments(session: Session, keys: readonly DocumentKey[]): Pr
   return session.send(LOCK_DOCUMENTS, keyColumns(keys), ROUND_TRIP_MAX_MS);
 }
 
-/** After every other wait, so that it is judged when all of them are over. */
+/** Runs after the other locks, so that the term is checked after those waits. */
 async function lockTerm(session: Session, fence: Fence | undefined): Promise<void> {
   if (fence === undefined) return;
   const { lease, holder, token } = fence;
@@ -243,8 +242,8 @@ function byName(rows: readonly Row[]): ReadonlyMap<string, StoredDocument> {
 }
 
 /**
- * Sorted, so that two units never wait for each other. The numbers are ours and need no parameters,
- * which a message of several statements cannot have.
+ * Sorted, to prevent deadlocks. The numbers are computed here and safe to inline, which is
+ * necessary because a multi-statement message cannot have parameters.
  */
 function streamLocks(streams: readonly string[]): string[] {
   const locks = [...new Set(streams.map(lockNumber))].sort((a, b) => (a < b ? -1 : 1));
@@ -253,7 +252,7 @@ function streamLocks(streams: readonly string[]): string[] {
 
 const lockNumbers = new Map<string, bigint>();
 
-/** 64 bits of a hash: streams whose numbers met would only wait for each other. */
+/** A 64-bit hash. Streams whose numbers collided would only wait for each other. */
 export function lockNumber(stream: string): bigint {
   let number = lockNumbers.get(stream);
   if (number === undefined) {

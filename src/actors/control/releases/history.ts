@@ -66,10 +66,10 @@ export function alteredHistories(steps: Iterable<CopyStep>): string[] {
   const bodies = new Map<string, string | undefined>();
   const heads = new Map<string, string | undefined>();
   for (const { rows } of steps) {
-    for (const { table, values, isGone } of rows) {
+    for (const { table, values, isDeleted } of rows) {
       if (table === 'documents' && values[0] === HISTORY_KIND) {
-        bodies.set(String(values[1]), isGone ? undefined : String(values[3]));
-      } else if (table === 'journal' && values[0] === RELEASES_STREAM && !isGone) {
+        bodies.set(String(values[1]), isDeleted ? undefined : String(values[3]));
+      } else if (table === 'journal' && values[0] === RELEASES_STREAM && !isDeleted) {
         const [id, release] = decodeRelease(String(values.at(-1)));
         for (const kind of ['experiment', 'rollout'] as const) {
           heads.set(historyKey(kind, id).id, release?.heads[kind]);

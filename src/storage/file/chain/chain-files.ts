@@ -7,24 +7,22 @@ import { SEGMENT_NAME_PATTERN } from '../../../audit-format/format.js';
 import type { FileSystem } from '../directory/file-system.js';
 import { damaged } from '../log/line-format.js';
 
-/** A segment is read whole: small enough for that, large enough that there are few. */
+/** Small enough to read a segment into memory, and large enough to keep the file count low. */
 export const SEGMENT_RECORDS_MAX = 10_000;
 export const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
 const SEQ_DIGITS = 16;
 const UNFINISHED_NAME = /^\d{16}\..+\.tmp$/;
 const LINE_FEED = 0x0a;
 
-/** Where the segments are. */
 export function chainDirectory(dataDir: string): string {
   return join(dataDir, 'chain');
 }
 
-/** The segment whose first record has that number. */
 export function segmentPath(dataDir: string, firstSeq: number): string {
   return join(chainDirectory(dataDir), `${digits(firstSeq)}.jsonl`);
 }
 
-/** Where the index of a full segment is. It may be deleted, and is made again. */
+/** The index of a full segment. It is rebuilt if deleted. */
 export function indexPath(dataDir: string, firstSeq: number): string {
   return join(indexDirectory(dataDir), `${digits(firstSeq)}.index`);
 }
@@ -37,7 +35,7 @@ function digits(firstSeq: number): string {
   return String(firstSeq).padStart(SEQ_DIGITS, '0');
 }
 
-/** First numbers of the segments that are there, ascending; older ones may have been archived. */
+/** The first `seq` of each existing segment, ascending. Older ones may have been archived. */
 export function listSegments(fileSystem: FileSystem, dataDir: string): number[] {
   return fileSystem
     .list(chainDirectory(dataDir))
@@ -46,7 +44,7 @@ export function listSegments(fileSystem: FileSystem, dataDir: string): number[] 
     .sort((one, other) => one - other);
 }
 
-/** Removes what a crash left of files that were being written, and indexes without a segment. */
+/** Removes temporary files left by a crash, and indexes without a segment. */
 export function tidyChain(
   fileSystem: FileSystem,
   dataDir: string,
@@ -62,9 +60,9 @@ export function tidyChain(
   remove(indexDirectory(dataDir), (name) => indexes.has(join(indexDirectory(dataDir), name)));
 }
 
-/** One segment as the store opens, whole in memory. */
+/** A whole segment in memory. */
 export class Segment {
-  /** Of the line feed of each record. */
+  /** The offset of each record's newline. */
   private readonly ends: number[] = [];
 
   private constructor(
@@ -97,14 +95,14 @@ export class Segment {
     return this.firstSeq + this.ends.length;
   }
 
-  /** Undefined for a number that is not in it. */
+  /** Undefined if the record is not in this segment. */
   line(seq: number): string | undefined {
     const at = seq - this.firstSeq;
     if (at < 0 || at >= this.ends.length) return undefined;
     return this.bytes.toString('utf8', this.offset(at), this.ends[at]);
   }
 
-  /** From the beginning of that record to the end of the file. */
+  /** The bytes from the start of that record to the end of the file. */
   from(seq: number): { readonly bytes: Buffer; readonly offset: number } {
     const offset = this.offset(seq - this.firstSeq);
     return { bytes: this.bytes.subarray(offset), offset };

@@ -26,10 +26,10 @@ import {
   tidyChain,
 } from './chain-files.js';
 
-/** Before record 0. */
+/** The tail of an empty audit log. */
 export const NO_TAIL: ChainTail = { seq: -1, hash: '', record: '', chainId: '' };
-/** Records in the log that no segment could take: beyond, nothing more is chained. */
-const BEHIND_MAX = 10_000;
+/** When this many records are waiting for a writable segment, new audit events are rejected. */
+const UNWRITTEN_MAX = 10_000;
 
 interface OpenSegment {
   readonly firstSeq: number;
@@ -38,23 +38,22 @@ interface OpenSegment {
   records: number;
 }
 
-/** What the segments are kept with. */
 export interface ChainSegmentsOptions {
   readonly fileSystem: FileSystem;
   readonly dataDir: string;
   readonly log: Log;
-  /** `SEGMENT_RECORDS_MAX` unless a test says otherwise. */
+  /** For tests. Default: `SEGMENT_RECORDS_MAX`. */
   readonly segmentRecordsMax?: number;
 }
 
-/** Owns the newest segment; used by the storage thread alone. */
+/** Appends to the newest segment. Used only by the storage thread. */
 export class ChainSegments {
   tail: ChainTail = NO_TAIL;
   private open: OpenSegment | undefined;
-  /** Durable in the log, and in no segment yet. */
-  private behind: ChainedRecord[] = [];
+  /** Records that are durable in the commit log, but not yet in a segment. */
+  private unwritten: ChainedRecord[] = [];
   private isUnsynced = false;
-  /** Syncs under way, and what is to be closed after them: closed before, they would fail. */
+  /** The number of syncs in flight. Closing a descriptor is deferred until they finish. */
   private syncs = 0;
   private readonly closing: number[] = [];
   private syncFailure: SyncFailure | undefined;
@@ -65,37 +64,37 @@ export class ChainSegments {
   }
 
   /**
-   * Set for good when a segment could not be synced: another sync may say yes to bytes that the
-   * kernel has dropped, and the log that still has them would be removed.
+   * Set permanently after a failed sync. A later sync could report success for pages that the
+   * kernel dropped, and the commit log with the only copy would then be removed.
    */
   get failure(): SyncFailure | undefined {
     return this.syncFailure;
   }
 
-  /** Throws `store_unavailable` while the segments cannot take what is chained. */
-  requireRoom(): void {
-    if (this.behind.length < BEHIND_MAX) return;
+  /** Throws `store_unavailable` while too many records are waiting for a segment. */
+  requireCapacity(): void {
+    if (this.unwritten.length < UNWRITTEN_MAX) return;
     const message = 'The audit log segments are not writable.';
     throw new StoreError('store_unavailable', message);
   }
 
-  /** Of records that are on the disk with their commits. Never throws. */
+  /** The records must already be durable in the commit log. Never throws. */
   append(records: readonly ChainedRecord[]): void {
     if (records.length === 0) return;
     this.tail = tailAfter(this.tail, records);
-    this.behind.push(...records);
+    this.unwritten.push(...records);
     try {
-      this.writeBehind();
+      this.writeUnwritten();
     } catch (error) {
       if (error instanceof SyncFailure) this.syncFailure = error;
       const message = 'Failed to write an audit log segment; the record is safe in the commit log.';
-      this.options.log.error({ error: String(error), waiting: this.behind.length }, message);
+      this.options.log.error({ error: String(error), waiting: this.unwritten.length }, message);
     }
   }
 
-  /** Resolves when the segments hold, on the disk, all that was chained before the call. */
+  /** Resolves when every record appended before the call is durable in a segment. */
   async sync(): Promise<void> {
-    this.writeBehind();
+    this.writeUnwritten();
     const { open } = this;
     if (open === undefined || !this.isUnsynced) return;
     this.isUnsynced = false;
@@ -121,8 +120,8 @@ export class ChainSegments {
     else this.options.fileSystem.close(descriptor);
   }
 
-  /** Goes on with a segment that is there, cut off behind its first `records` lines. */
-  goOnWith(segment: Segment, records: number): void {
+  /** Resumes appending to an existing segment, after truncating it to `records` lines. */
+  resume(segment: Segment, records: number): void {
     const { fileSystem, log } = this.options;
     unshareFile(fileSystem, segment.path, log);
     const descriptor = fileSystem.openToWrite(segment.path);
@@ -132,13 +131,13 @@ export class ChainSegments {
     this.isUnsynced = true;
   }
 
-  private writeBehind(): void {
+  private writeUnwritten(): void {
     if (this.syncFailure !== undefined) throw this.syncFailure;
-    while (this.behind.length > 0) {
-      const open = this.segmentWithRoom(this.behind[0]?.seq ?? 0);
+    while (this.unwritten.length > 0) {
+      const open = this.segmentWithRoom(this.unwritten[0]?.seq ?? 0);
       let lines = '';
       let count = 0;
-      for (const { text } of this.behind) {
+      for (const { text } of this.unwritten) {
         const isFull =
           open.records + count >= this.recordsMax ||
           (open.records + count > 0 && open.bytes + lines.length >= SEGMENT_BYTES_MAX);
@@ -151,7 +150,7 @@ export class ChainSegments {
       open.bytes += bytes.length;
       open.records += count;
       this.isUnsynced = true;
-      this.behind.splice(0, count);
+      this.unwritten.splice(0, count);
     }
   }
 
@@ -171,7 +170,7 @@ export class ChainSegments {
     return this.open;
   }
 
-  /** So that only the newest segment can lack anything after a crash. */
+  /** Syncs before closing, so that only the newest segment can be incomplete after a crash. */
   private seal({ descriptor, firstSeq }: OpenSegment): void {
     const { fileSystem, dataDir } = this.options;
     syncOrFail(segmentPath(dataDir, firstSeq), () => fileSystem.sync(descriptor));
@@ -180,10 +179,9 @@ export class ChainSegments {
   }
 }
 
-/** What the load of a store tells of the chain, and to whom. */
 export type LoadedChain = Pick<ChainSegments, 'tail' | 'append' | 'goOnWith' | 'failure'>;
 
-/** Brings segments and logs together while the store opens. Throws `damaged` where they differ. */
+/** Reconciles the segments with the commit logs at startup. Throws `damaged` if they conflict. */
 export class ChainLoad {
   private readonly segments: number[];
   private segment: Segment | undefined;
@@ -203,12 +201,12 @@ export class ChainLoad {
     tidyChain(fileSystem, dataDir, this.segments);
   }
 
-  /** A record of a log, in the order of the logs. */
+  /** Call for each audit record in the commit logs, in order. */
   accept([, seq, ref, hash, text]: EvidenceOperation): void {
     const { prev_hash: prevHash } = JSON.parse(text) as { prev_hash: string };
     if (this.nextSeq === undefined) this.begin(seq, prevHash);
     else if (seq !== this.nextSeq || prevHash !== this.lastHash) {
-      throw this.differs(seq, 'the commit logs do not continue with this record');
+      throw this.mismatchError(seq, 'the commit logs do not continue with this record');
     }
     this.nextSeq = seq + 1;
     this.lastHash = hash;
@@ -221,26 +219,26 @@ export class ChainLoad {
     if (this.isAppending) this.chain.append([{ seq, ref, prevHash, hash, text }]);
   }
 
-  /** After the last log; `expected` is what the snapshot says of the chain. */
+  /** Call after the last commit log. `expected` is the head recorded in the snapshot. */
   finish(expected: SnapshotTrailer['chain']): void {
     if (this.nextSeq === undefined) this.tail = this.tailOfSegments();
     if (expected !== undefined && this.tail.seq < expected.seq) {
-      throw this.differs(
+      throw this.mismatchError(
         this.tail.seq + 1,
         `the audit log previously reached record ${expected.seq}`,
       );
     }
     const isHead = expected !== undefined && this.tail.seq === expected.seq;
     if (isHead && this.tail.hash !== expected.hash) {
-      throw this.differs(this.tail.seq, 'it differs from the record that was stored earlier');
+      throw this.mismatchError(this.tail.seq, 'it differs from the record that was stored earlier');
     }
     this.chainId = this.chainId || this.firstHash() || expected?.id || '';
     if (this.tail.seq >= 0 && this.chainId === '') {
-      throw this.differs(0, 'no segment or snapshot contains the start of the audit log');
+      throw this.mismatchError(0, 'no segment or snapshot contains the start of the audit log');
     }
     if (this.chain.failure !== undefined) throw this.chain.failure;
     this.chain.tail = { ...this.tail, chainId: this.chainId };
-    if (!this.isAppending && this.tail.seq >= 0) this.goOn(this.tail.seq + 1);
+    if (!this.isAppending && this.tail.seq >= 0) this.resumeAt(this.tail.seq + 1);
   }
 
   private begin(seq: number, prevHash: string): void {
@@ -249,31 +247,31 @@ export class ChainLoad {
     const before = this.line(seq - 1);
     const found = before === undefined ? undefined : this.hashIn(before, seq - 1);
     if (found !== prevHash)
-      throw this.differs(seq - 1, 'it is not the record that the commit logs continue from');
+      throw this.mismatchError(seq - 1, 'it is not the record that the commit logs continue from');
     this.chainId = this.firstHash();
   }
 
-  /** False when the segments end before it, or are cut there as a crash cuts them. */
+  /** False if the segments end before this record, or a crash tore them there. */
   private isInSegments(seq: number, text: string): boolean {
     const oldest = this.segments[0];
-    // Moved away by the operator.
+    // The operator archived its segment.
     if (oldest !== undefined && seq < oldest) return true;
     if (this.line(seq) === text) return true;
-    this.goOn(seq);
+    this.resumeAt(seq);
     return false;
   }
 
-  /** The next record to be written is `seq`: nothing but what a crash left may stand there. */
-  private goOn(seq: number): void {
+  /** Resumes appending at `seq`. Only a torn write may follow that position in the segment. */
+  private resumeAt(seq: number): void {
     const segment = this.segmentOf(seq) ?? this.segmentOf(seq - 1);
     if (segment === undefined) return;
     if (segment.firstSeq !== this.segments.at(-1)) {
-      throw this.differs(seq, 'a later segment exists, but this record is different or missing');
+      throw this.mismatchError(seq, 'a later segment exists, but this record is different or missing');
     }
     const { bytes, offset } = segment.from(seq);
     if (bytes.length > 0) {
       if (segment.nextSeq > seq && !isTorn(bytes, offset)) {
-        throw this.differs(seq, 'it does not match the commit logs');
+        throw this.mismatchError(seq, 'it does not match the commit logs');
       }
       const { log } = this.options;
       log.warn(
@@ -281,7 +279,7 @@ export class ChainLoad {
         'Truncated a partially written audit log segment.',
       );
     }
-    this.chain.goOnWith(segment, seq - segment.firstSeq);
+    this.chain.resume(segment, seq - segment.firstSeq);
   }
 
   private tailOfSegments(): ChainTail {
@@ -295,9 +293,9 @@ export class ChainLoad {
       const { hash, seq: found } = JSON.parse(record) as { hash: string; seq: number };
       if (found === seq) return { seq, hash, record, chainId: '' };
     } catch {
-      // Told below.
+      // Reported below.
     }
-    throw this.differs(seq, 'it is not a record with that sequence number');
+    throw this.mismatchError(seq, 'it is not a record with that sequence number');
   }
 
   private firstHash(): string {
@@ -310,7 +308,7 @@ export class ChainLoad {
     try {
       return (JSON.parse(record) as { hash: string }).hash;
     } catch {
-      throw this.differs(seq, 'it is not a valid record');
+      throw this.mismatchError(seq, 'it is not a valid record');
     }
   }
 
@@ -328,7 +326,7 @@ export class ChainLoad {
     return this.segment;
   }
 
-  private differs(seq: number, what: string): StoreError {
+  private mismatchError(seq: number, what: string): StoreError {
     const firstSeq = this.segments.findLast((first) => first <= seq) ?? seq;
     const { dataDir } = this.options;
     const isThere = this.segment?.firstSeq === firstSeq && seq >= firstSeq;
@@ -337,7 +335,6 @@ export class ChainLoad {
   }
 }
 
-/** The tail once these records follow on it. */
 export function tailAfter(tail: ChainTail, chained: readonly ChainedRecord[]): ChainTail {
   const last = chained.at(-1);
   if (last === undefined) return tail;
@@ -345,12 +342,11 @@ export function tailAfter(tail: ChainTail, chained: readonly ChainedRecord[]): C
   return { seq: last.seq, hash: last.hash, record: last.text, chainId };
 }
 
-/** What a snapshot's trailer keeps of the chain. */
+/** The audit log's head, for a snapshot's trailer. */
 export function chainOf({ seq, hash, chainId }: ChainTail): SnapshotTrailer['chain'] {
   return seq < 0 ? undefined : { seq, hash, id: chainId };
 }
 
-/** The head, as it leaves the storage thread. */
 export function headOf({ seq, hash }: ChainTail): StoredHead {
   return { seq, hash };
 }

@@ -13,7 +13,7 @@ import { giveToFolderOwner } from '../directory/folder-owner.js';
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
 
-/** In a file, whole or not at all. Two processes of one host may share it: neither goes back. */
+/** Updates are atomic and reread the file first, so two processes on a host can share it. */
 export function checkpointFile(path: string): PublishedCheckpoints {
   const read = async (): Promise<readonly PublishedCheckpoint[]> => {
     let text: string;
@@ -28,7 +28,7 @@ export function checkpointFile(path: string): PublishedCheckpoints {
   // A scheduled checkpoint can overlap a requested one, and both would use one temporary file.
   let previous: Promise<unknown> = Promise.resolve();
   const update = (change: (kept: readonly PublishedCheckpoint[]) => PublishedCheckpoint[]) => {
-    const updated = previous.then(async () => keep(path, change(await read())));
+    const updated = previous.then(async () => save(path, change(await read())));
     previous = updated.catch(() => undefined);
     return updated;
   };
@@ -44,7 +44,7 @@ function parsed(text: string, path: string): readonly PublishedCheckpoint[] {
     const { checkpoints } = JSON.parse(text) as { checkpoints: unknown };
     if (Array.isArray(checkpoints) && checkpoints.every(isCheckpoint)) return checkpoints;
   } catch {
-    // Told below, without the text.
+    // Reported below, without quoting the file.
   }
   const message = `${path} is not a valid checkpoint file: restore it, or accept a restore`;
   throw new StoreError('damaged', message);
@@ -62,7 +62,7 @@ function isCheckpoint(value: unknown): value is PublishedCheckpoint {
   );
 }
 
-async function keep(path: string, checkpoints: readonly PublishedCheckpoint[]): Promise<void> {
+async function save(path: string, checkpoints: readonly PublishedCheckpoint[]): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   const file = await replaceFile(path, 0o600);
   try {

@@ -11,16 +11,16 @@ import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { indexPath, segmentPath } from './chain-files.js';
 import { SegmentIndex } from './segment-index.js';
 
-/** What is read and taken apart at once: one record at least. */
+/** The bytes read and parsed in one step: enough for the largest record. */
 const STEP_BYTES = RECORD_BYTES_MAX + 1;
-/** Of the end of a segment: most of a signature, which no other segment has. */
+/** A segment's last bytes are mostly a signature, so they identify it. */
 const TAIL_BYTES = 64;
 const LINE_FEED = 0x0a;
 
-/** For one thread, which may ask several things at once. Rejects with what a system call says. */
+/** Safe for concurrent calls within one thread. Rejects with system call errors. */
 export class SegmentFile {
-  /** Whether the index that it has came from its file, or is there. */
-  isIndexKept = false;
+  /** Whether the index was loaded from, or saved to, its file. */
+  isIndexSaved = false;
   private index = SegmentIndex.empty();
   private growing: Promise<void> | undefined;
   private readonly path: string;
@@ -36,18 +36,18 @@ export class SegmentFile {
     this.indexPath = indexPath(dataDir, firstSeq);
   }
 
-  /** The index with everything up to that record, or all that there is. */
+  /** Extends the index's line offsets up to `seq`, or to the end of the file. */
   upTo(seq: number): Promise<SegmentIndex> {
     return this.grownTo(seq, 'count');
   }
 
-  /** As `upTo`, and what these records say is in it. */
+  /** Like `upTo`, but also indexes the records' search keys. */
   async markedUpTo(seq: number): Promise<SegmentIndex> {
     const { count } = await this.upTo(seq);
     return this.grownTo(Math.min(seq, this.firstSeq + count - 1), 'marked');
   }
 
-  /** The records of these lines, as many of the first as one step has, and at least one. */
+  /** Reads as many of these lines as fit in one step, and at least one. */
   async read(lines: readonly number[]): Promise<ChainedRecord[]> {
     const { index } = this;
     const { from, to, count } = this.step(lines);
@@ -58,8 +58,8 @@ export class SegmentFile {
     });
   }
 
-  /** Writes the index of a full segment. Throws what a system call says: it is only a help. */
-  async keepIndex(): Promise<void> {
+  /** Saves the index of a full segment. Callers may ignore errors, since it is only a cache. */
+  async saveIndex(): Promise<void> {
     const { fileSystem } = this;
     const bytes = this.index.encoded(await this.tail());
     const draft = `${this.indexPath}.${threadId}.tmp`;
@@ -70,7 +70,7 @@ export class SegmentFile {
       fileSystem.close(descriptor);
     }
     fileSystem.rename(draft, this.indexPath);
-    this.isIndexKept = true;
+    this.isIndexSaved = true;
   }
 
   private step(lines: readonly number[]): Step {
@@ -87,7 +87,7 @@ export class SegmentFile {
   private async grownTo(seq: number, what: 'count' | 'marked'): Promise<SegmentIndex> {
     while (this.firstSeq + this.index[what] <= seq) {
       const before = this.index[what];
-      // What another has begun may have read the file before that record was written.
+      // A scan that another caller started may have read the file before the record was written.
       const isJoined = this.growing !== undefined;
       this.growing ??= this.grow(what).finally(() => {
         this.growing = undefined;
@@ -99,7 +99,7 @@ export class SegmentFile {
   }
 
   private async grow(what: 'count' | 'marked'): Promise<void> {
-    if (this.index.count === 0) await this.takeKept();
+    if (this.index.count === 0) await this.loadSavedIndex();
     const to = what === 'count' ? this.reader.size(this.path) : this.index.offset(this.index.count);
     for (let from = this.index.offset(this.index[what]); from < to; ) {
       const bytes = await this.reader.read(this.path, from, Math.min(to, from + STEP_BYTES));
@@ -109,14 +109,14 @@ export class SegmentFile {
         else this.index.mark(bytes.toString('utf8', start, end));
         start = end + 1;
       }
-      // A line that is being written, or was cut.
+      // The last line is still being written, or is torn.
       if (start === 0) break;
       from += start;
     }
   }
 
-  /** The index from its file, if that can be read and is of this segment as it is. */
-  private async takeKept(): Promise<void> {
+  /** Loads the saved index, if it is readable and matches the segment. */
+  private async loadSavedIndex(): Promise<void> {
     const { reader } = this;
     const tail = await this.tail();
     try {
@@ -124,9 +124,9 @@ export class SegmentFile {
       const index = SegmentIndex.decoded(bytes, tail);
       if (index?.offset(index.count) !== reader.size(this.path)) return;
       this.index = index;
-      this.isIndexKept = true;
+      this.isIndexSaved = true;
     } catch {
-      // It is made again.
+      // The index is rebuilt.
     }
   }
 
@@ -136,14 +136,14 @@ export class SegmentFile {
   }
 }
 
-/** Bytes that are read at once, and how many lines are wanted of them. */
+/** A byte range to read, and the number of requested lines in it. */
 interface Step {
   readonly from: number;
   readonly to: number;
   readonly count: number;
 }
 
-/** Of what is damaged the number alone is known, by its place. */
+/** A damaged record has only its text and the `seq` implied by its position. */
 function recordOf(seq: number, text: string): ChainedRecord {
   try {
     const { ref, prev_hash, hash } = JSON.parse(text) as {

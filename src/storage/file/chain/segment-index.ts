@@ -6,13 +6,13 @@
 import { crc32 } from 'node:zlib';
 import { indexNumber, type Marks, marksOf } from '../../../audit-format/lookup.js';
 
-/** End of the line, time, ref and marks: 24 bytes a record. */
+/** Words per record: line end, time, ref and three marks, or 24 bytes. */
 const ROW = 6;
 const TIME = 1;
 const REF = 2;
 const FIRST_MARK = 3;
 const ROWS_AT_FIRST = 256;
-/** Before the rows of a file: format, checksum, segment, count, times and times of refs. */
+/** Header words of an index file: format, checksum, segment ID, count, `times` and `refTimes`. */
 const HEADER = 8;
 const CHECKED = 2;
 const FORMAT = 0x48495801;
@@ -20,10 +20,10 @@ const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 /** `ev_`, then 12 hexadecimal digits of a UUID v7's time in two groups. */
 const REF_TIME = /^ev_([0-9a-f]{8})-([0-9a-f]{4})/;
 
-/** Seconds since the Unix epoch, both included. */
+/** An inclusive range, in seconds since the Unix epoch. */
 export type Seconds = readonly [from: number, to: number];
 
-/** The first `limit` lines from one on, which is among them, in either direction. */
+/** Up to `limit` lines, starting at and including `from`. */
 export interface LineRange {
   readonly from: number;
   readonly isBack: boolean;
@@ -31,14 +31,14 @@ export interface LineRange {
 }
 
 /**
- * Grows until its segment is full: by where lines end, which is enough to read them, and behind
- * that by what they say.
+ * Grows with its segment in two stages: line offsets, which suffice for paging, and then the search
+ * keys.
  */
 export class SegmentIndex {
-  /** Lines, and those of them that can be found by what they say. */
+  /** `count` lines have offsets, and the first `marked` of them also have search keys. */
   count = 0;
   marked = 0;
-  /** Of the records, and of their refs as these say it themselves, whatever the clock was then. */
+  /** The range of record times, and that of the timestamps in their refs, which can differ. */
   times: Seconds = [Infinity, 0];
   refTimes: Seconds = [Infinity, 0];
 
@@ -48,7 +48,7 @@ export class SegmentIndex {
     return new SegmentIndex(new Uint32Array(ROW * ROWS_AT_FIRST));
   }
 
-  /** Undefined for what is damaged, of another format, or of another segment. */
+  /** Undefined if the file is damaged, has another format or belongs to another segment. */
   static decoded(bytes: Uint8Array, segment: number): SegmentIndex | undefined {
     const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.length / WORD_BYTES);
     const [format, checksum, ofSegment, count = 0, ...bounds] = words.subarray(0, HEADER);
@@ -60,7 +60,7 @@ export class SegmentIndex {
     return Object.assign(index, { ...counts, times: [from, to], refTimes: [refsFrom, refsTo] });
   }
 
-  /** As a file; `segment` is a number that other segments of that name do not have. */
+  /** `segment` distinguishes this segment from others with the same file name. */
   encoded(segment: number): Uint8Array {
     const { count, times, refTimes } = this;
     const words = new Uint32Array(HEADER + count * ROW);
@@ -70,7 +70,7 @@ export class SegmentIndex {
     return new Uint8Array(words.buffer);
   }
 
-  /** Where a line begins; of the line after the last one, how far the segment is in the index. */
+  /** The start of a line. For the line after the last, the end of the indexed bytes. */
   offset(line: number): number {
     return line === 0 ? 0 : (this.rows[(line - 1) * ROW] ?? 0);
   }
@@ -86,7 +86,7 @@ export class SegmentIndex {
     this.count += 1;
   }
 
-  /** What the next line says that is not marked. */
+  /** Indexes the search keys of the next unmarked line. */
   mark(text: string): void {
     const { ref = '', atMs = 0, marks = [] } = marksOf(text) ?? {};
     const seconds = secondsOf(atMs);
@@ -103,7 +103,7 @@ export class SegmentIndex {
     return this.lines(range, (row) => this.rows[row + REF] === wanted);
   }
 
-  /** The lines that may have all of the marks that are not empty, within the time. */
+  /** The lines in the time range that may have all nonempty marks. */
   linesWith(marks: Marks, [from, to]: Seconds, range: LineRange): number[] {
     const wanted = marks.map(indexNumber);
     return this.lines(range, (row) => {
@@ -124,13 +124,13 @@ export class SegmentIndex {
   }
 }
 
-/** When a ref says that it was made; 0 for one that does not say it. */
+/** The timestamp in a ref; 0 if it has none. */
 export function refSeconds(ref: string): number {
   const [, high = '0', low = '0'] = REF_TIME.exec(ref) ?? [];
   return secondsOf(Number.parseInt(high + low, 16));
 }
 
-/** As an index has them: whole, and none before 1970 nor after 2106. */
+/** Whole seconds, clamped to 32 bits (1970 to 2106). */
 export function secondsOf(ms: number): number {
   return Math.min(Math.max(Math.floor(ms / 1_000), 0), 0xffff_ffff);
 }

@@ -24,7 +24,6 @@ import type { FileSystem } from '../directory/file-system.js';
 import { SerialReader } from './serial-reader.js';
 import type { StorageCalls } from './storage-calls.js';
 
-/** What it reads with. */
 export interface FileEvidenceOptions {
   readonly calls: StorageCalls;
   readonly fileSystem: FileSystem;
@@ -32,20 +31,19 @@ export interface FileEvidenceOptions {
   readonly dataDir: string;
 }
 
-/** Segments whose index is in memory, of 240 KB each: the newest, and what is being read. */
-const SEGMENTS_KEPT = 4;
-/** A search answers with what it has after so long. */
+/** Segment indexes kept in memory, at 240 KB each. The least recently used is evicted. */
+const SEGMENTS_CACHED = 4;
+/** A filtered search returns a partial page after this long. */
 const SEARCH_MAX_MS = 500;
 
-/** Of a full segment: whether it can have what is looked for. Some 200 bytes for 10,000 records. */
+/** A full segment's summary, by which searches skip it. About 200 bytes per 10,000 records. */
 type Bounds = Pick<SegmentIndex, 'count' | 'times' | 'refTimes'>;
 
-/** See `EvidenceStore`. */
 export class FileEvidence implements EvidenceStore {
   readonly mode = 'direct';
-  /** The numbers of the segments' first records, ascending, as they were when they were needed. */
+  /** The first `seq` of each segment, ascending. Refreshed when a lookup misses. */
   private firsts: readonly number[] = [];
-  private kept: readonly SegmentFile[] = [];
+  private cached: readonly SegmentFile[] = [];
   private readonly bounds = new Map<number, Bounds>();
 
   private readonly reader: SerialReader;
@@ -81,11 +79,11 @@ export class FileEvidence implements EvidenceStore {
   async find(ref: string): Promise<FoundEvidence | undefined> {
     if (!REF_PATTERN.test(ref)) return undefined;
     const head = await this.head();
-    const made = refSeconds(ref);
-    return this.again(async () => {
+    const createdSeconds = refSeconds(ref);
+    return this.retryIfArchived(async () => {
       await this.firstOf(head.seq, true);
       for (const first of this.firsts.toReversed()) {
-        if (!isPossible(this.bounds.get(first)?.refTimes, [made, made])) continue;
+        if (!mayOverlap(this.bounds.get(first)?.refTimes, [createdSeconds, createdSeconds])) continue;
         const segment = this.segment(first);
         for (const line of (await this.marked(segment, head.seq)).linesOf(ref)) {
           const [record] = await segment.read([line]);
@@ -100,14 +98,14 @@ export class FileEvidence implements EvidenceStore {
   async search(wanted: EvidenceSearch): Promise<EvidencePage & { records: ChainedRecord[] }> {
     const { calls, clock } = this.options;
     const head = await this.head();
-    return this.again(async () => {
+    return this.retryIfArchived(async () => {
       const untilMs = clock.monotonicMs() + SEARCH_MAX_MS;
       const walk = new Walk(wanted, head.seq);
       while (!walk.isFull && (walk.isEverything || clock.monotonicMs() < untilMs)) {
         const { next } = walk;
         const first = next === undefined ? undefined : await this.firstOf(next, wanted.isBack);
         if (next === undefined || first === undefined) return { records: walk.records };
-        // A page has no gap in it: only what was archived from the beginning on is passed over.
+        // A page must have no gaps. Only segments archived from the start of the log are skipped.
         const isGap = first > next && first !== this.firsts[0];
         if (isGap && walk.isEverything) return { records: walk.records };
         await this.walkIn(first, walk);
@@ -117,10 +115,10 @@ export class FileEvidence implements EvidenceStore {
     });
   }
 
-  /** The newest full segment that has not been looked at; its index is made where there is none. */
+  /** Summarizes the newest full segment that has no summary, building its index if needed. */
   async indexMore(): Promise<boolean> {
     const head = await this.head();
-    return this.again(async () => {
+    return this.retryIfArchived(async () => {
       await this.firstOf(head.seq, true);
       const first = this.firsts.slice(0, -1).findLast((one) => !this.bounds.has(one));
       if (first === undefined) return false;
@@ -134,7 +132,7 @@ export class FileEvidence implements EvidenceStore {
     const { isBack } = wanted;
     const bounds = this.bounds.get(first);
     let count = bounds?.count ?? 0;
-    if (isPossible(bounds?.times, times)) {
+    if (mayOverlap(bounds?.times, times)) {
       const segment = this.segment(first);
       const index = await (walk.isEverything
         ? segment.upTo(this.lastOf(first) ?? headSeq)
@@ -148,27 +146,27 @@ export class FileEvidence implements EvidenceStore {
     walk.at = isBack ? first : first + count - 1;
   }
 
-  /** The index with what the records of a full segment say, or those up to the head. */
+  /** The segment's index, with search keys for all its records up to the head. */
   private async marked(segment: SegmentFile, headSeq: number): Promise<SegmentIndex> {
     const last = this.lastOf(segment.firstSeq);
     const index = await segment.markedUpTo(last ?? headSeq);
     if (last === undefined) return index;
-    // Without it the next reading makes the index again; a disk that is full, or none of ours.
-    if (!segment.isIndexKept) await segment.keepIndex().catch(() => undefined);
+    // Saving fails on a full or read-only disk. The index is then rebuilt on the next read.
+    if (!segment.isIndexSaved) await segment.saveIndex().catch(() => undefined);
     const { count, times, refTimes } = index;
     this.bounds.set(segment.firstSeq, { count, times, refTimes });
     return index;
   }
 
-  /** The last number that a full segment can have; undefined for the newest, which grows. */
+  /** The last `seq` that a full segment can hold; undefined for the newest segment. */
   private lastOf(first: number): number | undefined {
     const next = this.firsts[this.firsts.indexOf(first) + 1];
     return next === undefined ? undefined : next - 1;
   }
 
   /**
-   * Which segment a number is in, by its first one; where that was moved away, the next one there
-   * is in that direction.
+   * The first `seq` of the segment that holds `seq`. If that one was archived, returns the nearest
+   * segment in the search direction.
    */
   private async firstOf(seq: number, isBack: boolean): Promise<number | undefined> {
     for (const isNew of [false, true]) {
@@ -185,32 +183,32 @@ export class FileEvidence implements EvidenceStore {
 
   private segment(firstSeq: number): SegmentFile {
     const { fileSystem, dataDir } = this.options;
-    const known = this.kept.find((segment) => segment.firstSeq === firstSeq);
+    const known = this.cached.find((segment) => segment.firstSeq === firstSeq);
     const segment = known ?? new SegmentFile(fileSystem, this.reader, dataDir, firstSeq);
-    this.kept = [segment, ...this.kept.filter((one) => one !== segment)].slice(0, SEGMENTS_KEPT);
+    this.cached = [segment, ...this.cached.filter((one) => one !== segment)].slice(0, SEGMENTS_CACHED);
     return segment;
   }
 
-  /** Once more where a segment was moved away since the list was read. */
-  private async again<Result>(work: () => Promise<Result>): Promise<Result> {
+  /** Retries once if a segment was archived after the directory was listed. */
+  private async retryIfArchived<Result>(work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       this.firsts = [];
-      this.kept = [];
+      this.cached = [];
       return work();
     }
   }
 }
 
-/** How far a search has come. */
+/** The progress of a search. */
 class Walk {
   readonly records: ChainedRecord[] = [];
   readonly marks: Marks;
   readonly times: Seconds;
   readonly isEverything: boolean;
-  /** The last number that was looked at. */
+  /** The last `seq` examined. */
   at: number;
   private bytes = 0;
 
@@ -250,7 +248,7 @@ class Walk {
   }
 }
 
-/** Whether two spans of time overlap; of one that is not known yet they may. */
-function isPossible(one: Seconds | undefined, [from, to]: Seconds): boolean {
+/** Whether two time ranges overlap. An unknown range may. */
+function mayOverlap(one: Seconds | undefined, [from, to]: Seconds): boolean {
   return one === undefined || (one[0] <= to && from <= one[1]);
 }

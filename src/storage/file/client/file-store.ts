@@ -38,25 +38,25 @@ import { FileEvidence } from './file-evidence.js';
 import { readJournal } from './journal-reader.js';
 import { StorageCalls } from './storage-calls.js';
 
-/** Records that a replay hands over at a time: few, so that what is read of them dies young. */
+/** Replay pages are small, so that their records are collected in the young generation. */
 const REPLAY_PAGE_RECORDS = 500;
-/** Records of one pass over the files that wait for later pages of a catch-up: some 50 MB. */
+/** Records buffered from one pass over the files for later catch-up pages: about 50 MB. */
 const BACKLOG_RECORDS_MAX = 100_000;
-/** How often a unit catches up from the files before it gives up to lock ahead of the tail. */
+/** How often a unit of work catches up from the files and retries its lock before it fails. */
 const BEHIND_ATTEMPTS_MAX = 8;
 
 const NOTHING: readonly StoredRecord[] = [];
 
-/** What was read from the files for a view that is far behind, and not handed over yet. */
+/** Records read from the files for a view that is far behind, and not yet returned to it. */
 interface Backlog {
   readonly from: Position;
   readonly records: readonly StoredRecord[];
-  /** Where the view is after the records. */
+  /** The view's position after these records. */
   readonly to: Position;
   readonly more: boolean;
 }
 
-/** One for each actor thread. Its errors are those of `Store`, and `damaged` from a replay. */
+/** One per actor thread. Fails with the errors of `Store`, and with `damaged` during a replay. */
 export class FileStore implements Store {
   readonly backend = 'file';
   readonly isShared = false;
@@ -106,7 +106,7 @@ export class FileStore implements Store {
 
   catchUp(position: Position): CatchUp | Promise<CatchUp> {
     this.calls.requireOpen();
-    if (!this.isCurrent(position)) return this.ask(position);
+    if (!this.isCurrent(position)) return this.requestCatchUp(position);
     const storeTimeMs = storeTime(this.heads.clockMs(), this.clock.wallMs());
     return { position, records: NOTHING, storeTimeMs, more: false };
   }
@@ -116,13 +116,13 @@ export class FileStore implements Store {
     return this.isCurrent(position) ? revision : undefined;
   }
 
-  async commit(unit: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+  async commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
     for (let attempt = 1; attempt <= COMMIT_ATTEMPTS_MAX; attempt += 1) {
-      const { granted, records } = await this.lock(unit);
+      const { granted, records } = await this.lock(work);
       const { position, storeTimeMs, writeFormat } = granted;
       const kv = new Map(granted.kv);
       const documents = new Map(granted.documents.map((found) => [documentName(found), found]));
-      const changes = this.decide(unit, granted, () =>
+      const changes = this.decide(work, granted, () =>
         decide({
           records,
           position,
@@ -206,7 +206,7 @@ export class FileStore implements Store {
     return true;
   }
 
-  private async ask(position: Position): Promise<CatchUp> {
+  private async requestCatchUp(position: Position): Promise<CatchUp> {
     const caughtUp = await this.calls.call('catchUp', { position });
     if (caughtUp.behind) return this.readBehind(position);
     this.heads.learn(caughtUp.slots);
@@ -214,7 +214,7 @@ export class FileStore implements Store {
     return { position: caughtUp.position, records, storeTimeMs, more: false };
   }
 
-  /** A page for a view whose position is older than what the storage thread has in memory. */
+  /** Reads a page from the files, for a position older than the storage thread's in-memory tail. */
   private async readBehind(position: Position): Promise<CatchUp> {
     let backlog = this.backlog;
     if (backlog === undefined || !isSamePosition(backlog.from, position)) {
@@ -247,7 +247,7 @@ export class FileStore implements Store {
     return { from, records, to: more ? advancePosition(from, records) : end, more };
   }
 
-  /** Returns the position at the end of the files. `onStep` returning false stops before. */
+  /** Returns the position at the end of the files, even if `onStep` stopped early with false. */
   private async readJournal(
     wanted: ReadonlyMap<string, number>,
     onRecord: (record: StoredRecord) => void,
@@ -267,14 +267,14 @@ export class FileStore implements Store {
     return files.position;
   }
 
-  /** The locks of the unit, with every record after its position, however far behind it is. */
+  /** Takes the locks, and returns every record after the position, however far behind it is. */
   private async lock(
-    unit: UnitOfWork,
+    work: UnitOfWork,
   ): Promise<{ granted: GrantedUnitOfWork; records: readonly StoredRecord[] }> {
-    const { streams, kv = [], rows = [], documents = [], fence } = unit;
+    const { streams, kv = [], rows = [], documents = [], fence } = work;
     const fenced = fence === undefined ? {} : { fence };
     const foreign: StoredRecord[] = [];
-    let { position } = unit;
+    let { position } = work;
     for (let attempt = 1; attempt <= BEHIND_ATTEMPTS_MAX; attempt += 1) {
       const granted = await this.calls.call('lock', {
         streams,
@@ -288,7 +288,7 @@ export class FileStore implements Store {
         return { granted, records: [...foreign, ...granted.records] };
       }
       for (let more = true; more; ) {
-        const page = await this.ask(position);
+        const page = await this.requestCatchUp(position);
         foreign.push(...page.records);
         ({ position, more } = page);
       }
@@ -299,9 +299,11 @@ export class FileStore implements Store {
     );
   }
 
-  /** What is to be written; undefined when nothing is. The locks are free if it throws or is. */
+  /**
+   * Returns undefined if there is nothing to write. Releases the locks then, or if `decide` throws.
+   */
   private decide(
-    unit: UnitOfWork,
+    work: UnitOfWork,
     granted: GrantedUnitOfWork,
     decide: () => Changes,
   ): Changes | undefined {
@@ -309,7 +311,7 @@ export class FileStore implements Store {
     try {
       const decided = decide();
       for (const { stream } of decided.appends ?? []) {
-        if (!unit.streams.includes(stream)) throw new RangeError(`Stream ${stream} is not locked.`);
+        if (!work.streams.includes(stream)) throw new RangeError(`Stream ${stream} is not locked.`);
       }
       const { appends, kv, documents, counters, evidence } = decided;
       const lists = [appends, kv, documents, counters, evidence];
@@ -320,7 +322,7 @@ export class FileStore implements Store {
     }
   }
 
-  /** Undefined when the unit has to start over. */
+  /** Returns undefined if the unit of work must be retried. */
   private async write(
     granted: GrantedUnitOfWork,
     changes: Changes,

@@ -18,13 +18,13 @@ import type { JournalFiles } from '../protocol.js';
 
 export type JournalSource = Pick<JournalFiles, 'snapshot' | 'logs'>;
 
-/** Ids after which records are wanted, by stream. */
+/** For each stream, the ID after which to read. */
 export type WantedStreams = ReadonlyMap<string, number>;
 
 /**
- * Hands over what was written after the ids; with `wanted` undefined, everything. A record that a
- * later one replaced may be among them, as long as the logs still have it. Yields after each step
- * of about a millisecond, so that the caller can do something else. Throws `damaged`.
+ * Calls `onRecord` for the wanted records, or for all if `wanted` is undefined. Replaced records
+ * that are still in the logs are included. Yields about every millisecond, so that the caller can
+ * do other work. Throws `damaged`.
  */
 export function* readJournal(
   fileSystem: FileSystem,
@@ -32,8 +32,8 @@ export function* readJournal(
   wanted: WantedStreams | undefined,
   onRecord: (record: StoredRecord) => void,
 ): Generator<void> {
-  // By which lines that have nothing of it are passed over without parsing them.
-  const beginnings =
+  // Lines without one of these byte sequences are skipped without parsing.
+  const prefixes =
     wanted === undefined
       ? [JOURNAL_OPERATION]
       : [...wanted.keys()].map((stream) => Buffer.from(`["j",${JSON.stringify(stream)},`));
@@ -49,7 +49,7 @@ export function* readJournal(
   if (snapshot !== undefined) {
     const { path } = snapshot;
     yield* scan(fileSystem, path, Infinity, (line) => {
-      if (!beginnings.some((beginning) => beginsWith(line, beginning))) return;
+      if (!prefixes.some((prefix) => beginsWith(line, prefix))) return;
       for (const operation of lineJson(line.bytes, line.start, line.end) as SnapshotLine) {
         if (operation[0] === 'j') onOperation(operation[5] ?? '', operation);
       }
@@ -58,7 +58,7 @@ export function* readJournal(
   for (const { path, generation, endOffset } of logs) {
     yield* scan(fileSystem, path, endOffset, (line) => {
       const bytes = line.bytes.subarray(line.start, line.end);
-      if (line.number > 1 && !beginnings.some((beginning) => bytes.includes(beginning))) return;
+      if (line.number > 1 && !prefixes.some((prefix) => bytes.includes(prefix))) return;
       const value = lineJson(line.bytes, line.start, line.end);
       if (line.number === 1) return checkHeader(value, 'commit-log', generation, path);
       const [, batch, ...operations] = value as CommitLine;
@@ -69,13 +69,13 @@ export function* readJournal(
   }
 }
 
-/** As `readJournal` reads everything, but without the records that a later one replaced. */
+/** Reads all records except those replaced by a later one with the same key. */
 export function* readLiveJournal(
   fileSystem: FileSystem,
   source: JournalSource,
   onRecord: (record: StoredRecord) => void,
 ): Generator<void> {
-  /** Id of the last record of each key in the logs, by stream; a snapshot has each key once. */
+  /** The ID of each key's last record in the logs, by stream. A snapshot has each key once. */
   const newest = new Map<string, Map<string, number>>();
   const logs = { logs: source.logs, snapshot: undefined };
   yield* readJournal(fileSystem, logs, undefined, ({ stream, id, key }) => {
@@ -90,8 +90,8 @@ export function* readLiveJournal(
 }
 
 /**
- * Hands over the lines, each of them checked: a damaged one could be passed over otherwise. Yields
- * after each step of about a millisecond.
+ * Verifies the checksum of every line, since a damaged one might otherwise be skipped unnoticed.
+ * Yields about every millisecond.
  */
 export function* scan(
   fileSystem: FileSystem,

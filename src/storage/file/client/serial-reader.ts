@@ -4,7 +4,7 @@
  */
 import type { FileSystem } from '../directory/file-system.js';
 
-/** One for each thread that reads the chain. Rejects with what a system call says. */
+/** One per thread. Rejects with system call errors. */
 export class SerialReader {
   private last: Promise<unknown> = Promise.resolve();
 
@@ -19,7 +19,7 @@ export class SerialReader {
     }
   }
 
-  /** Rejects with a `RangeError` where the file has become shorter. */
+  /** Rejects with a `RangeError` if the file ends before `to`. */
   read(path: string, from: number, to: number): Promise<Buffer> {
     const reading = this.last.then(() => this.readNow(path, from, to));
     this.last = reading.catch(() => undefined);

@@ -8,13 +8,13 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import { STORE_CODES, StoreError } from '../../store-error.js';
 import type { Answer, Calls, CallType, Request } from '../protocol.js';
 
-/** How long `close` waits for writes that were sent: some syncs of a slow disk. */
+/** How long `close` waits for writes in flight: several syncs of a slow disk. */
 const CLOSE_WAIT_MAX_MS = 5_000;
 
-/** Calls of one thread without an answer: more than its mailboxes hold, so that it is never met. */
+/** More than a thread's mailboxes hold, so this limit should never be reached. */
 const PENDING_CALLS_MAX = 50_000;
 
-/** Calls that may have been done although their answer was lost. */
+/** Calls that may have taken effect even if their response is lost. */
 const WRITING: ReadonlySet<CallType> = new Set<CallType>([
   'write',
   'keyValue',
@@ -31,7 +31,7 @@ interface PendingCall {
   readonly reject: (error: CodedError) => void;
 }
 
-/** One for each port. Never waits without an end: an answer, or the end of the port. */
+/** One per port. Every call ends with a response or with the closing of the port. */
 export class StorageCalls {
   private readonly pending = new Map<number, PendingCall>();
   private newestId = 0;
@@ -47,7 +47,7 @@ export class StorageCalls {
     port.on('close', () => this.end());
   }
 
-  /** Throws `store_unavailable` when the store was closed or the storage thread is gone. */
+  /** Throws `store_unavailable` if the store is closed or the storage thread has exited. */
   requireOpen(): void {
     if (this.closing !== undefined || this.ended) throw closedError();
   }
@@ -72,14 +72,14 @@ export class StorageCalls {
     });
   }
 
-  /** A message without an answer; dropped when there is nobody to hear it. */
+  /** Sends a one-way message. Dropped if the port is closed. */
   send(request: Request): void {
     if (!this.ended) this.port.postMessage(request);
   }
 
   /**
-   * Idempotent. What has not been sent to be written rejects with `store_unavailable` at once;
-   * writes that were sent are waited for, so that their outcome is known.
+   * Pending calls other than writes reject immediately with `store_unavailable`. Writes in flight
+   * are awaited, so that their outcome is known. Idempotent.
    */
   close(): Promise<void> {
     this.closing ??= this.drain();
@@ -132,7 +132,7 @@ export class StorageCalls {
   }
 }
 
-/** What the linker throws has codes of its own. */
+/** The linker's errors have codes that are not storage codes. */
 function errorOf(code: string, message: string): CodedError {
   const storeCode = STORE_CODES.find((known) => known === code);
   return storeCode === undefined

@@ -19,16 +19,14 @@ import type { FileStoreConnection } from '../protocol.js';
 import { fileLeases } from '../writer/file-leases.js';
 import { StorageCalls } from './storage-calls.js';
 
-/** The directory to open, and where its events are logged. */
 export interface StorageThreadOptions {
-  /** Made if missing. */
+  /** Created if missing. */
   readonly dataDir: string;
   readonly log?: Log;
-  /** The text of the file of signing keys; without it the store takes no evidence. */
+  /** The contents of the signing key file. Without it, storage rejects audit events. */
   readonly signingKeyPem?: string;
 }
 
-/** What the thread is started with. */
 export interface StorageThreadData {
   readonly dataDir: string;
   readonly signingKeyPem?: string;
@@ -46,17 +44,17 @@ export type FromWorker =
       readonly message: string;
     };
 
-/** A running storage thread, which holds its directory. */
+/** A running storage thread, which holds the data directory's lock. */
 export interface StorageThread {
-  /** A connection for one more `FileStore`; its port is transferred to the thread that has it. */
+  /** A connection for one `FileStore`. Transfer its port to the thread that uses it. */
   connect(): FileStoreConnection;
-  /** Resolves when a commit of nothing was written and synced; else rejects. */
+  /** Resolves once an empty commit has been written and synced. */
   probe(): Promise<void>;
   /** For the elector. */
   readonly leases: LeaseStore;
   /** Called once if the thread ends without `close`; every store on it is then unavailable. */
   onDeath(callback: (cause: unknown) => void): void;
-  /** Idempotent. The directory is free once it resolves. */
+  /** Idempotent. The directory is unlocked once it resolves. */
   close(): Promise<void>;
 }
 

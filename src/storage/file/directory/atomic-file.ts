@@ -17,51 +17,51 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 import { fsyncHandle } from '../../../runtime/fsync.js';
 
-/** As many as the system follows. */
+/** The same limit as Linux has. */
 const LINKS_MAX = 40;
 
-/** One writing of a file. `keep` or `drop` ends it. */
+/** A write in progress. End it with `keep` or `drop`. */
 export interface AtomicFile {
   write(bytes: Uint8Array | string): Promise<void>;
-  /** It is whole: durable, and there. */
+  /** Syncs the file and renames it into place. */
   keep(): Promise<void>;
-  /** It is not: whatever was there before stays. */
+  /** Discards the new file, leaving the previous one unchanged. */
   drop(): Promise<void>;
 }
 
-interface Place {
+interface Target {
   readonly path: string;
-  /** Nothing but an ordinary file, or nothing at all, can be replaced. */
+  /** True for a regular file, or a path that does not exist. */
   readonly isReplaceable: boolean;
 }
 
 /**
- * Begins to write. Rejects with what the system says, and with `EINVAL` for a disk. A pipe that
- * nobody reads is waited for, or with `O_NONBLOCK` in `flags` refused: `ENXIO`.
+ * Rejects with system call errors, and with `EINVAL` for a block device. Waits for a pipe's reader,
+ * unless `flags` has `O_NONBLOCK`, in which case it rejects with `ENXIO`.
  */
 export async function replaceFile(path: string, mode: number, flags = 0): Promise<AtomicFile> {
-  const place = await leadsTo(path);
-  return place.isReplaceable ? anew(place.path, mode) : into(place.path, flags);
+  const target = await resolveLinks(path);
+  return target.isReplaceable ? writeAndRename(target.path, mode) : writeInPlace(target.path, flags);
 }
 
-/** Removes what `replaceFile` has written there; a pipe, a device and a link stay. */
+/** Removes the file that `replaceFile` wrote. Pipes, devices and symbolic links remain. */
 export async function removeReplaced(path: string): Promise<void> {
-  const place = await leadsTo(path);
-  if (place.isReplaceable) await unlink(place.path);
+  const target = await resolveLinks(path);
+  if (target.isReplaceable) await unlink(target.path);
 }
 
-async function leadsTo(given: string): Promise<Place> {
+async function resolveLinks(given: string): Promise<Target> {
   let path = given;
   for (let links = 0; links < LINKS_MAX; links += 1) {
-    const facts = await lstat(path).catch((error: NodeJS.ErrnoException) => {
+    const stats = await lstat(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
       return undefined;
     });
-    if (facts === undefined) return { path, isReplaceable: true };
-    if (facts.isBlockDevice()) throw failure('EINVAL', `${path} is a block device`);
-    if (!facts.isSymbolicLink()) return { path, isReplaceable: facts.isFile() };
+    if (stats === undefined) return { path, isReplaceable: true };
+    if (stats.isBlockDevice()) throw failure('EINVAL', `${path} is a block device`);
+    if (!stats.isSymbolicLink()) return { path, isReplaceable: stats.isFile() };
     const folder = await realpath(dirname(path));
-    // Such a link is what a process has open, as /dev/stdout is, and its text need be no path.
+    // A link to an open descriptor, such as /dev/stdout. Its target may not be a path.
     if (folder.startsWith('/proc/')) return { path, isReplaceable: false };
     path = resolve(folder, await readlink(path));
   }
@@ -72,9 +72,9 @@ function failure(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
-async function anew(path: string, mode: number): Promise<AtomicFile> {
+async function writeAndRename(path: string, mode: number): Promise<AtomicFile> {
   const draft = join(dirname(path), `.${basename(path)}.${process.pid}.part`);
-  // One that a crash left may have other names, in a copy that was made of links.
+  // A temporary file left by a crash may be hard-linked from a copy, so it is not reused.
   await rm(draft, { force: true });
   const file = await open(draft, 'wx', mode);
   return {
@@ -92,7 +92,7 @@ async function anew(path: string, mode: number): Promise<AtomicFile> {
   };
 }
 
-/** So that the name is as durable as the file; some file systems know no such thing. */
+/** Makes the rename durable. Some file systems do not support this, and return `EINVAL`. */
 async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {
@@ -104,7 +104,7 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-async function into(path: string, flags: number): Promise<AtomicFile> {
+async function writeInPlace(path: string, flags: number): Promise<AtomicFile> {
   const file = await open(path, constants.O_WRONLY | constants.O_APPEND | flags);
   return {
     write: (bytes) => file.writeFile(bytes),

@@ -21,30 +21,30 @@ import { StoreError } from '../../store-error.js';
 import type { FileSystem } from './file-system.js';
 import { giveToFolderOwner } from './folder-owner.js';
 
-/** A held directory. It is free when the process ends, or earlier through `release`. */
+/** The lock is held until `release`, or until the process exits. */
 export interface DirectoryLock {
-  /** Frees the directory; idempotent. The socket's name stays. */
+  /** Idempotent. The socket file remains. */
   release(): void;
 }
 
-/** What holding a directory needs; `random` makes the temporary names. */
+/** `random` generates the temporary socket names. */
 export interface DirectoryLockOptions {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;
   readonly random: Random;
 }
 
-/** Each lost attempt means that another process won one: a crowd that starts at once is smaller. */
+/** Each lost attempt means that another process won, and far fewer than this start together. */
 const ATTEMPTS_MAX = 100;
 const LOCK_NAME = /^lock-(\d+)\.sock$/;
 const TEMPORARY_NAME = /^lock-[0-9a-f]{16}\.tmp\.sock$/;
 const TEMPORARY_BYTES = 8;
-/** What `sun_path` holds beside its final NUL: 104 bytes on macOS, 108 by unix(7) of Linux. */
+/** The size of `sun_path` (104 bytes on macOS, 108 on Linux), less the final NUL. */
 const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
-/** Of a temporary name, the longest. */
+/** Temporary names are the longest. */
 const LOCK_NAME_BYTES_MAX = 'lock-.tmp.sock'.length + 2 * TEMPORARY_BYTES;
 
-/** Rejects with `directory_held`, or `store_unavailable` when the directory takes no sockets. */
+/** Rejects with `directory_held`, or `store_unavailable` if sockets cannot be created there. */
 export async function lockDirectory(options: DirectoryLockOptions): Promise<DirectoryLock> {
   const { dataDir, fileSystem } = options;
   fileSystem.makeDirectory(dataDir);
@@ -64,16 +64,16 @@ export async function lockDirectory(options: DirectoryLockOptions): Promise<Dire
 }
 
 /**
- * Rejects with `directory_held` while another process uses the directory, with `EACCES` where this
- * user may not ask, and changes nothing in it. Resolves with a number that is greater once the
- * directory was used again.
+ * Checks the lock without changing the directory. Rejects with `directory_held` if it is held, or
+ * with `EACCES` if this user may not connect to it. Resolves with the lock's number, which
+ * increases each time the directory is locked.
  */
 export async function requireUnused(options: DirectoryLockOptions): Promise<number> {
   const directory = new LockedDirectory(options);
   try {
     const highest = directory.highest();
     if (highest === 0) return highest;
-    requireRight(join(options.dataDir, lockName(highest)));
+    requireWritable(join(options.dataDir, lockName(highest)));
     if (await directory.isHeld(highest)) throw heldError(options.dataDir);
     return highest;
   } finally {
@@ -83,7 +83,7 @@ export async function requireUnused(options: DirectoryLockOptions): Promise<numb
 
 class LockedDirectory {
   private readonly descriptor: number;
-  /** Leaves room for a name in a socket's address, where there is /proc. */
+  /** A path through /proc, if available, so that socket paths fit in `sun_path`. */
   private readonly shortPath: string;
   private closed = false;
 
@@ -94,18 +94,18 @@ class LockedDirectory {
     const longest = Buffer.byteLength(this.shortPath) + 1 + LOCK_NAME_BYTES_MAX;
     if (longest > SOCKET_PATH_BYTES_MAX) {
       this.close();
-      // A longer path is cut without a word, and the socket made somewhere else.
-      throw socketsRefused(options.dataDir, new Error('The path is too long for a socket.'));
+      // A longer path would be silently truncated, and the socket created elsewhere.
+      throw socketsUnsupported(options.dataDir, new Error('The path is too long for a socket.'));
     }
   }
 
-  /** The highest number there is; 0 when there is none. */
+  /** 0 if there is no lock socket. */
   highest(): number {
     const names = this.options.fileSystem.list(this.options.dataDir);
     return Math.max(0, ...names.map((name) => Number(LOCK_NAME.exec(name)?.[1] ?? 0)));
   }
 
-  /** False only when the kernel says that nobody listens. */
+  /** False only if the kernel reports that there is no listener. */
   isHeld(number: number): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect({ path: this.address(lockName(number)) });
@@ -120,7 +120,7 @@ class LockedDirectory {
     });
   }
 
-  /** A server that listens under the number; undefined when another process took it first. */
+  /** Listens under that number. Returns undefined if another process took it first. */
   async claim(number: number): Promise<Server | undefined> {
     const { dataDir, fileSystem, random } = this.options;
     const name = `lock-${Buffer.from(random.bytes(TEMPORARY_BYTES)).toString('hex')}.tmp.sock`;
@@ -131,17 +131,17 @@ class LockedDirectory {
     } catch (error) {
       server.close();
       if (isCode(error, 'EEXIST', 'ENOENT')) return undefined;
-      throw socketsRefused(dataDir, error);
+      throw socketsUnsupported(dataDir, error);
     }
     this.remove(name);
     if (this.highest() === number) return server;
-    // The number was free only because its holder, long gone, was cleared away by a later one.
+    // The number was free only because a later holder had removed its old socket.
     this.remove(lockName(number));
     server.close();
     return undefined;
   }
 
-  /** Clears away what earlier holders and crashed starters left. */
+  /** Removes the sockets left by earlier holders and by processes that crashed while claiming. */
   hold(server: Server, number: number): DirectoryLock {
     for (const name of this.options.fileSystem.list(this.options.dataDir)) {
       const other = Number(LOCK_NAME.exec(name)?.[1] ?? number);
@@ -168,7 +168,7 @@ class LockedDirectory {
     try {
       await once(server, 'listening');
     } catch (error) {
-      throw socketsRefused(this.options.dataDir, error);
+      throw socketsUnsupported(this.options.dataDir, error);
     }
     giveToFolderOwner(join(this.options.dataDir, name));
     return server;
@@ -187,12 +187,12 @@ class LockedDirectory {
   }
 }
 
-/** Without it nobody could be told from somebody who listens. */
-function requireRight(socket: string): void {
+/** Without write permission, a stale socket cannot be distinguished from a live one. */
+function requireWritable(socket: string): void {
   try {
     accessSync(socket, constants.W_OK);
   } catch (error) {
-    // Of a copy that has a file there, on a disk that is read-only, nothing is wanted.
+    // Ignore other errors, such as that of a copy on a read-only disk.
     if (isCode(error, 'EACCES')) throw error;
   }
 }
@@ -212,7 +212,7 @@ function heldError(dataDir: string): StoreError {
   );
 }
 
-function socketsRefused(dataDir: string, cause: unknown): StoreError {
+function socketsUnsupported(dataDir: string, cause: unknown): StoreError {
   return new StoreError(
     'store_unavailable',
     `The data directory ${dataDir} does not support Unix sockets and hard links, which are ` +

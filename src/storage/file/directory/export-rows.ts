@@ -12,25 +12,25 @@ import type { ScannedLine } from '../log/line-scanner.js';
 import { type Expiring, isLive } from '../tables/expiry.js';
 import type { FileSystem } from './file-system.js';
 
-/** Records that are handed over at once: a millisecond or two of whoever takes them. */
+/** Records per part: one or two milliseconds of work for the consumer. */
 const PART_RECORDS = 500;
 
-/** Records of the chain as texts, without a gap between them. */
+/** Consecutive audit records. */
 export interface ChainPart {
   readonly texts: readonly string[];
   readonly firstSeq: number;
-  /** Whether a segment begins with them. */
+  /** Whether they start a segment. */
   readonly isBeginning: boolean;
 }
 
-/** Where the segments are, by the numbers of their first records. */
+/** `segments` has the first `seq` of each segment. */
 export interface ChainFolder {
   readonly fileSystem: FileSystem;
   readonly dataDir: string;
   readonly segments: readonly number[];
 }
 
-/** Everything but the chain; what has expired by `nowMs` is gone. */
+/** Everything except the audit log. Rows that have expired by `nowMs` count as deleted. */
 export function* storedSteps(
   fileSystem: FileSystem,
   { snapshot, logs }: JournalSource,
@@ -63,7 +63,7 @@ export function* storedSteps(
   }
 }
 
-/** The segments as far as they go, then what the logs alone have. */
+/** The records in the segments, then those that are only in the commit logs. */
 export function* chainParts(
   { fileSystem, dataDir, segments }: ChainFolder,
   { logs }: JournalSource,
@@ -99,7 +99,7 @@ export function* chainParts(
   }
 }
 
-/** The chain as rows: only for records that were verified. */
+/** Converts audit records to rows. They must have been verified. */
 export function* chainSteps(parts: Iterable<ChainPart>): Generator<CopyStep> {
   let bytesRead = 0;
   for (const { texts, firstSeq } of parts) {
@@ -119,14 +119,15 @@ function valueIn({ bytes, start, end }: ScannedLine): unknown {
 }
 
 /**
- * Its first and its last line are no operations. A value that was removed and came back while the
- * snapshot was written stands in it twice; records and sightings are never removed.
+ * The header and trailer hold no operations. A row that was deleted and recreated while the
+ * snapshot was written appears twice. Records and last-seen times are never deleted, so they appear
+ * once.
  */
 function* snapshotRows(value: unknown, nowMs: number): Generator<CopiedRow> {
   if (!Array.isArray(value)) return;
   for (const operation of value as SnapshotLine) {
     const row = rowOf(operation, operation[0] === 'j' ? (operation[5] ?? '') : '', nowMs);
-    if (row === undefined || row.isGone === true) continue;
+    if (row === undefined || row.isDeleted === true) continue;
     yield row.table === 'journal' || row.table === 'sightings' ? { ...row, isFirst: true } : row;
   }
 }
@@ -138,7 +139,7 @@ function* commitRows([, batch, ...operations]: CommitLine, nowMs: number): Gener
   }
 }
 
-/** Undefined for what is no row of its own. */
+/** Undefined for an operation that is not copied as a row here. */
 function rowOf(operation: Operation, batch: string, nowMs: number): CopiedRow | undefined {
   switch (operation[0]) {
     case 'j': {
@@ -151,7 +152,7 @@ function rowOf(operation: Operation, batch: string, nowMs: number): CopiedRow | 
       return expiring({ table: 'kv', name: key, values: [key, value, expiresAtMs] }, nowMs);
     }
     case 'kd':
-      return { table: 'kv', name: operation[1], values: [operation[1]], isGone: true };
+      return { table: 'kv', name: operation[1], values: [operation[1]], isDeleted: true };
     case 'd': {
       const [, kind, id, version, body, expiresAtMs] = operation;
       const values = [kind, id, version, body, expiresAtMs];
@@ -159,7 +160,7 @@ function rowOf(operation: Operation, batch: string, nowMs: number): CopiedRow | 
     }
     case 'dd': {
       const [, kind, id] = operation;
-      return { table: 'documents', name: `${kind}\0${id}`, values: [kind, id], isGone: true };
+      return { table: 'documents', name: `${kind}\0${id}`, values: [kind, id], isDeleted: true };
     }
     case 'c': {
       const [, key, count, expiresAtMs] = operation;
@@ -173,8 +174,8 @@ function rowOf(operation: Operation, batch: string, nowMs: number): CopiedRow | 
   }
 }
 
-/** Of what expires, the last value says when. */
+/** The row's last value is its expiration. */
 function expiring(row: CopiedRow, nowMs: number): CopiedRow {
   const expiresAtMs = row.values.at(-1) as Expiring['expiresAtMs'];
-  return isLive({ expiresAtMs }, nowMs) ? row : { ...row, isGone: true };
+  return isLive({ expiresAtMs }, nowMs) ? row : { ...row, isDeleted: true };
 }

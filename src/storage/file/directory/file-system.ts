@@ -24,48 +24,47 @@ import {
 import { giveToFolderOwner } from './folder-owner.js';
 import { makeFolder } from './make-folder.js';
 
-/** What the backend asks of the system; every call throws what the system call says. */
+/** Every method throws the system call's error. */
 export interface FileSystem {
-  /** Makes the directory and its parents if missing, for its owner only. */
+  /** Creates the directory and any missing parents, accessible only to the owner. */
   makeDirectory(path: string): void;
-  /** The names in a directory. */
   list(path: string): string[];
   openToRead(path: string): number;
-  /** An existing file, to read and to write at positions. */
+  /** Opens an existing file for positional reads and writes. */
   openToWrite(path: string): number;
-  /** A new, empty file, for its owner only; an existing one loses that name. */
+  /** Creates an empty file, accessible only to the owner. An existing one is unlinked first. */
   create(path: string): number;
   sizeBytes(descriptor: number): number;
-  /** Whether whoever opens the path gets that file: it was not removed, moved or covered. */
+  /** Whether the path still refers to this file: it was not removed, moved or mounted over. */
   isAt(descriptor: number, path: string): boolean;
-  /** Whether the file has other names, through links of either kind: others may have it open. */
+  /** Whether the path is a symbolic link or has other hard links, so others may have it open. */
   isShared(path: string): boolean;
-  /** How many bytes were read; 0 at the end of the file. */
+  /** Returns the number of bytes read; 0 at the end of the file. */
   read(descriptor: number, into: Uint8Array, offset: number, position: number): number;
-  /** As `read`, without blocking the thread: for whoever shares it with others. */
+  /** A non-blocking `read`, for threads that have other work. */
   readLater(
     descriptor: number,
     into: Uint8Array,
     offset: number,
     position: number,
   ): Promise<number>;
-  /** How many bytes were written, which may be fewer than asked. */
+  /** Returns the number of bytes written, which may be fewer than requested. */
   write(descriptor: number, bytes: Uint8Array, position: number): number;
   truncate(descriptor: number, lengthBytes: number): void;
-  /** Returns when the file's content and length are on the disk. */
+  /** Returns when the file's content and length are durable. */
   sync(descriptor: number): void;
-  /** As `sync`, without blocking the thread: for files that nothing waits for. */
+  /** A non-blocking `sync`, for files that no commit waits for. */
   syncLater(descriptor: number): Promise<void>;
-  /** Returns when the names in the directory are on the disk. */
+  /** Returns when the directory's entries are durable. */
   syncDirectory(path: string): void;
   rename(from: string, to: string): void;
-  /** A second name for a file; fails when the name is taken, and is atomic. */
+  /** Creates a hard link atomically. Fails if the name exists. */
   link(from: string, to: string): void;
   unlink(path: string): void;
   close(descriptor: number): void;
 }
 
-/** Nobody but the owner reads or writes: the files hold hashes of credentials. */
+/** Owner only, because the files hold hashes of credentials. */
 const FILE_MODE = 0o600;
 
 export const systemFileSystem: FileSystem = {
@@ -120,7 +119,7 @@ export const systemFileSystem: FileSystem = {
   close: (descriptor) => closeSync(descriptor),
 };
 
-/** Writes all of the bytes or throws; a device that takes nothing more is full. */
+/** Writes all of the bytes, or throws. */
 export function writeAll(
   fileSystem: FileSystem,
   descriptor: number,

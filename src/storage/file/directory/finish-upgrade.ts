@@ -15,14 +15,14 @@ import { FileDatabase } from '../writer/file-database.js';
 import { lockDirectory } from './directory-lock.js';
 import { type FileSystem, systemFileSystem } from './file-system.js';
 
-/** The directory; everything else is the system's unless a test says otherwise. */
+/** Tests override the system's file system, clock and randomness. */
 export interface FinishOptions {
   readonly dataDir: string;
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly log?: Log;
-  /** What is taken out of a stream, since nobody needs it any more. */
+  /** Obsolete records to remove from a stream. */
   readonly superseded?: SupersededRecords;
 }
 
@@ -38,7 +38,7 @@ export async function finishUpgrade(options: FinishOptions): Promise<void> {
     const database = FileDatabase.open({ dataDir, fileSystem, clock, random, log });
     try {
       await new Promise<void>((resolve, reject) => database.raiseWriteFormat(resolve, reject));
-      if (superseded !== undefined) await database.takeOut(superseded);
+      if (superseded !== undefined) await database.removeSuperseded(superseded);
     } finally {
       await database.close();
     }

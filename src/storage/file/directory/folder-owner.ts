@@ -5,7 +5,7 @@
 import { fchownSync, lchownSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Of a file that was just made, by its path; or by its descriptor, where it has one. */
+/** Call right after creating the file. Uses the descriptor if there is one. */
 export function giveToFolderOwner(path: string, descriptor?: number): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(dirname(path));

@@ -15,38 +15,36 @@ import { join } from 'node:path';
 import { damaged } from '../log/line-format.js';
 import type { FileSystem } from './file-system.js';
 
-/** Zero-padded so that a listing sorts; more generations than fit in ten digits never happen. */
+/** Zero-padded, so that names sort by generation. */
 const GENERATION_DIGITS = 10;
 const LOG_NAME = /^log-(\d{10})\.jsonl$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{10})\.jsonl$/;
 const UNFINISHED_NAME = /^(log|snapshot)-\d{10}\.jsonl\.tmp$/;
 
-/** Whether a name says that the directory was used by a store, whatever else is in it. */
+/** Whether the file name shows that its directory has been used for storage. */
 export function isStorageFile(name: string): boolean {
   return /^(log|snapshot)-\d{10}\.jsonl|^lock-.+\.sock$|^chain$/.test(name);
 }
 
-/** What was found in a directory, sorted into what counts and what does not. */
 export interface DataFiles {
   /** Generation of the newest snapshot; undefined when there is none. */
   readonly snapshot: number | undefined;
-  /** Generations of the logs that follow it, ascending without a gap. Empty: a new store. */
+  /** Generations of the logs after the snapshot, ascending without gaps. Empty for new storage. */
   readonly logs: readonly number[];
-  /** Paths of what is no longer, or not yet, part of the store. */
+  /** Paths of obsolete and unfinished files. */
   readonly leftOver: readonly string[];
 }
 
-/** Where the commits of a generation are. */
 export function logPath(dataDir: string, generation: number): string {
   return join(dataDir, `log-${String(generation).padStart(GENERATION_DIGITS, '0')}.jsonl`);
 }
 
-/** Where everything before a generation is. */
+/** The snapshot of everything before that generation. */
 export function snapshotPath(dataDir: string, generation: number): string {
   return join(dataDir, `snapshot-${String(generation).padStart(GENERATION_DIGITS, '0')}.jsonl`);
 }
 
-/** Under which name a file is written until it is on the disk. */
+/** The name that a file has until it is durable. */
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }

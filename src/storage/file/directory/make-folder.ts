@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { giveToFolderOwner } from './folder-owner.js';
 
 /**
- * Leaves a folder that is there as it is. Throws what the system says. Node's own `recursive` tries
- * for ever where the system makes no folder, as below /proc.
+ * Leaves an existing directory unchanged. Node's `recursive` option is not used, because it loops
+ * forever where directories cannot be created, such as under /proc.
  */
 export function makeFolder(path: string): void {
   try {

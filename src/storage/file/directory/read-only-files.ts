@@ -3,10 +3,7 @@ import type { FileSystem } from './file-system.js';
 
 const nothing = (): void => undefined;
 
-/**
- * Reads as the system does. What the load of a store repairs, it believes to be repaired: nothing
- * is written, removed or made.
- */
+/** Reads pass through. Writes do nothing but report success, so startup repairs are skipped. */
 export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
   return {
     ...fileSystem,
@@ -14,7 +11,7 @@ export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
       try {
         return fileSystem.list(path);
       } catch (error) {
-        // Made by whoever loads, which is one of the things that are not done.
+        // The loader would have created this directory.
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
         throw error;
       }
@@ -23,7 +20,7 @@ export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
     create: (path) => {
       throw new Error(`Cannot create ${path} in read-only mode.`);
     },
-    // A file with a second name would be copied before it is written.
+    // Otherwise the loader would copy a linked file before opening it.
     isShared: () => false,
     write: (_descriptor, bytes) => bytes.byteLength,
     makeDirectory: nothing,

@@ -11,12 +11,12 @@ import { type FileSystem, systemFileSystem } from './file-system.js';
 import { giveToFolderOwner } from './folder-owner.js';
 import { findDataFiles, logPath } from './layout.js';
 
-/** Stands where a number should, so that older releases say it, too. */
+/** Takes the place of the layout number, so that older releases print it in their error. */
 const LAYOUT = 'none, since its data is in a database now: to go back, remove this file';
-/** The whole file is one line of some 150 bytes. */
+/** The marker is one line of about 150 bytes. */
 const FILE_BYTES_MAX = 1_024;
 
-/** Leaves the file; its path. Rejects with what a system call says. */
+/** Writes the marker and returns its path. Rejects with system call errors. */
 export async function retire(dataDir: string): Promise<string> {
   const { snapshot = 1, logs } = findDataFiles(systemFileSystem, dataDir);
   const generation = (logs.at(-1) ?? snapshot) + 1;

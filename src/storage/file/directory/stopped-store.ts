@@ -21,21 +21,21 @@ import { type FileSystem, systemFileSystem } from './file-system.js';
 import { findDataFiles, logPath, snapshotPath } from './layout.js';
 import { readOnlyFileSystem } from './read-only-files.js';
 
-/** The end of a file that a crash left: of a write that was never answered. */
+/** The partial write that a crash left at the end of a file. */
 export interface TornEnd {
   readonly file: string;
   readonly offset: number;
   readonly bytes: number;
 }
 
-/** The directory; everything else is the system's unless a test says otherwise. */
+/** Tests override the system's file system and randomness. */
 export interface StoppedStoreOptions {
   readonly dataDir: string;
   readonly fileSystem?: FileSystem;
   readonly random?: Random;
 }
 
-/** A directory that nobody used when it was opened. */
+/** A data directory that was not locked when it was opened. */
 export class StoppedStore implements CopySource {
   readonly epoch: string;
   readonly writeFormat: number;
@@ -43,7 +43,7 @@ export class StoppedStore implements CopySource {
   readonly head: ChainTail;
   readonly bytes: number;
   private readonly storedBytes: number;
-  /** From this record on the chain stands in the logs alone. */
+  /** Audit records from this `seq` on are only in the commit logs. */
   private readonly chainInLogsFrom: number;
 
   private constructor(
@@ -65,8 +65,8 @@ export class StoppedStore implements CopySource {
   }
 
   /**
-   * Rejects with `StoreError` `directory_held`, `damaged` or `incompatible`, as a server's start
-   * does, and with `CodedError` `data_dir_unusable` where there is no store.
+   * Rejects with `directory_held`, `damaged` or `incompatible`, as server startup does, and with
+   * `data_dir_unusable` if the directory has no server data or is unreadable.
    */
   static async open(options: StoppedStoreOptions): Promise<StoppedStore> {
     const { dataDir, fileSystem = systemFileSystem, random = systemRandom } = options;
@@ -96,7 +96,7 @@ export class StoppedStore implements CopySource {
     return chainSteps(this.chain());
   }
 
-  /** The texts of the chain's records, in their order; what was archived is missing. */
+  /** The audit records in order, except those that were archived. */
   chain(): Iterable<ChainPart> {
     const { fileSystem, dataDir } = this.options;
     const files = { fileSystem, dataDir, segments: listSegments(fileSystem, dataDir) };
@@ -109,13 +109,13 @@ export class StoppedStore implements CopySource {
     throw this.usedMeanwhile();
   }
 
-  /** What a system call says must not be taken for the other end's. */
+  /** Wraps system call errors, so that they are not mistaken for the destination's. */
   private *read<Part>(parts: Iterable<Part>): Generator<Part> {
     try {
       yield* parts;
     } catch (error) {
       if (error instanceof CodedError) throw error;
-      // A server removes files that a newer one replaces.
+      // A running server removes the files that a new snapshot replaces.
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') throw this.usedMeanwhile();
       throw unreadable(this.options.dataDir, error);
     }
@@ -153,7 +153,6 @@ function requireStore(fileSystem: FileSystem, dataDir: string): void {
   throw new CodedError('data_dir_unusable', message);
 }
 
-/** What a system call says. */
 function unreadable(dataDir: string, cause: unknown): CodedError {
   const { code = 'unknown' } = cause as NodeJS.ErrnoException;
   const hint = code === 'EACCES' ? ': run the import as the user that ran the server' : '';
@@ -175,7 +174,7 @@ function sourceOf(dataDir: string, { snapshot, closedLogs, log }: LoadedStore): 
   };
 }
 
-/** Of all that a load brings, the little that a copy has to know before it begins. */
+/** Keeps only the loaded state that an import needs before it starts. */
 class StoppedState implements LoadState {
   readonly tables = new StoreLineOnly();
   readonly heads = { set: () => undefined, setEpoch: () => undefined };
@@ -193,7 +192,7 @@ class StoreLineOnly extends Tables {
 class NewestTime {
   newestMs = 0;
 
-  saidBefore(timeMs: number): void {
+  restore(timeMs: number): void {
     this.newestMs = timeMs;
   }
 
@@ -205,14 +204,14 @@ class NewestTime {
 class ChainEnd implements LoadedChain {
   tail: ChainTail = NO_TAIL;
   readonly failure = undefined;
-  /** The first record that no segment has. */
+  /** The first record that is in no segment. */
   appendedFrom: number | undefined;
 
   append(records: readonly ChainedRecord[]): void {
     this.appendedFrom ??= records[0]?.seq;
   }
 
-  goOnWith(): void {
-    // The segment stays as it is.
+  resume(): void {
+    // Segments are not modified.
   }
 }

@@ -10,7 +10,7 @@ import { temporaryPath } from './layout.js';
 
 const COPY_STEP_BYTES = 1024 * 1024;
 
-/** Before the file is opened to be written: where it has another name, a copy takes its place. */
+/** Replaces a linked file with a private copy. Call it before opening the file for writing. */
 export function unshareFile(fileSystem: FileSystem, path: string, log: Log): void {
   if (!fileSystem.isShared(path)) return;
   const copy = temporaryPath(path);

@@ -22,7 +22,7 @@ import {
 } from './line-format.js';
 import { LineScanner, type ScannedLine } from './line-scanner.js';
 
-/** Where the log was cut off, and how much, for the report to the operator. */
+/** The location and size of a truncated partial write, for the log. */
 export interface TornTail {
   readonly file: string;
   readonly line: number;
@@ -30,14 +30,13 @@ export interface TornTail {
   readonly bytes: number;
 }
 
-/** What opening the newest log gives: the log to go on with, and what was repaired. */
 export interface OpenedLog {
   readonly log: CommitLog;
-  /** What a crash left of a last write that was never answered; it was cut off. */
+  /** Set if a crash left a partial, unacknowledged write, which has been truncated. */
   readonly torn: TornTail | undefined;
 }
 
-/** Open for appending until `close`; one process has at most one at a time. */
+/** A process appends to one log at a time. */
 export class CommitLog {
   private constructor(
     private readonly fileSystem: FileSystem,
@@ -48,8 +47,8 @@ export class CommitLog {
   ) {}
 
   /**
-   * A new log, durable under its name, whose first commits are `lines`. Throws `SyncFailure`, or
-   * what the system call threw.
+   * Creates a durable log whose first commits are `lines`. Throws `SyncFailure` or a system call
+   * error.
    */
   static create(
     fileSystem: FileSystem,
@@ -73,7 +72,7 @@ export class CommitLog {
     return new CommitLog(fileSystem, generation, path, descriptor, bytes.length);
   }
 
-  /** Reads the newest log of a directory and cuts off a torn tail. */
+  /** Reads the newest log, and truncates a torn tail. */
   static open(
     fileSystem: FileSystem,
     dataDir: string,
@@ -91,7 +90,7 @@ export class CommitLog {
         requireTorn(fileSystem, descriptor, torn);
         fileSystem.truncate(descriptor, end.offset);
       }
-      // What is applied from here on must not be lost again: a line can be whole and unsynced.
+      // A complete line may not have been synced, and must be durable before it is served.
       fileSystem.sync(descriptor);
       return { log: new CommitLog(fileSystem, generation, path, descriptor, end.offset), torn };
     } catch (error) {
@@ -100,22 +99,21 @@ export class CommitLog {
     }
   }
 
-  /** Bytes that are on the disk. */
   get endOffset(): number {
     return this.durableBytes;
   }
 
   /**
-   * Returns when the lines are on the disk. Throws `SyncFailure` when nobody knows whether they
-   * are; any other error means that they are not.
+   * Returns when the lines are durable. `SyncFailure` means that the outcome is unknown; any other
+   * error means that they were not written.
    */
   append(lines: string): void {
     const bytes = Buffer.from(lines);
-    this.requireName();
+    this.requireLinked();
     try {
       writeAll(this.fileSystem, this.descriptor, bytes, this.durableBytes);
     } catch (cause) {
-      this.takeBack(cause);
+      this.rollBack(cause);
       throw new StoreError('store_unavailable', 'The commit log is not writable.', { cause });
     }
     syncOrFail(this.path, () => this.fileSystem.sync(this.descriptor));
@@ -127,10 +125,10 @@ export class CommitLog {
   }
 
   /**
-   * The system takes writes to a file that has no name any more, and drops them with the process:
-   * whoever was answered would find nothing of it after a restart. Two system calls a group.
+   * Writes to an unlinked file succeed but vanish when the process exits, which would lose
+   * acknowledged commits. The check costs two system calls per group.
    */
-  private requireName(): void {
+  private requireLinked(): void {
     let isNamed: boolean;
     try {
       isNamed = this.fileSystem.isAt(this.descriptor, this.path);
@@ -142,8 +140,8 @@ export class CommitLog {
     throw new StoreError('store_unavailable', message);
   }
 
-  /** Removes what a failed write left, so that no part of it is found after a crash. */
-  private takeBack(writeFailure: unknown): void {
+  /** Truncates a failed write, so that no part of it is found after a crash. */
+  private rollBack(writeFailure: unknown): void {
     try {
       this.fileSystem.truncate(this.descriptor, this.durableBytes);
       this.fileSystem.sync(this.descriptor);
@@ -153,7 +151,7 @@ export class CommitLog {
   }
 }
 
-/** The content of the file is unknown from here on; nothing may be written any more. */
+/** The file's contents are unknown, so the process must not write anymore. */
 export class SyncFailure extends Error {
   constructor(path: string, cause: unknown) {
     super(`Failed to sync ${path} to disk; writes are disabled until the server restarts.`, {
@@ -163,7 +161,6 @@ export class SyncFailure extends Error {
   }
 }
 
-/** Turns the failure of a sync into a `SyncFailure`, which ends all writing. */
 export function syncOrFail(path: string, sync: () => void): void {
   try {
     sync();
@@ -172,7 +169,7 @@ export function syncOrFail(path: string, sync: () => void): void {
   }
 }
 
-/** Reads a closed log, which is whole to its last byte. */
+/** Reads a log of an earlier generation, which must have no torn tail. */
 export function readClosedLog(
   fileSystem: FileSystem,
   dataDir: string,
@@ -190,7 +187,7 @@ export function readClosedLog(
   }
 }
 
-/** Hands over the commits up to the first line that is broken, or the end; says which. */
+/** Reads commits up to the first broken line or the end of the file, and returns that position. */
 function readCommits(
   fileSystem: FileSystem,
   descriptor: number,
@@ -209,7 +206,7 @@ function readCommits(
   };
   while (scanner.step(onLine));
   const end = scanner.rest;
-  // A log gets its name after its header is on the disk.
+  // A log is renamed into place only after its header is durable, so this is not a torn write.
   if (end.line === 1) throw brokenLine(path, end);
   return end;
 }

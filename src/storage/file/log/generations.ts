@@ -13,36 +13,31 @@ import { CommitLog, SyncFailure } from './commit-log.js';
 import type { LoadedStore, LoadOptions } from './load-store.js';
 import { writeSnapshot } from './snapshot.js';
 
-/** What opening needs, and when a log has grown enough to be replaced. */
 export interface GenerationOptions extends LoadOptions {
   readonly clock: Clock;
-  /** A log shorter than this is never replaced; `LOG_BYTES_MIN` unless a test says otherwise. */
+  /** For tests. Default: `LOG_BYTES_MIN`. */
   readonly logBytesMin?: number;
 }
 
-/**
- * Below this a snapshot saves nothing that anybody would notice: a quarter of a million commits of
- * 250 bytes are read in about a second.
- */
+/** A smaller log is not worth a snapshot: 250,000 commits of 250 bytes load in about a second. */
 export const LOG_BYTES_MIN = 64 * 1024 * 1024;
 /**
- * The log grows to this part of the last snapshot, so that writing snapshots costs at most three
- * times the bytes that were committed, however large the store is.
+ * The log is rotated at this fraction of the last snapshot's size, so snapshots write at most three
+ * times the committed bytes, however large the data is.
  */
 const LOG_PART_OF_SNAPSHOT = 0.5;
 /**
- * Short-lived records add to a replay but not to the state, so they get tighter bounds: this part
- * of the last snapshot, and at least this part of `LOG_BYTES_MIN`.
+ * Short-lived records lengthen a replay without adding state, so they rotate the log sooner: at
+ * this fraction of the last snapshot's size or of `LOG_BYTES_MIN`, whichever is larger.
  */
 const SHORT_LIVED_PART = 0.15;
 
-/** Knows which files make up the store now, and which are only waiting to be removed. */
+/** Tracks the current files, and the obsolete ones that are waiting to be removed. */
 export class Generations {
   private snapshot: number | undefined;
   private closedLogs: number[];
-  /** The log is replaced when it is longer than this. */
   private rotateAtBytes: number;
-  /** The log is also replaced once this many more bytes of short-lived records are in it. */
+  /** The log is also rotated after this many more bytes of short-lived records. */
   private shortLivedBytesLeft: number;
   private running: Promise<void> | undefined;
   private readonly pins = new Set<number>();
@@ -61,11 +56,11 @@ export class Generations {
     this.closedLogs = loaded.closedLogs;
     this.rotateAtBytes = this.boundFor(loaded.snapshotBytes);
     this.shortLivedBytesLeft = this.shortLivedBoundFor(loaded.snapshotBytes);
-    // A crash came between a new log and its snapshot.
+    // The process stopped after rotating the log, but before finishing the snapshot.
     if (this.closedLogs.length > 0) this.startSnapshot();
   }
 
-  /** Called after commits: begins a new generation when it is time. */
+  /** Called after each group of commits, to rotate the log if that is due. */
   committed(shortLivedBytes: number): void {
     this.shortLivedBytesLeft -= shortLivedBytes;
     const isDue = this.group.log.endOffset >= this.rotateAtBytes || this.shortLivedBytesLeft <= 0;
@@ -78,15 +73,15 @@ export class Generations {
   }
 
   /**
-   * Called before commits: a log that got a second name, as a copy made of links gives it, stays
-   * as it was then. Throws what a system call threw, or `SyncFailure`.
+   * Called before each group of commits. Rotates a log that has gained a link, as from `cp -al`, so
+   * that the copy stays unchanged. Throws `SyncFailure` or a system call error.
    */
-  leaveShared(): void {
+  rotateIfLinked(): void {
     if (this.options.fileSystem.isShared(this.group.log.path)) this.begin();
   }
 
-  /** Writes a snapshot without what nobody needs any more. Nothing else may be writing. */
-  async takeOut(records: SupersededRecords): Promise<void> {
+  /** Writes a snapshot without the superseded records. No commits may run concurrently. */
+  async removeSuperseded(records: SupersededRecords): Promise<void> {
     const { stream } = records;
     await this.running;
     const { pin, ...source } = this.pin();
@@ -115,7 +110,7 @@ export class Generations {
     if (this.running === undefined) this.startSnapshot();
   }
 
-  /** What the journal is read from now; the files stay until the pin is given back. */
+  /** The journal's current files. They are not removed until `unpin`. */
   pin(): JournalSource & { readonly pin: number } {
     this.newestPin += 1;
     this.pins.add(this.newestPin);
@@ -130,7 +125,7 @@ export class Generations {
     this.removeObsolete();
   }
 
-  /** Resolves when no snapshot is being written any more. */
+  /** Cancels a snapshot in progress, and resolves when it has stopped. */
   async close(): Promise<void> {
     this.closed = true;
     await this.running;
@@ -167,7 +162,7 @@ export class Generations {
       isCancelled: () => this.closed || this.group.broken !== undefined,
       isLeftOut: this.isLeftOut,
     };
-    // What the logs repeat of the chain must be in its segments before they may go.
+    // The logs' audit records must be durable in the segments before the logs are removed.
     this.running = chain
       .sync()
       .then(() => writeSnapshot(task))
@@ -191,7 +186,7 @@ export class Generations {
     this.removeObsolete();
   }
 
-  /** The logs stay as they are and the store goes on; another attempt follows when they grew. */
+  /** Keeps the logs, and tries again after the current one has grown further. */
   private failed(error: unknown): void {
     if (this.closed) return;
     if (error instanceof SyncFailure) {

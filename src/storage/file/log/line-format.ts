@@ -15,7 +15,7 @@ export type JournalOperation = readonly [
   id: number,
   key: string | null,
   body: string,
-  /** In a snapshot only, since a commit names the batch of all its records once. */
+  /** Only in snapshots. A commit line has one batch ID for all its records. */
   batch?: string,
 ];
 export type TableOperation =
@@ -33,7 +33,7 @@ export type TableOperation =
   | readonly ['c', key: string, value: number, expiresAtMs: number | null]
   | readonly ['s', id: string, seenAtMs: number]
   | readonly ['store', epoch: string, writeFormat: number];
-/** A finished record of the evidence chain, signature included. */
+/** A signed audit record. */
 export type EvidenceOperation = readonly [
   'e',
   seq: number,
@@ -46,24 +46,24 @@ export type Operation = JournalOperation | TableOperation | EvidenceOperation;
 export type CommitLine = readonly [timeMs: number, batch: string, ...operations: Operation[]];
 export type SnapshotLine = readonly Operation[];
 
-/** The version of the file layout itself; `incompatible` when a file says another. */
+/** The version of the file layout. A file with another version is `incompatible`. */
 export const LAYOUT_VERSION = 1;
 
-/** The first line, so that no file is taken for another. */
+/** The first line, which detects a renamed or misplaced file. */
 export interface FileHeader {
   readonly halos: 'commit-log' | 'snapshot';
   readonly version: number;
   readonly generation: number;
 }
 
-/** The last line of a snapshot: what is not in its rows, and the proof that it is whole. */
+/** The last line of a snapshot. It holds the remaining state, and proves the file complete. */
 export interface SnapshotTrailer {
   readonly end: true;
   readonly newestId: number;
   readonly newestTimeMs: number;
   /** Newest id and batch of each stream. */
   readonly heads: Readonly<Record<string, readonly [id: number, batch: string]>>;
-  /** The newest record of the evidence chain, and the hash of its record 0; absent before it. */
+  /** The audit log's head, and the hash of its record 0. Absent if the log is empty. */
   readonly chain?: { readonly seq: number; readonly hash: string; readonly id: string };
 }
 
@@ -72,13 +72,13 @@ export const LINE_PREFIX_BYTES = 9;
 const LINE_FEED = 0x0a;
 const SPACE = 0x20;
 
-/** A value as a line, its line feed included. */
+/** Includes the newline. */
 export function encodeLine(value: unknown): string {
   const json = JSON.stringify(value);
   return `${crc32(json).toString(16).padStart(8, '0')} ${json}\n`;
 }
 
-/** True when the bytes, without the line feed, are a line as it was written. */
+/** Whether the line's checksum matches. `end` excludes the newline. */
 export function isIntact(bytes: Buffer, start: number, end: number): boolean {
   if (end - start <= LINE_PREFIX_BYTES || bytes[start + 8] !== SPACE) return false;
   let expected = 0;
@@ -90,27 +90,26 @@ export function isIntact(bytes: Buffer, start: number, end: number): boolean {
   return crc32(bytes.subarray(start + LINE_PREFIX_BYTES, end)) === expected;
 }
 
-/** Only the form that is written: an upper-case digit is damage. */
+/** Only lowercase digits are written, so an uppercase one is corruption. */
 function hexDigit(byte: number): number {
   if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
   return byte >= 0x61 && byte <= 0x66 ? byte - 0x57 : -1;
 }
 
-/** What an intact line says; it was this program that wrote it, so its shape is trusted. */
+/** Parses an intact line. Halos wrote it, so callers trust its shape. */
 export function lineJson(bytes: Buffer, start: number, end: number): unknown {
   const json = bytes.subarray(start + LINE_PREFIX_BYTES, end);
   // Most lines are ASCII, which V8 copies as Latin-1 ten times as fast as it decodes UTF-8.
   return JSON.parse(isAscii(json) ? json.toString('latin1') : json.toString());
 }
 
-/** File systems write whole sectors: where one is missing of what was written, it is zeros. */
+/** Disks write whole sectors, and one that was never written reads as zeros. */
 const SECTOR_BYTES = 512;
 
 /**
- * Whether the end of the last log, which is not an intact line, is what a crash leaves of a write
- * that was never answered, rather than a commit that was damaged afterwards: the line feed, written
- * last, is missing; or a whole sector of it never reached the disk. `bytes` is from the start of
- * the broken line, at `offset`, to the end of the file.
+ * Whether a broken last line is a torn, unacknowledged write rather than a corrupted commit: its
+ * newline is missing, or one of its sectors is all zeros. `bytes` runs from the start of that line,
+ * at `offset`, to the end of the file.
  */
 export function isTorn(bytes: Buffer, offset: number): boolean {
   for (let start = 0; start < bytes.length; ) {
@@ -122,7 +121,7 @@ export function isTorn(bytes: Buffer, offset: number): boolean {
   return !whole;
 }
 
-/** `damaged`, saying where: what was stored is not what was written, or has gone. */
+/** The error for corrupt or missing data, with its location. */
 export function damaged(file: string, line: number, offset: number, what: string): StoreError {
   return new StoreError(
     'damaged',

@@ -2,29 +2,29 @@
 import type { FileSystem } from '../directory/file-system.js';
 import { damaged, isIntact } from './line-format.js';
 
-/** One step: less than a millisecond of parsing, so that commits between steps hardly wait. */
+/** Less than a millisecond of parsing, so that commits between steps are barely delayed. */
 const STEP_BYTES = 64 * 1024;
 const LINE_FEED = 0x0a;
 
 /** One line inside the scanner's buffer, valid only during the callback. */
 export interface ScannedLine {
   readonly bytes: Buffer;
-  /** Of the first byte in `bytes`. */
+  /** The index of the line's first byte in `bytes`. */
   start: number;
-  /** Of the line feed in `bytes`. */
+  /** The index of its newline. */
   end: number;
-  /** From 1. */
+  /** The line number, from 1. */
   number: number;
-  /** Of the first byte in the file. */
+  /** The file offset of its first byte. */
   offset: number;
 }
 
 /** Holds one buffer, as large as the longest line; the caller closes the descriptor. */
 export class LineScanner {
   private buffer = Buffer.allocUnsafe(STEP_BYTES);
-  /** Bytes in the buffer that are not a whole line yet. */
+  /** The number of buffered bytes that do not form a complete line yet. */
   private held = 0;
-  /** Where the next read begins. */
+  /** The file offset of the next read. */
   private position: number;
   private number = 0;
 
@@ -39,8 +39,8 @@ export class LineScanner {
   }
 
   /**
-   * Reads on and hands over the whole lines; false when the end was reached. `onLine` returning
-   * false ends the scan there, as if the line were not there.
+   * Reads one chunk and calls `onLine` for each complete line. Returns false at the end. If
+   * `onLine` returns false, the scan stops before that line.
    */
   step(onLine: (line: ScannedLine) => boolean): boolean {
     if (this.held === this.buffer.length) this.grow();
@@ -55,7 +55,7 @@ export class LineScanner {
     return this.lines(this.held + read, onLine);
   }
 
-  /** What is left after the last whole line, or after the line that ended the scan. */
+  /** The position of the first line that was not consumed. */
   get rest(): { readonly line: number; readonly offset: number } {
     return { line: this.number + 1, offset: this.position - this.held };
   }
@@ -64,22 +64,22 @@ export class LineScanner {
     const base = this.position - filled;
     const line: ScannedLine = { bytes: this.buffer, start: 0, end: 0, number: 0, offset: 0 };
     let start = 0;
-    let goOn = true;
-    while (goOn) {
+    let shouldContinue = true;
+    while (shouldContinue) {
       const end = this.buffer.indexOf(LINE_FEED, start);
       if (end < 0 || end >= filled) break;
       line.start = start;
       line.end = end;
       line.number = this.number + 1;
       line.offset = base + start;
-      goOn = onLine(line);
-      if (!goOn) break;
+      shouldContinue = onLine(line);
+      if (!shouldContinue) break;
       this.number += 1;
       start = end + 1;
     }
     this.buffer.copy(this.buffer, 0, start, filled);
     this.held = filled - start;
-    return goOn;
+    return shouldContinue;
   }
 
   private grow(): void {
@@ -89,7 +89,6 @@ export class LineScanner {
   }
 }
 
-/** Throws `damaged` unless the line is as it was written. */
 export function requireIntact(line: ScannedLine, file: string): void {
   if (!isIntact(line.bytes, line.start, line.end)) {
     throw damaged(file, line.number, line.offset, 'checksum mismatch');

@@ -20,7 +20,7 @@ import {
 } from './line-format.js';
 import { loadSnapshot } from './snapshot-load.js';
 
-/** What is filled from the files: all that a server keeps, or less for who only looks. */
+/** The state to load into. An import passes a version that keeps very little. */
 export interface LoadState {
   readonly tables: Pick<Tables, 'apply' | 'epoch' | 'writeFormat'>;
   readonly heads: Pick<HeadsWriter, 'set' | 'setEpoch'>;
@@ -29,19 +29,19 @@ export interface LoadState {
   newestId: number;
 }
 
-/** Which files the loaded state came from, to go on with them. */
+/** The files that the state was loaded from. */
 export interface LoadedStore {
   /** Generation of the newest snapshot. */
   readonly snapshot: number | undefined;
-  /** Its size; 0 when there is none. */
+  /** 0 if there is no snapshot. */
   readonly snapshotBytes: number;
-  /** Generations of the logs between it and `log`. */
+  /** Generations of the logs between the snapshot and `log`. */
   readonly closedLogs: number[];
-  /** The log to go on with. */
+  /** The newest log, open for appending. */
   readonly log: CommitLog;
 }
 
-/** What opening a directory needs; `random` makes the epoch of a new store. */
+/** `random` generates the epoch of new storage. */
 export interface LoadOptions {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;
@@ -51,12 +51,12 @@ export interface LoadOptions {
 
 const EPOCH_BYTES = 8;
 
-/** The identity of a history: 16 lower-case hex digits. */
+/** An epoch is 16 lowercase hex digits. */
 export function randomEpoch(random: Random): string {
   return Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex');
 }
 
-/** Brings `state` to where the files end. Throws `damaged`, `incompatible`, or a system call's. */
+/** Throws `damaged`, `incompatible` or a system call error. */
 export function loadStore(options: LoadOptions, state: LoadState): LoadedStore {
   const { dataDir, fileSystem, log: events } = options;
   fileSystem.makeDirectory(dataDir);
@@ -98,13 +98,13 @@ function applySnapshot(
     state.heads.set(stream, { id, batch });
   }
   state.newestId = trailer.newestId;
-  state.storeClock.saidBefore(trailer.newestTimeMs);
+  state.storeClock.restore(trailer.newestTimeMs);
   return { trailer, bytes };
 }
 
 function applyCommit(state: LoadState, chain: ChainLoad, commit: CommitLine): void {
   const [timeMs, batch, ...operations] = commit;
-  state.storeClock.saidBefore(timeMs);
+  state.storeClock.restore(timeMs);
   for (const operation of operations) {
     if (operation[0] === 'j') {
       const [, stream, id] = operation;

@@ -13,10 +13,10 @@ import {
 import { LineScanner, requireIntact, type ScannedLine } from './line-scanner.js';
 
 const OPEN_BRACE = 0x7b;
-/** How a record begins; such lines are for the actors that replay them. */
+/** The prefix of a journal record. Loading skips these lines, since actors replay them. */
 export const JOURNAL_OPERATION = Buffer.from('["j",');
 
-/** Hands over the tables; throws `damaged` unless the snapshot is whole. */
+/** Calls `onOperation` for each table row. Throws `damaged` unless the snapshot is intact. */
 export function loadSnapshot(
   fileSystem: FileSystem,
   dataDir: string,
@@ -53,17 +53,17 @@ export function loadSnapshot(
   }
 }
 
-/** Whether the first operation of the line begins so; a line with a record has nothing else. */
-export function beginsWith({ bytes, start }: ScannedLine, beginning: Buffer): boolean {
+/** Tests the line's first operation. In a snapshot, each journal record has its own line. */
+export function beginsWith({ bytes, start }: ScannedLine, prefix: Buffer): boolean {
   const from = start + LINE_PREFIX_BYTES + 1;
-  // A loop, since these are few bytes of very many lines: `Buffer.compare` takes ten times as long.
-  for (let at = 0; at < beginning.length; at += 1) {
-    if (bytes[from + at] !== beginning[at]) return false;
+  // For so few bytes, a loop is ten times as fast as `Buffer.compare`.
+  for (let at = 0; at < prefix.length; at += 1) {
+    if (bytes[from + at] !== prefix[at]) return false;
   }
   return true;
 }
 
-/** True of the header too, which is the first line. */
+/** Also true for the header, which callers recognize by its line number. */
 export function isTrailerLine({ bytes, start }: ScannedLine): boolean {
   return bytes[start + LINE_PREFIX_BYTES] === OPEN_BRACE;
 }

@@ -29,7 +29,6 @@ import {
   type TableOperation,
 } from './line-format.js';
 
-/** What a snapshot is made of, and where it goes. */
 export interface SnapshotTask {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;
@@ -41,20 +40,20 @@ export interface SnapshotTask {
   readonly chain: () => ChainTail;
   readonly newestId: () => number;
   readonly nowMs: () => number;
-  /** True when the store was closed meanwhile: the snapshot is given up. */
+  /** True once storage is closed or has failed, which abandons the snapshot. */
   readonly isCancelled: () => boolean;
-  /** Records of the journal that nobody needs any more. */
+  /** Selects obsolete journal records to omit. */
   readonly isLeftOut?: ((record: StoredRecord) => boolean) | undefined;
 }
 
-/** Rows of the tables on one line, and in one step. */
+/** Table rows per line, and per step. */
 const ROWS_PER_LINE = 200;
-/** What is synced on the way, so that the last sync has little to do and holds up no commit. */
+/** Periodic syncs keep the final one short, so that it does not delay commits. */
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 /**
- * Resolves with the size in bytes once the snapshot is on the disk under its name. Rejects with
- * `SyncFailure`, with what a system call threw, or with `damaged`; the unfinished file is removed.
+ * Resolves with the size in bytes once the snapshot is durable. Rejects with `SyncFailure`,
+ * `damaged` or a system call error, after removing the unfinished file.
  */
 export async function writeSnapshot(task: SnapshotTask): Promise<number> {
   const path = snapshotPath(task.dataDir, task.generation);
@@ -126,7 +125,7 @@ class SnapshotFile {
     this.lines += encodeLine(value);
   }
 
-  /** Writes what was added, and lets commits go first. */
+  /** Writes the buffered lines, and yields to commits. */
   async step(): Promise<void> {
     this.write();
     if (this.writtenBytes - this.syncedBytes >= SYNC_EVERY_BYTES) await this.sync();
@@ -150,7 +149,7 @@ class SnapshotFile {
     try {
       this.task.fileSystem.unlink(this.path);
     } catch {
-      // It may have its name already, or the disk is gone; the next open removes what is left.
+      // It may be renamed already, or the disk may have failed. The next startup cleans up.
     }
   }
 

@@ -5,17 +5,16 @@
 import type { DocumentKey, StoredDocument } from '../../store.js';
 import { SortedIds } from './sorted-ids.js';
 
-/** What is kept under a key. */
 export type DocumentRow = Omit<StoredDocument, keyof DocumentKey>;
 
-/** Of V8's heap, beside the characters: the row, its expiry, two strings, and a map's entry. */
+/** Heap per row, apart from characters: the object, its expiry, two strings and a map entry. */
 const ROW_BYTES = 160;
-/** V8 takes two bytes for each character of a string that has one of these. */
+/** V8 uses two bytes per character for a string that contains one of these. */
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
-/** The store's documents when it has no parent, else a draft over them. */
+/** Without a parent, this is the root and holds the committed rows. With one, it is a draft. */
 export class DocumentRows {
-  /** Of the root only: how many there are, and about how much memory they take. */
+  /** The row count and approximate memory use. Root only. */
   size = 0;
   bytes = 0;
   /** Null stands for a row that the draft deleted. */
@@ -59,7 +58,7 @@ export class DocumentRows {
     this.sorted.delete(kind);
   }
 
-  /** In order; rows must not change while they are walked. Of the root only. */
+  /** IDs in ascending order. Rows must not change during iteration. Root only. */
   idsAfter(kind: string, afterId: string): Iterable<string> {
     const rows = this.kinds.get(kind);
     if (rows === undefined) return [];
@@ -72,7 +71,7 @@ export class DocumentRows {
     return ids.after(afterId);
   }
 
-  /** Rows may change while they are walked. Of the root only. */
+  /** Rows may change during iteration. Root only. */
   *entries(): Generator<[DocumentKey, DocumentRow]> {
     for (const [kind, rows] of this.kinds) {
       for (const [id, row] of rows) if (row) yield [{ kind, id }, row];
@@ -93,7 +92,6 @@ function bytesOf(id: string, { body }: DocumentRow): number {
   return ROW_BYTES + textBytes(id) + textBytes(body);
 }
 
-/** The heap that a string's characters take. */
 export function textBytes(text: string): number {
   return BEYOND_LATIN_1.test(text) ? 2 * text.length : text.length;
 }

@@ -13,7 +13,7 @@ import type {
 import type { TableOperation } from '../log/line-format.js';
 import { Tables } from './tables.js';
 
-/** A KV call outside a unit; expiries are still lives, since the store's clock judges them. */
+/** A KV call outside a unit of work. It has a TTL, which is added to the storage clock here. */
 export type KvStatement =
   | {
       readonly op: 'put' | 'add';
@@ -33,13 +33,13 @@ export type KvStatement =
 
 export type KvAnswer = string | number | boolean | undefined;
 
-/** What a KV call writes, and what its caller is answered once that is on the disk. */
+/** The operations to log, and the response to send once they are durable. */
 export interface StatementResult {
   readonly operations: readonly TableOperation[];
   readonly answer: KvAnswer;
 }
 
-/** Undefined when an `add` met a live row; then the draft is as it was. */
+/** Returns undefined, leaving the draft unchanged, if an `add` finds a live row. */
 export function evaluateChanges(
   draft: Tables,
   changes: Changes,
@@ -62,7 +62,7 @@ export function evaluateChanges(
   return operations;
 }
 
-/** One KV call, judged at `nowMs` on the store's clock. */
+/** `nowMs` is on the storage clock. */
 export function evaluateStatement(
   draft: Tables,
   statement: KvStatement,
@@ -105,7 +105,7 @@ export function evaluateStatement(
   }
 }
 
-/** The operations for those that were not seen later already; never backwards. */
+/** A last-seen time never moves backward. */
 export function evaluateLastSeen(
   draft: Tables,
   seenAtMs: readonly (readonly [id: string, atMs: number])[],
@@ -120,7 +120,7 @@ export function evaluateLastSeen(
   return operations;
 }
 
-/** Counts outside a unit, judged at `nowMs` on the store's clock, and what each counter then is. */
+/** Adds to counters outside a unit of work, and returns their new values. */
 export function evaluateCounts(
   draft: Tables,
   counts: readonly Count[],

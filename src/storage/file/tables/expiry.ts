@@ -1,22 +1,21 @@
 /** Expiring rows, and the sweep that removes them from memory. */
 
-/** What every row with an end has; ms since the Unix epoch, null: for ever. */
+/** Milliseconds since the Unix epoch; null if the row never expires. */
 export interface Expiring {
   readonly expiresAtMs: number | null;
 }
 
-/** False from the very millisecond at which it expires. */
 export function isLive(row: Expiring, nowMs: number): boolean {
   return row.expiresAtMs === null || row.expiresAtMs > nowMs;
 }
 
-/** Rows that one step looks at in a table of up to a million: about a millisecond. */
-const LOOKS_MIN = 10_000;
+/** Rows scanned per step in a table of up to a million rows: about a millisecond. */
+const SCANNED_MIN = 10_000;
 /**
- * A larger table is walked in so many steps, which the sweeper takes within an hour. With a fixed
- * number of looks the walk would never come to the end of a table that grows faster.
+ * A larger table is scanned in this many steps, which the sweeper runs within an hour. With a fixed
+ * step size, a scan would never finish a table that grows faster.
  */
-const STEPS_OF_A_WALK = 100;
+const STEPS_PER_SCAN = 100;
 
 interface Table<Key> {
   readonly size: number;
@@ -24,7 +23,7 @@ interface Table<Key> {
   delete(key: Key): unknown;
 }
 
-/** Walks one table round and round, and goes on each time where it was. */
+/** Scans a table in a cycle. Each step resumes where the last one stopped. */
 export class Sweep<Key> {
   private walk: Iterator<[Key, Expiring | undefined]> | undefined;
 
@@ -33,9 +32,9 @@ export class Sweep<Key> {
   /** Deletes at most `limit` expired rows; returns how many. */
   step(limit: number, nowMs: number): number {
     const { table } = this;
-    const looksMax = Math.min(table.size, Math.max(LOOKS_MIN, table.size / STEPS_OF_A_WALK));
+    const scannedMax = Math.min(table.size, Math.max(SCANNED_MIN, table.size / STEPS_PER_SCAN));
     let swept = 0;
-    for (let looks = 0; looks < looksMax && swept < limit; looks += 1) {
+    for (let scanned = 0; scanned < scannedMax && swept < limit; scanned += 1) {
       let next = this.walk?.next();
       if (next === undefined || next.done === true) {
         this.walk = table.entries();

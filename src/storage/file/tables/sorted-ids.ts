@@ -12,7 +12,7 @@ export class SortedIds {
     if (!this.added.delete(id)) this.removed.add(id);
   }
 
-  /** All ids after `afterId`, in order; the ids must not change while they are walked. */
+  /** In ascending order. The IDs must not change during iteration. */
   *after(afterId: string): Generator<string> {
     this.merge();
     for (let i = this.firstAfter(afterId); i < this.sorted.length; i += 1) {

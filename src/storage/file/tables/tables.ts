@@ -7,7 +7,7 @@ import type { TableOperation } from '../log/line-format.js';
 import { DocumentRows, textBytes } from './document-rows.js';
 import { isLive, Sweep } from './expiry.js';
 
-/** A row of the counters; `expiresAtMs` as in `KvEntry`. */
+/** `expiresAtMs` is as in `KvEntry`. */
 export interface Counter {
   readonly value: number;
   readonly expiresAtMs: number | null;
@@ -44,9 +44,9 @@ class Rows<Row> {
 /** Heap per counter, apart from its key: the row, its two numbers, a string and a map entry. */
 const COUNTER_BYTES = 140;
 
-/** Budget history keeps a counter per subject and day for months, so their memory is tracked. */
+/** Counters can be numerous and long-lived, so their memory counts toward capacity. */
 class CounterRows extends Rows<Counter> {
-  /** Of the root only. */
+  /** Root only. */
   bytes = 0;
 
   override set(key: string, row: Counter): void {
@@ -60,13 +60,12 @@ class CounterRows extends Rows<Counter> {
   }
 }
 
-/** The store's tables when it has no parent, else a draft over it. */
 export class Tables {
   readonly kv: Rows<KvEntry>;
   readonly documents: DocumentRows;
   readonly counters: CounterRows;
   readonly seenAtMs: Rows<number>;
-  private epochInForce: string | undefined;
+  private ownEpoch: string | undefined;
   private format: number | undefined;
   private sweeps: readonly Pick<Sweep<unknown>, 'step'>[] | undefined;
 
@@ -77,13 +76,13 @@ export class Tables {
     this.seenAtMs = new Rows(parent?.seenAtMs);
   }
 
-  /** Approximate memory of the rows that count toward capacity. Of the root only. */
+  /** Approximate memory of the rows that count toward capacity. Root only. */
   get bytes(): number {
     return this.documents.bytes + this.counters.bytes;
   }
 
   get epoch(): string {
-    return this.epochInForce ?? this.parent?.epoch ?? '';
+    return this.ownEpoch ?? this.parent?.epoch ?? '';
   }
 
   get writeFormat(): number {
@@ -130,13 +129,13 @@ export class Tables {
         this.seenAtMs.set(operation[1], operation[2]);
         break;
       case 'store':
-        this.epochInForce = operation[1];
+        this.ownEpoch = operation[1];
         this.format = operation[2];
         break;
     }
   }
 
-  /** Live documents of a kind with an id after `afterId`, in id order. Of the root only. */
+  /** Live documents of a kind after `afterId`, in ID order. Root only. */
   list(kind: string, afterId: string, limit: number, nowMs: number): StoredDocument[] {
     const found: StoredDocument[] = [];
     for (const id of this.documents.idsAfter(kind, afterId)) {
@@ -148,15 +147,15 @@ export class Tables {
   }
 
   /**
-   * Deletes at most `limit` expired values, documents and counters each; returns how many. Nothing
-   * is logged: an expired row is gone without it. Of the root only.
+   * Deletes at most `limit` expired rows from each table, and returns the total. Nothing is logged,
+   * because expired rows are already invisible. Root only.
    */
   sweep(limit: number, nowMs: number): number {
     this.sweeps ??= [new Sweep(this.kv.own), new Sweep(this.documents), new Sweep(this.counters)];
     return this.sweeps.reduce((swept, sweep) => swept + sweep.step(limit, nowMs), 0);
   }
 
-  /** Every live row, as the operations that bring it back; rows may change while it is walked. */
+  /** The operations that recreate every live row. Rows may change during iteration. */
   *operations(nowMs: number): Generator<TableOperation> {
     yield ['store', this.epoch, this.writeFormat];
     for (const [key, row] of this.kv.own) {

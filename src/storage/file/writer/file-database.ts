@@ -31,25 +31,27 @@ import { StoreClock } from './store-clock.js';
 import { UnitOfWorkTable } from './units.js';
 
 const BYTES_PER_MIB = 1_048_576;
-/** However large the heap: a Map has at most 2^24 entries, and a small hold takes 200 bytes. */
-const DOCUMENT_BYTES_MOST = 3_072 * BYTES_PER_MIB;
+/** A cap for any heap size: a Map has at most 2^24 entries, and a small row takes 200 bytes. */
+const DOCUMENT_BYTES_CAP = 3_072 * BYTES_PER_MIB;
 
-/** Half of the heap for lasting objects: a start also reads rows that have expired meanwhile. */
+/** Half of the old generation, because startup also loads rows that have since expired. */
 function documentBytesMax(): number {
   const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 0) * BYTES_PER_MIB;
-  return Math.min((getHeapStatistics().heap_size_limit - youngBytes) / 2, DOCUMENT_BYTES_MOST);
+  return Math.min((getHeapStatistics().heap_size_limit - youngBytes) / 2, DOCUMENT_BYTES_CAP);
 }
 
-/** A directory without a linker takes no evidence. */
+/** Without a linker, audit events are rejected. */
 export type FileDatabaseOptions = GenerationOptions &
   ChainSegmentsOptions & { readonly linker?: DirectLinker };
 
-/** One open data directory; `lockDirectory` must hold it before, until after `close`. */
+/**
+ * An open data directory. Hold its lock (`lockDirectory`) from before `open` until after `close`.
+ */
 export class FileDatabase {
   readonly sharedHeads: SharedArrayBuffer;
   readonly units: UnitOfWorkTable;
   readonly tables = new Tables();
-  /** In memory only: when this process stops, no gateway is connected to it. */
+  /** In memory only, because the connections end with this process. */
   readonly acks = new AckTable();
   readonly leases = new LeaseTable();
   private readonly state: CommitState;
@@ -76,7 +78,7 @@ export class FileDatabase {
     this.generations = new Generations(options, this.state, this.group, loaded);
   }
 
-  /** Throws `damaged`, `incompatible`, or what a system call threw. */
+  /** Throws `damaged`, `incompatible` or a system call error. */
   static open(options: FileDatabaseOptions): FileDatabase {
     return new FileDatabase(options);
   }
@@ -107,17 +109,19 @@ export class FileDatabase {
     return swept;
   }
 
-  /** An error that no caller is to see. */
+  /** Logs an unexpected error, whose details callers do not receive. */
   reportBug(error: unknown): void {
     this.options.log.error({ error }, 'The storage thread failed to serve a request.');
   }
 
-  /** Commits nothing, to prove that the log can be written: a full disk takes a sync of nothing. */
+  /**
+   * Writes a no-op commit to prove that the log is writable. A sync alone succeeds on a full disk.
+   */
   probe(onDone: () => void, onFailed: (error: CodedError) => void): void {
     this.writeStoreLine((draft) => ['store', draft.epoch, draft.writeFormat], onDone, onFailed);
   }
 
-  /** What the tail in memory has after the position. Throws `history_changed`. */
+  /** The records after the position, from the in-memory tail. Throws `history_changed`. */
   catchUp(position: Position): CaughtUp | Behind {
     this.checkHistory(position);
     const streams = Object.keys(position.cursors);
@@ -136,7 +140,7 @@ export class FileDatabase {
     };
   }
 
-  /** The files of the journal as it is now; they stay until `unpin`. */
+  /** The journal's current files. They are not removed until `unpin`. */
   readJournal(streams: readonly string[]): JournalFiles {
     return {
       ...this.generations.pin(),
@@ -149,7 +153,7 @@ export class FileDatabase {
     this.generations.unpin(pin);
   }
 
-  /** Calls `onDone` with the epoch in force afterwards. */
+  /** Calls `onDone` with the resulting epoch. */
   replaceEpoch(
     seenEpoch: string,
     onDone: (epoch: string) => void,
@@ -171,17 +175,17 @@ export class FileDatabase {
     );
   }
 
-  /** New records are written in this binary's newest format from here on. */
+  /** Switches new records to this release's newest envelope format. */
   raiseWriteFormat(onDone: () => void, onFailed: (error: CodedError) => void): void {
     this.writeStoreLine((draft) => ['store', draft.epoch, FORMAT_NEWEST], onDone, onFailed);
   }
 
-  /** Makes the journal shorter, before anybody reads it. */
-  takeOut(records: SupersededRecords): Promise<void> {
-    return this.generations.takeOut(records);
+  /** Call before any client reads the journal. */
+  removeSuperseded(records: SupersededRecords): Promise<void> {
+    return this.generations.removeSuperseded(records);
   }
 
-  /** Idempotent. What waits to be written fails with `store_unavailable`. */
+  /** Idempotent. Queued writes fail with `store_unavailable`. */
   close(): Promise<void> {
     this.closing ??= this.end();
     return this.closing;

@@ -5,7 +5,6 @@
 import type { LeaseStore } from '../../../runtime/leases/lease.js';
 import type { StorageCalls } from '../client/storage-calls.js';
 
-/** For the elector, on a connection of its thread. */
 export function fileLeases(calls: StorageCalls): LeaseStore {
   return {
     isHinted: false,
@@ -14,10 +13,10 @@ export function fileLeases(calls: StorageCalls): LeaseStore {
       await calls.call('releaseLeases', { fences });
     },
     onHint: () => {
-      // Nobody else can hold one, so there is nothing to be told of.
+      // No other process can hold a lease, so there are no notifications.
     },
     close: async () => {
-      // The connection is its thread's.
+      // The port belongs to the storage thread's handle, which closes it.
     },
   };
 }

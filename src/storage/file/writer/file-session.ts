@@ -26,13 +26,13 @@ import type { HeldUnitOfWork } from './units.js';
 
 type Send = (answer: Answer) => void;
 type CallOf<Type extends CallType> = Extract<CallRequest, { readonly type: Type }>;
-/** What is answered at once, from memory. */
+/** Requests that are served immediately from memory. */
 type ReadRequest = Exclude<
   CallRequest,
   CallOf<'lock' | 'write' | 'keyValue' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>
 >;
 
-/** One for each port; ends with it, so that a dead thread leaves no lock behind. */
+/** One per port. It ends when the port closes, so a dead thread leaves no locks behind. */
 export class FileSession {
   private readonly pins = new Set<number>();
 
@@ -49,7 +49,7 @@ export class FileSession {
     }
   }
 
-  /** The client's port was closed, or its thread died: its locks and pins are free. */
+  /** Releases the client's locks and pins. */
   end(): void {
     this.database.units.endAllOf(this);
     for (const pin of this.pins) this.database.unpin(pin);
@@ -78,7 +78,7 @@ export class FileSession {
         this.count(request);
         break;
       case 'see':
-        this.see(request);
+        this.recordLastSeen(request);
         break;
       case 'state':
         this.state(request);
@@ -139,8 +139,8 @@ export class FileSession {
 
   private claimLease(claim: LeaseClaim, ttlMs: number): ClaimedLease {
     const { leases, tables, nowMs } = this.database;
-    const asked = tables.value(STEP_DOWN_PREFIX + claim.lease, nowMs)?.value;
-    return { ...leases.claim(claim, ttlMs, nowMs), stepDownToken: stepDownToken(asked) };
+    const requested = tables.value(STEP_DOWN_PREFIX + claim.lease, nowMs)?.value;
+    return { ...leases.claim(claim, ttlMs, nowMs), stepDownToken: stepDownToken(requested) };
   }
 
   private replaceEpoch({ id, seenEpoch }: CallOf<'replaceEpoch'>): void {
@@ -162,24 +162,24 @@ export class FileSession {
     this.database.units.begin(
       this,
       request,
-      (unit) => {
-        const granted = this.grant(unit);
-        if (granted.behind) this.database.units.end(unit);
+      (work) => {
+        const granted = this.grant(work);
+        if (granted.behind) this.database.units.end(work);
         this.answer<'lock'>(request.id, granted);
       },
       (error) => this.fail(request.id, error),
     );
   }
 
-  private grant(unit: HeldUnitOfWork): GrantedUnitOfWork | Behind {
+  private grant(work: HeldUnitOfWork): GrantedUnitOfWork | Behind {
     const { database } = this;
-    const { position, kv, documents } = unit.body;
-    this.requireTerm(unit);
+    const { position, kv, documents } = work.body;
+    this.requireTerm(work);
     const caughtUp = database.catchUp(position);
     if (caughtUp.behind) return caughtUp;
     return {
       ...caughtUp,
-      unit: unit.id,
+      unit: work.id,
       kv: [...this.values(kv)],
       documents: this.documents(documents),
       writeFormat: database.tables.writeFormat,
@@ -191,29 +191,29 @@ export class FileSession {
     return fence !== undefined && !leases.holds(fence, nowMs);
   }
 
-  private requireTerm(unit: HeldUnitOfWork): void {
-    if (this.isFenced(unit)) throw fencedError();
+  private requireTerm(work: HeldUnitOfWork): void {
+    if (this.isFenced(work)) throw fencedError();
   }
 
   private write(request: CallOf<'write'>): void {
     const { database } = this;
-    const unit = database.units.write(this, request.unit);
-    if (unit === undefined) {
+    const work = database.units.write(this, request.unit);
+    if (work === undefined) {
       throw new StoreError('store_unavailable', 'The transaction held its locks for too long.', {
         retryAfterSeconds: 1,
       });
     }
     database.write({
       rows: rowsOf(request),
-      lock: unit.lock,
+      lock: work.lock,
       ...(request.evidence.length === 0
         ? {}
         : { chain: (tail) => database.linker.link(tail, request.evidence) }),
       evaluate: (draft, nowMs) => {
-        // Once more where nothing can come between it and the write.
-        if (this.isFenced(unit)) {
+        // Check the fence again, in the same synchronous step as the write.
+        if (this.isFenced(work)) {
           const onDurable = (): void => {
-            database.units.end(unit);
+            database.units.end(work);
             this.fail(request.id, fencedError());
           };
           return { isVoid: true, appends: [], operations: [], onDurable };
@@ -230,12 +230,12 @@ export class FileSession {
                 ? { restart: true }
                 : { restart: false, firstId, batch, storeTimeMs: timeMs },
             );
-            database.units.end(unit);
+            database.units.end(work);
           },
         };
       },
       onFailed: (error) => {
-        database.units.end(unit);
+        database.units.end(work);
         this.fail(request.id, error);
       },
     });
@@ -288,7 +288,7 @@ export class FileSession {
     });
   }
 
-  private see({ id, seenAtMs }: CallOf<'see'>): void {
+  private recordLastSeen({ id, seenAtMs }: CallOf<'see'>): void {
     this.database.write({
       rows: [],
       lock: undefined,
@@ -340,7 +340,7 @@ function fencedError(): StoreError {
   return new StoreError('fenced', 'The leadership term has ended.');
 }
 
-/** Rows that a unit writes; another unit that read one under a lock goes first. */
+/** The rows that a write changes. It waits while another unit of work has one of them locked. */
 function rowsOf({ kv, documents }: WriteBody): string[] {
   return [
     ...kv.map(({ key }) => valueLock(key)),

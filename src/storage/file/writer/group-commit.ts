@@ -25,47 +25,45 @@ import type { JournalTail } from './journal-tail.js';
 import type { LockRequest, LockTable } from './lock-table.js';
 import type { StoreClock } from './store-clock.js';
 
-/** What one write of a group turned out to be. */
+/** The result of evaluating one write of a group. */
 export interface Evaluated {
   readonly appends: readonly Append[];
   readonly operations: readonly TableOperation[];
-  /** It has to start over: its evidence is not written either. */
+  /** The write was fenced or must be retried, so its audit records are dropped too. */
   readonly isVoid?: boolean;
-  /** Called once all of it is on the disk. */
   readonly onDurable: (written: WrittenLine) => void;
 }
-/** What a write got in the log: the ids of its appends follow from `firstId`. */
+/** The write's appends have consecutive IDs from `firstId`. */
 export interface WrittenLine {
   readonly firstId: number;
   readonly batch: string;
   readonly timeMs: number;
-  /** What was chained with it. */
+  /** The audit records appended with it. */
   readonly chained: readonly ChainedRecord[];
 }
 
-/** One unit or statement that waits to be written; it is answered through its callbacks. */
+/** A queued unit of work or single statement. Exactly one of its callbacks reports the outcome. */
 export interface PendingWrite {
-  /** Names of rows that no other unit may hold a lock on. */
+  /** The write waits while another unit of work holds any of these locks. */
   readonly rows: readonly string[];
   /** The writer's own locks. */
   readonly lock: LockRequest | undefined;
   readonly evaluate: (draft: Tables, nowMs: number) => Evaluated;
-  /** Makes the records of what it is evidence of; what it throws fails this write alone. */
+  /** Builds the write's audit records. An exception fails only this write. */
   readonly chain?: (tail: ChainTail) => readonly ChainedRecord[];
   /**
-   * Nothing was written (`store_unavailable`, or what `chain` threw), or nobody knows
-   * (`outcome_unknown`).
+   * With `outcome_unknown`, the write may be durable. With any other error, nothing was written.
    */
   readonly onFailed: (error: CodedError) => void;
 }
 
-/** Writes that wait, over all clients: a second of them at the rate of a slow disk. */
+/** Queued writes over all clients: about a second's worth on a slow disk. */
 const WAITING_WRITES_MAX = 20_000;
-/** How long a write waits for a row that a unit holds, as `lock_timeout` on Postgres. */
+/** How long a write waits for a locked row, like `lock_timeout` in PostgreSQL. */
 const ROW_WAIT_MAX_MS = 3_000;
 const BATCH_BYTES = 8;
 
-/** The store in memory, as it is on the disk: changed only after a sync. */
+/** The in-memory copy of the durable state. It changes only after a sync. */
 export interface CommitState {
   readonly tables: Tables;
   readonly heads: HeadsWriter;
@@ -76,7 +74,6 @@ export interface CommitState {
   newestId: number;
 }
 
-/** One write of a group, decided and not written yet. */
 interface Decided {
   readonly write: PendingWrite;
   readonly evaluated: Evaluated;
@@ -88,19 +85,19 @@ interface Waiting {
   readonly deadlineMs: number;
 }
 
-/** Changes which log is written: see `Generations`. */
+/** The part of `Generations` that rotates the log. */
 interface LogKeeper {
-  leaveShared(): void;
+  rotateIfLinked(): void;
   committed(shortLivedBytes: number): void;
 }
 
-/** The one place that writes to the log, and that knows whether it still may. */
+/** The only writer of the commit log. */
 export class GroupCommit {
-  /** Why nothing is written any more. */
+  /** Set permanently once writes are disabled. */
   broken: StoreError | undefined;
   private waiting: Waiting[] = [];
   private scheduled = false;
-  private lookAgain: Timer | undefined;
+  private deadlineTimer: Timer | undefined;
 
   constructor(
     private readonly state: CommitState,
@@ -112,16 +109,16 @@ export class GroupCommit {
   ) {}
 
   add(write: PendingWrite): void {
-    const refusal = this.broken ?? (this.isFull() ? tooMany() : undefined);
-    if (refusal !== undefined) {
-      write.onFailed(refusal);
+    const error = this.broken ?? (this.isFull() ? tooMany() : undefined);
+    if (error !== undefined) {
+      write.onFailed(error);
       return;
     }
     this.waiting.push({ write, deadlineMs: this.clock.monotonicMs() + ROW_WAIT_MAX_MS });
     this.schedule();
   }
 
-  /** Looks again at what waits: rows may have become free. */
+  /** Schedules a flush of the queue. Also called when locks are released. */
   schedule(): void {
     if (this.scheduled || this.waiting.length === 0) return;
     this.scheduled = true;
@@ -131,7 +128,7 @@ export class GroupCommit {
     });
   }
 
-  /** Nothing is written from here on. */
+  /** Fails all queued and future writes. */
   break(error: StoreError): void {
     this.broken ??= error;
     const waiting = this.waiting;
@@ -186,11 +183,11 @@ export class GroupCommit {
     if (lines !== '') this.generations().committed(shortLivedBytes);
   }
 
-  /** Undefined when the write failed for it. */
+  /** Returns undefined after failing the write. */
   private link(write: PendingWrite, tail: ChainTail): readonly ChainedRecord[] | undefined {
     if (write.chain === undefined) return [];
     try {
-      this.state.chain.requireRoom();
+      this.state.chain.requireCapacity();
       return write.chain(tail);
     } catch (error) {
       if (!(error instanceof CodedError)) {
@@ -206,7 +203,7 @@ export class GroupCommit {
   private append(lines: string): StoreError | undefined {
     if (this.broken !== undefined) return this.broken;
     try {
-      this.generations().leaveShared();
+      this.generations().rotateIfLinked();
       this.log.append(lines);
       return undefined;
     } catch (error) {
@@ -226,7 +223,7 @@ export class GroupCommit {
     }
   }
 
-  /** The disk took a sync with an error: the end of all writing. */
+  /** Disables all writes after a failed sync. */
   syncFailed(error: SyncFailure): void {
     this.events.error({ error: String(error.cause) }, error.message);
     this.break(new StoreError('store_unavailable', error.message, { cause: error }));
@@ -246,7 +243,7 @@ export class GroupCommit {
     }
   }
 
-  /** The writes whose rows are free, in their order. The others wait on, or are too late. */
+  /** Takes the writes whose rows are unlocked, in order, and fails those past their deadline. */
   private takeFree(): PendingWrite[] {
     const nowMs = this.clock.monotonicMs();
     const free: PendingWrite[] = [];
@@ -263,8 +260,8 @@ export class GroupCommit {
     for (const write of late) {
       write.onFailed(new StoreError('store_unavailable', 'A row stayed locked for too long.'));
     }
-    this.lookAgain?.cancel();
-    this.lookAgain =
+    this.deadlineTimer?.cancel();
+    this.deadlineTimer =
       nextDeadlineMs === Infinity
         ? undefined
         : this.clock.schedule(() => this.schedule(), nextDeadlineMs - nowMs + 1);

@@ -4,9 +4,9 @@
  */
 import { CATCH_UP_PAGE_MAX, type StoredRecord } from '../../store.js';
 
-/** Records in memory over all streams: so whatever the tail has fits one page of a catch-up. */
+/** The limit over all streams, so that the whole tail fits in one catch-up page. */
 const TAIL_RECORDS_MAX = CATCH_UP_PAGE_MAX;
-/** Their bodies together: large records must not add up to what the journal would cost. */
+/** The limit on their total body size, for streams with large records. */
 const TAIL_BYTES_MAX = 8 * 1024 * 1024;
 
 interface StreamTail {
@@ -15,16 +15,15 @@ interface StreamTail {
   readonly records: StoredRecord[];
 }
 
-/** Bounded in records and in bytes over all streams, whichever are busy. */
 export class JournalTail {
   private readonly streams = new Map<string, StreamTail>();
-  /** Streams in the order of their records; the oldest goes first. */
+  /** The stream of each record, oldest first, for eviction. */
   private order: string[] = [];
   private orderStart = 0;
   private bodyBytes = 0;
 
   constructor(
-    /** The newest id of a stream; asked only while the tail has nothing of it. */
+    /** Used only for a stream that has no tail yet. */
     private readonly newestId: (stream: string) => number,
   ) {}
 
@@ -39,7 +38,7 @@ export class JournalTail {
     }
   }
 
-  /** The records after the id; undefined when the tail does not reach that far back. */
+  /** Undefined if the tail does not reach back to `id`. */
   after(stream: string, id: number): readonly StoredRecord[] | undefined {
     const tail = this.streams.get(stream);
     if (tail === undefined) return id >= this.newestId(stream) ? [] : undefined;

@@ -1,24 +1,24 @@
 /**
- * Locks for units of work. A unit acquires all of its locks at once or waits, which prevents
- * deadlock. When waiting units conflict, the earlier one goes first.
+ * Locks for units of work. A request acquires all of its locks together or waits, which prevents
+ * deadlock. Of two waiting requests that conflict, the earlier goes first.
  */
 export interface LockRequest {
   readonly names: readonly string[];
   readonly onGranted: () => void;
 }
 
-/** Knows nothing of time: who waits or holds for too long calls `release`. */
+/** Has no timeouts: the caller enforces them by calling `release`. */
 export class LockTable {
   private readonly holders = new Map<string, LockRequest>();
   private waiting: LockRequest[] = [];
 
-  /** Calls `onGranted` now, or when the names are free. */
+  /** Calls `onGranted` as soon as all names are free, possibly before returning. */
   request(request: LockRequest): void {
     this.waiting.push(request);
     this.grant();
   }
 
-  /** Gives back what it holds, or stops waiting. */
+  /** Releases the request's locks, or cancels its wait. */
   release(request: LockRequest): void {
     this.waiting = this.waiting.filter((other) => other !== request);
     for (const name of request.names) {
@@ -49,15 +49,13 @@ export class LockTable {
   }
 }
 
-/** The lock that a unit takes to append to a stream. */
 export function streamLock(stream: string): string {
   return `s/${stream}`;
 }
-/** The lock that a unit takes to read a value. */
 export function valueLock(key: string): string {
   return `k/${key}`;
 }
-/** The lock that a unit takes to read a document, by its `documentName`. */
+/** `name` is a `documentName`. */
 export function documentLock(name: string): string {
   return `d/${name}`;
 }

@@ -17,12 +17,12 @@ import { FileSession } from './file-session.js';
 
 const { dataDir, signingKeyPem } = workerData as StorageThreadData;
 
-function tell(message: FromWorker): void {
+function notifyParent(message: FromWorker): void {
   parentPort?.postMessage(message);
 }
 
 function forward(level: keyof Log): (fields: LogFields, message: string) => void {
-  return (fields, message) => tell({ type: 'log', level, fields, message });
+  return (fields, message) => notifyParent({ type: 'log', level, fields, message });
 }
 
 const log: Log = {
@@ -58,7 +58,7 @@ async function start(): Promise<void> {
     if (message.type === 'connect') serve(database, message.port);
     else void end(database, lock);
   });
-  tell({ type: 'opened', heads: database.sharedHeads });
+  notifyParent({ type: 'opened', heads: database.sharedHeads });
 }
 
 function linkerOf(pem: string): DirectLinker {
@@ -75,5 +75,5 @@ start().catch((error: unknown) => {
           code: 'store_unavailable' as const,
           message: `Failed to open storage: ${String(error)}`,
         };
-  tell({ type: 'failed', code, message });
+  notifyParent({ type: 'failed', code, message });
 });

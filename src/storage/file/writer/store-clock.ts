@@ -6,13 +6,12 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import type { HeadsWriter } from '../heads.js';
 
 /**
- * By how much the machine's clock may go back without the store's following it: more than what time
- * synchronisation steps, less than what a clock that was plain wrong is put right by. Standing
- * still for years would be worse than going back.
+ * The largest backward step that is ignored. It exceeds the steps of time synchronization. A larger
+ * step corrects a wrong clock and is followed, since freezing for years would be worse.
  */
 const STEP_BACK_MAX_MS = 10 * 60_000;
 
-/** The store's time, given the newest that it has said and what the machine says. */
+/** The storage time, given the latest one reported and the system's wall clock. */
 export function storeTime(newestMs: number, wallMs: number): number {
   return wallMs < newestMs && newestMs - wallMs <= STEP_BACK_MAX_MS ? newestMs : wallMs;
 }
@@ -26,14 +25,14 @@ export class StoreClock {
     private readonly heads: HeadsWriter,
   ) {}
 
-  /** ms since the Unix epoch, UTC. */
+  /** Milliseconds since the Unix epoch. */
   nowMs(): number {
     this.set(storeTime(this.newestMs, this.clock.wallMs()));
     return this.newestMs;
   }
 
-  /** A time that the store said before this process. */
-  saidBefore(timeMs: number): void {
+  /** Restores a time that was recorded before this process started. */
+  restore(timeMs: number): void {
     this.set(timeMs);
   }
 

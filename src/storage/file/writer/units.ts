@@ -16,18 +16,17 @@ import {
   valueLock,
 } from './lock-table.js';
 
-/** How long a unit waits for its locks, as `lock_timeout` on Postgres. */
+/** How long a unit of work waits for its locks, like `lock_timeout` in PostgreSQL. */
 export const LOCK_WAIT_MAX_MS = 3_000;
-/** How long a client may hold locks without writing, as idle-in-transaction on Postgres. */
+/** How long a client may hold locks without writing, like PostgreSQL's idle transaction timeout. */
 export const IDLE_HOLDER_MAX_MS = 2_000;
 
-/** Units at once over all clients, each of which has a few: beyond, something is wrong. */
-const UNITS_MAX = 10_000;
+/** The limit over all clients. Each has only a few open, so reaching it indicates a bug. */
+const OPEN_MAX = 10_000;
 
-/** One unit of work between its lock request and its end. */
 export interface HeldUnitOfWork {
   readonly id: number;
-  /** Whose it is; all units of a client end with it. */
+  /** The client's session. */
   readonly owner: object;
   readonly body: LockRequestBody;
   readonly lock: LockRequest;
@@ -35,38 +34,38 @@ export interface HeldUnitOfWork {
   timer: Timer;
 }
 
-/** Gives every unit its time bounds, so that a stopped client never stops everyone. */
+/** Enforces timeouts, so that a stalled client cannot block the others. */
 export class UnitOfWorkTable {
-  private readonly units = new Map<number, HeldUnitOfWork>();
+  private readonly works = new Map<number, HeldUnitOfWork>();
   private newestId = 0;
 
   constructor(
     private readonly locks: LockTable,
     private readonly clock: Clock,
-    /** Looks at its waiting writes when locks become free. */
+    /** Retries its queued writes when locks are released. */
     private readonly commit: Pick<GroupCommit, 'schedule'>,
   ) {}
 
-  /** Calls one of the two, now or later. If `onGranted` throws, the locks are free again. */
+  /** Calls one of the callbacks, now or later. If `onGranted` throws, the locks are released. */
   begin(
     owner: object,
     body: LockRequestBody,
-    onGranted: (unit: HeldUnitOfWork) => void,
+    onGranted: (work: HeldUnitOfWork) => void,
     onFailed: (error: unknown) => void,
   ): void {
-    if (this.units.size >= UNITS_MAX) {
+    if (this.works.size >= OPEN_MAX) {
       onFailed(new StoreError('store_unavailable', 'Too many transactions are queued.'));
       return;
     }
     this.newestId += 1;
-    const unit: HeldUnitOfWork = {
+    const work: HeldUnitOfWork = {
       id: this.newestId,
       owner,
       body,
-      lock: { names: lockNames(body), onGranted: () => this.granted(unit, onGranted, onFailed) },
+      lock: { names: lockNames(body), onGranted: () => this.granted(work, onGranted, onFailed) },
       state: 'waiting',
       timer: this.clock.schedule(() => {
-        this.end(unit);
+        this.end(work);
         onFailed(
           new StoreError('store_unavailable', 'Timed out waiting for a lock.', {
             retryAfterSeconds: 1,
@@ -74,52 +73,51 @@ export class UnitOfWorkTable {
         );
       }, LOCK_WAIT_MAX_MS),
     };
-    this.units.set(unit.id, unit);
-    this.locks.request(unit.lock);
+    this.works.set(work.id, work);
+    this.locks.request(work.lock);
   }
 
-  /** The held unit of that owner, now writing; undefined when its time was up. */
+  /** Moves a held unit of work to `writing`. Returns undefined if it has timed out. */
   write(owner: object, id: number): HeldUnitOfWork | undefined {
-    const unit = this.units.get(id);
-    if (unit === undefined || unit.owner !== owner || unit.state !== 'held') return undefined;
-    unit.timer.cancel();
-    unit.state = 'writing';
-    return unit;
+    const work = this.works.get(id);
+    if (work === undefined || work.owner !== owner || work.state !== 'held') return undefined;
+    work.timer.cancel();
+    work.state = 'writing';
+    return work;
   }
 
   abort(owner: object, id: number): void {
-    const unit = this.units.get(id);
-    if (unit !== undefined && unit.owner === owner && unit.state === 'held') this.end(unit);
+    const work = this.works.get(id);
+    if (work !== undefined && work.owner === owner && work.state === 'held') this.end(work);
   }
 
-  /** The locks are free again. */
-  end(unit: HeldUnitOfWork): void {
-    unit.timer.cancel();
-    unit.state = 'gone';
-    this.units.delete(unit.id);
-    this.locks.release(unit.lock);
+  end(work: HeldUnitOfWork): void {
+    work.timer.cancel();
+    work.state = 'gone';
+    this.works.delete(work.id);
+    this.locks.release(work.lock);
     this.commit.schedule();
   }
 
-  /** The client has gone: what is being written still is, everything else ends. */
+  /** Ends a disconnected client's units of work, except those that are already writing. */
   endAllOf(owner: object): void {
-    for (const unit of [...this.units.values()]) {
-      if (unit.owner === owner && unit.state !== 'writing') this.end(unit);
+    for (const work of [...this.works.values()]) {
+      if (work.owner === owner && work.state !== 'writing') this.end(work);
     }
   }
 
   private granted(
-    unit: HeldUnitOfWork,
-    onGranted: (unit: HeldUnitOfWork) => void,
+    work: HeldUnitOfWork,
+    onGranted: (work: HeldUnitOfWork) => void,
     onFailed: (error: unknown) => void,
   ): void {
-    unit.timer.cancel();
-    unit.state = 'held';
-    unit.timer = this.clock.schedule(() => this.end(unit), IDLE_HOLDER_MAX_MS);
+    work.timer.cancel();
+    work.state = 'held';
+    work.timer = this.clock.schedule(() => this.end(work), IDLE_HOLDER_MAX_MS);
     try {
-      onGranted(unit);
+      onGranted(work);
     } catch (error) {
-      this.end(unit);
+      this.end(work);
       onFailed(error);
     }
   }

@@ -10,7 +10,7 @@ import { GuardedClient } from '../connection/guarded-client.js';
 import { toStoreError } from '../database-error.js';
 import { flag, integer, type Row, text } from '../row.js';
 
-/** A row of the chain: its columns, and the record that they should repeat. */
+/** A row of `halo_audit`. Its other columns should match the fields of `record`. */
 export interface ChainRow {
   readonly seq: number;
   readonly ref: string;
@@ -19,36 +19,36 @@ export interface ChainRow {
   readonly record: string;
 }
 
-/** A row of the outbox, in the order of its writer's numbers. */
+/** Rows are read in order of writer and `count`. */
 export interface OutboxRow {
   readonly id: number;
   readonly ref: string;
   readonly record: string;
   readonly writer: string;
   readonly count: number;
-  /** The last number of this writer that was chained; 0: none was. */
+  /** The last `count` of this writer that is already in the audit log; 0 if none. */
   readonly chainedCount: number;
-  /** Its ref is in the chain too. */
+  /** Its ref is also in the audit log. */
   readonly isChained: boolean;
 }
 
-/** The tables at one moment. */
+/** The head and the last record, from one snapshot. */
 export interface ChainTable {
   readonly head: { readonly seq: number; readonly hash: string };
-  /** The greatest number in the table; -1 when it is empty. */
+  /** The highest `seq` in the table; -1 if it is empty. */
   readonly lastSeq: number;
 }
 
-/** Some 150 KB of ordinary records, and 67 MB of the largest that there may be. */
+/** About 150 KB of typical records, or 67 MB of the largest allowed. */
 const PAGE_ROWS = 256;
-/** A database that is stopped must not stop an auditor for ever. */
+/** Keeps a stalled database from hanging the auditor. */
 const STATEMENT_MAX_MS = 60_000;
 
 const SNAPSHOT = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY';
-/** By the primary key of `halo_audit`. */
+/** Index: the primary key of `halo_audit`. */
 const TABLE = `
   SELECT h.seq, h.hash, coalesce((SELECT max(seq) FROM halo_audit), -1) FROM halo_audit_head AS h`;
-/** By the unique index on (writer, writer_count). */
+/** Index: the unique one on (writer, writer_count). */
 const OUTBOX = `
   SELECT o.id, o.ref, o.record, o.writer, o.writer_count, coalesce(w.last, 0),
     EXISTS (SELECT 1 FROM halo_audit a WHERE a.ref = o.ref)
@@ -56,14 +56,14 @@ const OUTBOX = `
   WHERE (o.writer, o.writer_count) > ($1, $2::int8)
   ORDER BY o.writer, o.writer_count LIMIT ${PAGE_ROWS}`;
 /**
- * By the primary key. It begins with the last row of the page before: where somebody has dropped
- * the key, a second row with that number is not skipped.
+ * Index: the primary key. Each page starts with the previous page's last row, so a duplicate `seq`
+ * is not skipped if the key has been dropped.
  */
 const PAGE = `
   SELECT seq, ref, prev_hash, hash, record FROM halo_audit
   WHERE seq >= $1::int8 AND seq <= $2::int8 ORDER BY seq LIMIT ${PAGE_ROWS + 1}`;
 
-/** One auditor's connection. Every method rejects with a `StoreError`. */
+/** Every method rejects with a `StoreError`. */
 export class EvidenceReader {
   private readonly client: pg.Client;
   private lost: Error | undefined;
@@ -76,7 +76,7 @@ export class EvidenceReader {
     });
   }
 
-  /** Rejects with a `DatabaseError` too, for a URL that cannot be used. */
+  /** Also rejects with a `DatabaseError`, for an unusable URL. */
   static async open(access: DatabaseAccess): Promise<EvidenceReader> {
     const reader = new EvidenceReader(access);
     try {
@@ -89,10 +89,10 @@ export class EvidenceReader {
     return reader;
   }
 
-  /** The tables; and, before it resolves, each page of the outbox, all of the same moment. */
+  /** Reads the head, and passes each page of the outbox to `onOutbox`, all in one snapshot. */
   async table(onOutbox: (rows: readonly OutboxRow[]) => void | Promise<void>): Promise<ChainTable> {
     await this.query(SNAPSHOT);
-    // Records that are hidden from this role are not missing.
+    // Fail instead of reporting records hidden by row-level security as missing.
     await this.query('SET LOCAL row_security = off');
     const [row] = await this.query(TABLE);
     for (let after = { writer: '', count: 0 }; ; ) {
@@ -103,12 +103,12 @@ export class EvidenceReader {
       after = last;
     }
     await this.query('ROLLBACK');
-    // Without its row there is no head that the records could lead to.
+    // A missing head row yields a head that no records can match.
     if (row === undefined) return { head: { seq: -1, hash: 'no row' }, lastSeq: -1 };
     return { head: { seq: integer(row, 0), hash: text(row, 1) }, lastSeq: integer(row, 2) };
   }
 
-  /** The chain from its beginning up to a number, the next page being read while one is used. */
+  /** Yields the records up to `lastSeq` in pages, prefetching one page. */
   async *rows(lastSeq: number): AsyncGenerator<readonly ChainRow[]> {
     let next = this.page(0, lastSeq);
     for (let isFirst = true; ; isFirst = false) {
@@ -116,14 +116,14 @@ export class EvidenceReader {
       const last = page.at(-1);
       const isEnd = page.length <= PAGE_ROWS || last === undefined;
       if (!isEnd) next = this.page(last.seq, lastSeq);
-      // Whoever stops reading early leaves it behind.
+      // A consumer that stops early never awaits it.
       next.catch(() => undefined);
       yield isFirst ? page : page.slice(1);
       if (isEnd) return;
     }
   }
 
-  /** Idempotent; whatever is still asked rejects. */
+  /** Idempotent. Pending queries reject. */
   async close(): Promise<void> {
     await this.client.end().catch(() => undefined);
   }
@@ -143,7 +143,7 @@ export class EvidenceReader {
   }
 }
 
-/** As `Row` wants them: the text of each column. */
+/** Disables pg's type parsing, as `Row` requires. */
 const AS_TEXT = { getTypeParser: () => (value: string) => value };
 
 function chainRowOf(row: Row): ChainRow {

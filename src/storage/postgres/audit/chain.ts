@@ -30,10 +30,10 @@ import { evidencePages, headOf } from './pages.js';
 import { PrelinkedBatch } from './prelinked-batch.js';
 import { evidenceIndex } from './search-index.js';
 
-/** 64 bits of a hash as for streams: what else locks this number only makes a drain wait. */
+/** "haloaudi" in ASCII. A collision with another advisory lock would only delay a drain. */
 const DRAIN_LOCK = 0x68616c6f_61756469n;
 
-/** No row: another replica has the lock, or the head. Neither is waited for. */
+/** Returns no row, without waiting, if another replica holds the drain lock or the head row. */
 const TRY_HEAD: Statement = {
   name: 'halo_audit_try_head',
   text: `
@@ -47,9 +47,9 @@ const LOCK_HEAD: Statement = {
 };
 
 /**
- * The newest record and record 0, by the primary key of `halo_audit`. A statement after the one
- * that locks: in that one the head would be the newest and its record of the snapshot from before
- * the wait, in which it is missing.
+ * Reads the newest record and record 0. Index: the primary key of `halo_audit`. It must be separate
+ * from the locking statement, which would see the newest head but look for its record in the
+ * snapshot from before the wait.
  */
 const TAIL: Statement = {
   name: 'halo_audit_tail',
@@ -64,8 +64,8 @@ const QUEUED_COLUMNS = `
   o.id, o.ref, o.record, o.writer, o.writer_count, o.mac_key_id, o.mac, coalesce(w.last, 0)`;
 
 /**
- * In one statement, so that a writer's last number is of the same moment as its rows. Nothing is
- * read unless this transaction has the lock: whoever has it gets it again.
+ * One statement, so that a writer's last number and its rows come from the same snapshot. It reads
+ * nothing unless this transaction holds the drain lock, which is reentrant.
  */
 const QUEUED: Statement = {
   name: 'halo_evidence_queued',
@@ -80,11 +80,11 @@ const QUEUED: Statement = {
 };
 
 /**
- * For ids that are out of order, since their sequence was set back or hands them out in blocks: as
- * many events of each writer, but those with its lowest numbers. Refs begin with their time.
- * Index: the unique one on (writer, writer_count).
+ * The fallback for row IDs that are out of order, because their sequence was reset or is cached in
+ * blocks. Takes the same number of events per writer, but those with the lowest numbers, and orders
+ * writers by ref, which starts with a timestamp. Index: the unique one on (writer, writer_count).
  */
-const QUEUED_ANYHOW: Statement = {
+const QUEUED_BY_WRITER: Statement = {
   name: 'halo_evidence_queued_anyhow',
   text: `
     SELECT ${QUEUED_COLUMNS}
@@ -109,7 +109,7 @@ const INSERT: Statement = {
       WITH ORDINALITY AS r (ref, prev_hash, hash, record, n)`,
 };
 
-/** Fails, and with it the whole, unless the head is where it was read: a fork is refused. */
+/** Prevents a fork: if the head has moved since it was read, NOT NULL fails the transaction. */
 const MOVE_HEAD: Statement = {
   name: 'halo_audit_move_head',
   text: `
@@ -135,7 +135,7 @@ const PENDING: Statement = {
   text: 'SELECT count(*) FROM halo_evidence_outbox',
 };
 
-/** Of a thread that was given no key: it queues and chains nothing. */
+/** For a thread without a signing key. */
 const NO_LINKER: ChainLinker = {
   link: () => {
     throw new StoreError('incompatible', 'Audit records cannot be appended without a signing key.');
@@ -145,7 +145,6 @@ const NO_LINKER: ChainLinker = {
   },
 };
 
-/** See `EvidenceStore`. */
 export function evidenceStore(
   connections: Connections,
   linker: ChainLinker = NO_LINKER,
@@ -162,8 +161,8 @@ export function evidenceStore(
 }
 
 /**
- * Two round trips with the signing between them; each statement has a snapshot of its own. Of a
- * long queue the batch after this one is read, too, and linked while this one is committed.
+ * Takes two round trips, with signing in between. Each statement has its own snapshot. If the queue
+ * is long, the next batch is also read, and linked while this one commits.
  */
 async function drain(
   session: Session,
@@ -182,10 +181,10 @@ async function drain(
     );
     const [, tried, tails, rows] = await settleAll(sent);
     const head = tailOf(tails[0]);
-    if (tried.length === 0) return giveUp(session, { kind: 'busy' });
+    if (tried.length === 0) return rollBackWith(session, { kind: 'busy' });
     if (rows.length === 0) {
       const { seq, hash } = head;
-      return giveUp(session, { kind: 'drained', events: 0, head: { seq, hash } });
+      return rollBackWith(session, { kind: 'drained', events: 0, head: { seq, hash } });
     }
     const waiting = await inOrder(session, rows.map(queuedOf));
     const queued = waiting.slice(0, limit);
@@ -218,14 +217,14 @@ async function append(
     const [, , tails] = await settleAll(sent);
     const head = tailOf(tails[0]);
     const records = await linker.state(head, statement);
-    if (records.length === 0) return giveUp(session, records);
+    if (records.length === 0) return rollBackWith(session, records);
     checkFollows(head, records, []);
     await commitTogether(session, appendWrites(head, records));
     return records;
   });
 }
 
-/** Nothing stays open, whatever `work` throws. After its commit there is nothing to roll back. */
+/** Rolls back if `work` throws. Otherwise `work` must end the transaction itself. */
 async function inTransaction<T>(session: Session, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -235,7 +234,7 @@ async function inTransaction<T>(session: Session, work: () => Promise<T>): Promi
   }
 }
 
-async function giveUp<T>(session: Session, result: T): Promise<T> {
+async function rollBackWith<T>(session: Session, result: T): Promise<T> {
   await session.script('ROLLBACK', ROUND_TRIP_MAX_MS);
   return result;
 }
@@ -255,18 +254,18 @@ function appendWrites(head: StoredHead, records: readonly ChainedRecord[]): Writ
   ];
 }
 
-/** The same number of events, in the order that their writers gave them, where there is one. */
+/** Rereads the events in each writer's own order if the row IDs are out of order. */
 async function inOrder(
   session: Session,
   queued: readonly QueuedEvent[],
 ): Promise<readonly QueuedEvent[]> {
   if (isInOrder(queued)) return queued;
-  const rows = await session.send(QUEUED_ANYHOW, [queued.length], ROUND_TRIP_MAX_MS);
-  const anyhow = rows.map(queuedOf);
-  return isInOrder(anyhow) ? anyhow : queued;
+  const rows = await session.send(QUEUED_BY_WRITER, [queued.length], ROUND_TRIP_MAX_MS);
+  const byWriter = rows.map(queuedOf);
+  return isInOrder(byWriter) ? byWriter : queued;
 }
 
-/** Whether each writer's events follow on those of it that were chained. */
+/** Whether each writer's events continue its sequence without a gap. */
 function isInOrder(queued: readonly QueuedEvent[]): boolean {
   const last = new Map<string, number>();
   return queued.every(({ writer, count, chainedCount }) => {
@@ -276,12 +275,12 @@ function isInOrder(queued: readonly QueuedEvent[]): boolean {
   });
 }
 
-/** The last number of each writer in a batch. */
+/** The last `count` of each writer in a batch. */
 function newestOf(queued: readonly QueuedEvent[]): ReadonlyMap<string, number> {
   return new Map(queued.map(({ writer, count }) => [writer, count]));
 }
 
-/** Events as they will be read once those before them are chained. */
+/** The events as they will be read after the batch before them is appended. */
 function asAfter(
   newest: ReadonlyMap<string, number>,
   events: readonly QueuedEvent[],
@@ -305,7 +304,7 @@ function leaveOutbox(queued: readonly QueuedEvent[], newest: ReadonlyMap<string,
   ];
 }
 
-/** Nothing is written behind a head whose record is gone, or another one. */
+/** Throws `damaged` if the head's record is missing or different, so nothing is appended to it. */
 function tailOf(row: Row | undefined): ChainTail {
   const head = headOf(row);
   const [record, chainId] = [text(row ?? [], 2), text(row ?? [], 3)];

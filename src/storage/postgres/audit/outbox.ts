@@ -18,22 +18,23 @@ import type { Statement, Write } from '../connection/pool.js';
 import { serverError } from '../database-error.js';
 import { lines, linesOf } from '../lines.js';
 
-/** Where an event waits: see `src/audit-format`. */
+/** An event's position, which its MAC covers: see `src/audit-format/event.ts`. */
 export interface OutboxPosition {
   readonly writer: string;
-  /** From 1. */
+  /** Starts at 1. */
   readonly count: number;
 }
 
-/** Authenticates an event at its place, by a key that replicas have and the database has not. */
+/** Authenticates an event and its position with a key that the database does not have. */
 export interface OutboxSeal {
   readonly keyId: string;
-  mac(place: OutboxPosition, text: string): string;
+  mac(position: OutboxPosition, text: string): string;
 }
 
 /**
- * The order of the ids is that of the events, as long as their sequence is left alone. A number is
- * null, and refused, unless the writer's one before it waits or was the last that was chained.
+ * Row IDs follow the order of the events unless their sequence is altered. `writer_count` is NULL,
+ * which fails the insert, unless the writer's previous event is in the outbox or was the last one
+ * appended.
  */
 export const ENQUEUE_ROWS = `
     INSERT INTO halo_evidence_outbox (ref, record, writer, writer_count, mac_key_id, mac)
@@ -49,35 +50,31 @@ export const ENQUEUE_ROWS = `
 
 const ENQUEUE: Statement = { name: 'halo_evidence_enqueue', text: `${ENQUEUE_ROWS} ORDER BY n` };
 
-/** True for the failure of `ENQUEUE` that says that what the writer wrote last is gone. */
+/** Whether `ENQUEUE` failed because the writer's previous event is gone. */
 export function isOutboxLoss(error: unknown): boolean {
-  const said = serverError(error);
-  return said?.code === '23502' && said.column === 'writer_count';
+  const reported = serverError(error);
+  return reported?.code === '23502' && reported.column === 'writer_count';
 }
 
-/**
- * True where the sequence of the ids was set back, and gave out one that still waits. The next one
- * may be free.
- */
+/** Whether the ID sequence was reset and returned an ID that is in use. A retry may succeed. */
 export function isOutboxIdConflict(error: unknown): boolean {
-  const said = serverError(error);
-  return said?.code === '23505' && said.constraint === 'halo_evidence_outbox_pkey';
+  const reported = serverError(error);
+  return reported?.code === '23505' && reported.constraint === 'halo_evidence_outbox_pkey';
 }
 
-/** Two writers with one mark would refuse each other's rows: once in 2^64. */
+/** Two writers with the same ID would conflict, with a probability of 2^-64 per pair. */
 const WRITER_BYTES = 8;
 
 interface Writer {
   readonly mark: string;
-  /** The last number that was committed. */
+  /** The last committed `count`. */
   last: number;
 }
 
-/** One transaction's part of the outbox: to be told how the transaction ended. */
+/** One transaction's outbox writes. Report the outcome, unless it is unknown. */
 export interface OutboxBatch {
   readonly writes: readonly Write[];
   committed(): void;
-  /** Nothing was written. */
   rolledBack(): void;
 }
 
@@ -87,9 +84,9 @@ const EMPTY_BATCH: OutboxBatch = {
   rolledBack: () => undefined,
 };
 
-/** The writers of one store: as many as it ever had transactions open at once. */
+/** A pool of writers, which grows to the store's peak number of concurrent transactions. */
 export class OutboxWriters {
-  /** Of the history `epoch`. */
+  /** Valid only for `epoch`. */
   private idle: Writer[] = [];
   private epoch = '';
 
@@ -100,8 +97,8 @@ export class OutboxWriters {
   ) {}
 
   /**
-   * Numbers and authenticates the events of a transaction that has read this epoch. Whatever is not
-   * told its end is never used again.
+   * Numbers and authenticates the events of a transaction that read this epoch. If the batch's
+   * outcome is never reported, its writer is never reused.
    */
   begin(events: readonly EvidenceEvent[], epoch: string): OutboxBatch {
     if (events.length === 0) return EMPTY_BATCH;

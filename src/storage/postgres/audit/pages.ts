@@ -20,7 +20,9 @@ const HEAD: Statement = {
 
 const COLUMNS = 'seq, ref, prev_hash, hash, record';
 
-/** One statement has one snapshot: an event that is being chained is in one of the two. */
+/**
+ * One statement has one snapshot, so an event that is being appended is in one of the two tables.
+ */
 const FIND: Statement = {
   name: 'halo_evidence_find',
   text: `
@@ -29,10 +31,9 @@ const FIND: Statement = {
     SELECT NULL, ref, NULL, NULL, record FROM halo_evidence_outbox WHERE ref = $1`,
 };
 
-/** Of the records' numbers. */
 export type Order = 'ASC' | 'DESC';
 
-/** By the primary key. The length of a text stands beside it: what is left out is not read. */
+/** Index: the primary key. A value's length is stored with it, so omitted records are not read. */
 export function paged(name: string, which: string, limit: string, order: Order): Statement {
   return {
     name: `${name}_${order.toLowerCase()}`,
@@ -50,7 +51,6 @@ export function paged(name: string, which: string, limit: string, order: Order):
 const PAGE = paged('halo_audit_page', 'seq > $1', '$2', 'ASC');
 const PAGE_BACK = paged('halo_audit_page', 'seq < $1', '$2', 'DESC');
 
-/** See `EvidenceStore`. */
 export function evidencePages(
   connections: Connections,
 ): Pick<EvidenceStore, 'find' | 'page' | 'pageBack' | 'head'> {
@@ -62,12 +62,12 @@ export function evidencePages(
   };
 }
 
-/** The newest record. Throws `damaged` where nothing says which that is. */
+/** Throws `damaged` if the head row is missing. */
 export async function readHead(connections: Connections): Promise<StoredHead> {
   return headOf((await connections.read(HEAD, []))[0]);
 }
 
-/** What a statement that `paged` made finds. */
+/** Runs a statement built by `paged`. */
 export async function readRecords(
   connections: Connections,
   statement: Statement,
@@ -76,7 +76,7 @@ export async function readRecords(
   return (await connections.read(statement, values)).map(recordOf);
 }
 
-/** Throws `damaged` for a row that is missing. */
+/** Throws `damaged` if the row is missing. */
 export function headOf(row: Row | undefined): StoredHead {
   if (row === undefined) {
     const message = 'The head of the audit log is missing: restore halo_audit_head.';

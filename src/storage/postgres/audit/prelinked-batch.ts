@@ -9,32 +9,31 @@ import type { ChainedRecord, ChainLinker, ChainTail, QueuedEvent } from '../../e
 interface Ahead {
   readonly tail: ChainTail;
   readonly events: readonly QueuedEvent[];
-  /** Undefined if it failed: what is wrong is found again, and told, when it is its turn. */
+  /** Undefined if linking failed. The error is reported when the batch is linked under the lock. */
   readonly records: Promise<readonly ChainedRecord[] | undefined>;
 }
 
-/** Links the batches of one store's drains. */
 export class PrelinkedBatch {
   private ahead: Ahead | undefined;
 
   constructor(private readonly linker: ChainLinker) {}
 
-  /** The records for the events under the lock. Throws what the linker throws. */
+  /** Call under the lock. Throws the linker's errors. */
   async link(tail: ChainTail, events: readonly QueuedEvent[]): Promise<readonly ChainedRecord[]> {
     const ahead = this.ahead;
     this.ahead = undefined;
-    const ready = isMadeOf(ahead, tail, events) ? await ahead?.records : undefined;
+    const ready = matches(ahead, tail, events) ? await ahead?.records : undefined;
     return ready ?? this.linker.link(tail, events);
   }
 
-  /** To be called once the batch before is on its way to be committed. */
+  /** Call once the previous batch's commit has been sent. */
   begin(tail: ChainTail, events: readonly QueuedEvent[]): void {
     const link = async (): Promise<readonly ChainedRecord[]> => this.linker.link(tail, events);
     this.ahead = { tail, events, records: link().catch(() => undefined) };
   }
 }
 
-function isMadeOf(
+function matches(
   ahead: Ahead | undefined,
   tail: ChainTail,
   events: readonly QueuedEvent[],
@@ -46,7 +45,7 @@ function isMadeOf(
   );
 }
 
-/** Of plain values. */
+/** A shallow comparison. */
 function isSame<T extends object>(one: T, other: T | undefined): boolean {
   return (Object.keys(one) as (keyof T)[]).every((name) => one[name] === other?.[name]);
 }

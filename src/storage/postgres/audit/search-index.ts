@@ -24,17 +24,17 @@ import { flag, integer, type Row, text } from '../row.js';
 import { type Order, paged, readHead, readRecords } from './pages.js';
 
 const BLOCK_RECORDS = 1_000;
-/** Records that are taken into the index at once: a millisecond of whoever shares the thread. */
+/** Records indexed per step: about a millisecond of a shared thread. */
 const STEP_RECORDS = 64;
-/** Steps of one search, of some milliseconds each. */
-const LOOKS_MAX = 20;
-/** Records without an index that one of them looks through. */
-const LOOK_NUMBERS = 10_000;
-/** Blocks that one of them takes from the index, and records that it reads of them. */
-const LOOK_BLOCKS = 16;
-const LOOK_RECORDS = 256;
+/** The step limit of one search. Each step takes a few milliseconds. */
+const SEARCH_STEPS_MAX = 20;
+/** Unindexed records scanned per step. */
+const SCANNED_MAX = 10_000;
+/** Index blocks, and records from them, read per step. */
+const BLOCKS_READ_MAX = 16;
+const RECORDS_READ_MAX = 256;
 
-/** An auditor may have been given the tables of the chain by name, before there was an index. */
+/** An auditor's role may have been granted the audit tables by name, but not the index tables. */
 const MAY_READ: Statement = {
   name: 'halo_audit_index_may_read',
   text: `
@@ -42,7 +42,7 @@ const MAY_READ: Statement = {
       AND has_table_privilege('halo_audit_marks', 'SELECT')`,
 };
 
-/** The newest block, and whether the chain still has its last record, and so all before that. */
+/** The newest block, and whether the log still has its last record, and thus all earlier ones. */
 const NEWEST: Statement = {
   name: 'halo_audit_index_newest',
   text: `
@@ -51,13 +51,13 @@ const NEWEST: Statement = {
     FROM halo_audit_blocks ORDER BY block DESC LIMIT 1`,
 };
 
-/** Marks that stay behind lead to records that are not wanted, which show when they are read. */
+/** Leftover marks cause only false positives, which are filtered out when records are read. */
 const FORGET: Statement = {
   name: 'halo_audit_index_forget',
   text: 'DELETE FROM halo_audit_blocks',
 };
 
-/** Nothing where another replica has added the block. */
+/** Does nothing if another replica has added the block. */
 const ADD: Statement = {
   name: 'halo_audit_index_add',
   text: `
@@ -70,7 +70,7 @@ const ADD: Statement = {
     ON CONFLICT (mark, block) DO UPDATE SET numbers = excluded.numbers`,
 };
 
-/** By the primary key of `halo_audit_marks`. */
+/** Index: the primary key of `halo_audit_marks`. */
 function places(order: Order): Statement {
   return {
     name: `halo_audit_index_places_${order.toLowerCase()}`,
@@ -79,13 +79,13 @@ function places(order: Order): Statement {
       WHERE m.mark = $1 AND m.block ${order === 'ASC' ? '>=' : '<='} $2 AND EXISTS (
         SELECT 1 FROM halo_audit_blocks AS b
         WHERE b.block = m.block AND b.last_at >= $3 AND b.first_at < $4)
-      ORDER BY m.block ${order} LIMIT ${LOOK_BLOCKS}`,
+      ORDER BY m.block ${order} LIMIT ${BLOCKS_READ_MAX}`,
   };
 }
 
-/** Records begin with their time, `{"at":"2026-10-21T14:03:05.123Z",`, which sorts as text. */
+/** A record starts with its time, `{"at":"2026-10-21T14:03:05.123Z",`, which sorts as text. */
 const AT = 'substr(record, 8, 24) COLLATE "C"';
-const THROUGH = both(
+const SCAN = both(
   'halo_audit_through',
   `
   seq BETWEEN $1 AND $2 AND ${AT} >= $3 AND ${AT} < $4
@@ -96,11 +96,10 @@ const AT_PLACES = both('halo_audit_at', 'seq = ANY($1::int8[])');
 const BETWEEN = paged('halo_audit_between', 'seq BETWEEN $1 AND $2', String(STEP_RECORDS), 'ASC');
 
 function both(name: string, which: string): Readonly<Record<Order, Statement>> {
-  const limit = String(LOOK_RECORDS);
+  const limit = String(RECORDS_READ_MAX);
   return { ASC: paged(name, which, limit, 'ASC'), DESC: paged(name, which, limit, 'DESC') };
 }
 
-/** See `EvidenceStore`. */
 export function evidenceIndex(
   connections: Connections,
 ): Pick<EvidenceStore, 'search' | 'indexMore'> {
@@ -108,16 +107,16 @@ export function evidenceIndex(
   return { search: (search) => index.search(search), indexMore: () => index.more() };
 }
 
-/** Records that may be wanted, and the last number that was looked at for them. */
-interface Look {
+/** The candidate records of one step, and the last `seq` that it examined. */
+interface SearchStep {
   readonly records: readonly ChainedRecord[];
   readonly reached: number;
 }
 
-/** What a search asks for, as statements have it. */
-interface Question {
+/** A search filter as statement parameters. */
+interface Criteria {
   readonly marks: Marks;
-  /** From the first on, and before the second. */
+  /** An inclusive start and an exclusive end. */
   readonly times: readonly [string, string];
   readonly order: Order;
 }
@@ -130,28 +129,28 @@ class EvidenceIndex {
   async search({ filter, from, isBack, limit }: EvidenceSearch): Promise<EvidencePage> {
     const head = await readHead(this.connections);
     const indexed = await this.indexedNumbers();
-    const question: Question = {
+    const criteria: Criteria = {
       marks: marksWanted(filter),
       times: [timeText(filter.fromMs) ?? '', timeText(filter.untilMs) ?? '~'],
       order: isBack ? 'DESC' : 'ASC',
     };
     const records: ChainedRecord[] = [];
     let at = isBack ? Math.min(from, head.seq + 1) : from;
-    for (let looks = 0; looks < LOOKS_MAX && records.length < limit; looks += 1) {
+    for (let steps = 0; steps < SEARCH_STEPS_MAX && records.length < limit; steps += 1) {
       const next = isBack ? at - 1 : at + 1;
       if (next < 0 || next > head.seq) return { records };
-      const look = await (next < indexed
-        ? this.lookInIndex(question, next, indexed)
-        : this.lookThrough(question, next, isBack ? indexed : head.seq));
-      const wanted = look.records.filter(({ text: record }) => isWanted(record, filter));
+      const step = await (next < indexed
+        ? this.searchIndex(criteria, next, indexed)
+        : this.scan(criteria, next, isBack ? indexed : head.seq));
+      const wanted = step.records.filter(({ text: record }) => isWanted(record, filter));
       records.push(...wanted.slice(0, limit - records.length));
-      at = records.length === limit ? seqOf(records.at(-1)) : look.reached;
+      at = records.length === limit ? seqOf(records.at(-1)) : step.reached;
     }
     const isEnd = isBack ? at <= 0 : at >= head.seq;
     return { records, ...(isEnd ? {} : { next: at }) };
   }
 
-  /** Takes the next block into the index, once it is full. */
+  /** Indexes the next block, once it is full. */
   async more(): Promise<boolean> {
     const { connections } = this;
     const [newest] = await connections.read(NEWEST, []);
@@ -167,24 +166,26 @@ class EvidenceIndex {
       const to = Math.min(last, at + STEP_RECORDS);
       const page = await readRecords(connections, BETWEEN, [at + 1, to]);
       for (const record of page) marks.add(record);
-      at = isCut(page) ? seqOf(page.at(-1)) : to;
+      at = isTruncated(page) ? seqOf(page.at(-1)) : to;
     }
     await connections.write(ADD, [block, ...marks.columns(last)]);
     return true;
   }
 
-  /** Numbers below are in the index: none of them where it is another chain's. */
+  /**
+   * Records below this `seq` are indexed. 0 if the index is unreadable or belongs to another log.
+   */
   private async indexedNumbers(): Promise<number> {
     this.mayRead ??= flag((await this.connections.read(MAY_READ, []))[0] ?? [], 0);
     const [newest] = this.mayRead ? await this.connections.read(NEWEST, []) : [];
     return newest !== undefined && flag(newest, 1) ? (integer(newest, 0) + 1) * BLOCK_RECORDS : 0;
   }
 
-  private async lookInIndex(
-    { marks, times, order }: Question,
+  private async searchIndex(
+    { marks, times, order }: Criteria,
     next: number,
     indexed: number,
-  ): Promise<Look> {
+  ): Promise<SearchStep> {
     const { connections } = this;
     const isBack = order === 'DESC';
     const place = [indexNumber(narrowest(marks)), Math.floor(next / BLOCK_RECORDS)];
@@ -192,37 +193,37 @@ class EvidenceIndex {
     const numbers = blocks
       .flatMap((row) => (isBack ? numbersOf(row).reverse() : numbersOf(row)))
       .filter((number) => (isBack ? number <= next : number >= next));
-    const looked = numbers.slice(0, LOOK_RECORDS);
-    const records = await readRecords(connections, AT_PLACES[order], [looked]);
-    if (isCut(records)) return { records, reached: seqOf(records.at(-1)) };
-    if (looked.length < numbers.length) return { records, reached: looked.at(-1) ?? next };
-    const last = blocks.length < LOOK_BLOCKS ? undefined : blocks.at(-1);
+    const candidates = numbers.slice(0, RECORDS_READ_MAX);
+    const records = await readRecords(connections, AT_PLACES[order], [candidates]);
+    if (isTruncated(records)) return { records, reached: seqOf(records.at(-1)) };
+    if (candidates.length < numbers.length) return { records, reached: candidates.at(-1) ?? next };
+    const last = blocks.length < BLOCKS_READ_MAX ? undefined : blocks.at(-1);
     if (last === undefined) return { records, reached: isBack ? 0 : indexed - 1 };
     const first = integer(last, 0) * BLOCK_RECORDS;
     return { records, reached: isBack ? first : first + BLOCK_RECORDS - 1 };
   }
 
-  /** Without the index, up to `end` at most. */
-  private async lookThrough(
-    { marks, times, order }: Question,
+  /** Scans without the index, at most to `end`. */
+  private async scan(
+    { marks, times, order }: Criteria,
     next: number,
     end: number,
-  ): Promise<Look> {
+  ): Promise<SearchStep> {
     const isBack = order === 'DESC';
     const far = isBack
-      ? Math.max(end, next - LOOK_NUMBERS + 1)
-      : Math.min(end, next + LOOK_NUMBERS - 1);
+      ? Math.max(end, next - SCANNED_MAX + 1)
+      : Math.min(end, next + SCANNED_MAX - 1);
     const range = isBack ? [far, next] : [next, far];
     const values = [...range, ...times, ...marks];
-    const records = await readRecords(this.connections, THROUGH[order], values);
-    const isAll = records.length < LOOK_RECORDS && !isCut(records);
+    const records = await readRecords(this.connections, SCAN[order], values);
+    const isAll = records.length < RECORDS_READ_MAX && !isTruncated(records);
     return { records, reached: isAll ? far : seqOf(records.at(-1)) };
   }
 }
 
-/** What a block has in the index. */
+/** Collects the index entries of one block. */
 class BlockMarks {
-  /** Under mark 0 no number stands for all. */
+  /** Mark 0 has an empty list, which stands for every record. */
   private readonly numbers = new Map<number, number[]>([[0, []]]);
   private readonly times: string[] = [];
   private last: ChainedRecord | undefined;
@@ -255,7 +256,7 @@ class BlockMarks {
   }
 }
 
-/** The mark that the fewest records have. */
+/** The most selective mark. */
 function narrowest([kind, principal, decision]: Marks): string {
   return principal + decision || kind;
 }
@@ -267,8 +268,8 @@ function numbersOf(row: Row): number[] {
   return Array.from({ length: BLOCK_RECORDS }, (_, number) => first + number);
 }
 
-/** Whether the bound in bytes ended a page. */
-function isCut(page: readonly ChainedRecord[]): boolean {
+/** Whether the page ended at the byte limit. */
+function isTruncated(page: readonly ChainedRecord[]): boolean {
   let bytes = 0;
   for (const { text: record } of page) bytes += Buffer.byteLength(record);
   return bytes >= PAGE_BYTES_MAX;

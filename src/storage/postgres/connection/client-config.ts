@@ -17,11 +17,10 @@ import { DatabaseError } from '../database-error.js';
 import { type RenewableConfig, renewableConfig } from './renewed-config.js';
 import { systemRoots } from './system-roots.js';
 
-/** How an operator says where the database is and how far its network is trusted. */
 export interface DatabaseAccess {
   /** `postgres://user:password@host:port/database?sslmode=…`, from a file. */
   readonly url: string;
-  /** Lets a URL to another host do without `sslmode=verify-full`. */
+  /** Allows a remote host without `sslmode=verify-full`. */
   readonly insecureTls?: boolean;
   /** The file that each URL was read from; new connections take their credentials from it. */
   readonly urlFiles?: Readonly<Record<string, string>> | undefined;
@@ -29,9 +28,11 @@ export interface DatabaseAccess {
 
 const DEFAULT_PORT = 5432;
 const PORT_MAX = 65_535;
-/** Time to connect, TLS and authentication included, or to get a connection of a pool. */
+/**
+ * The timeout for connecting, including TLS and authentication, or for getting a pool connection.
+ */
 export const CONNECT_MAX_MS = 2_000;
-/** Idle time before TCP asks whether the peer is still there. */
+/** Idle time before TCP keepalive probes start. */
 const KEEPALIVE_DELAY_MS = 10_000;
 
 const PARAMETERS = new Set([
@@ -45,7 +46,7 @@ const PARAMETERS = new Set([
   'options',
   'channel_binding',
 ]);
-/** What libpq knows too, and what to write instead. */
+/** Unsupported libpq parameters, and the advice for each. */
 const INSTEAD: ReadonlyMap<string, string> = new Map([
   ['connect_timeout', 'remove it, because Halos retries any attempt that takes longer than 2 s'],
   ['target_session_attrs', 'remove it, because Halos checks for a primary automatically'],
@@ -53,19 +54,19 @@ const INSTEAD: ReadonlyMap<string, string> = new Map([
   ['user', 'put the user before the host, as in postgres://user@host/database'],
   ['password', 'put the password before the host, as in postgres://user:password@host/database'],
 ]);
-/** `host=`, or what stands behind the user, as in `u@h1:5432,h2:5432/database`. */
+/** Matches a host list after the user, as in `u@h1:5432,h2:5432/database`. */
 const SEVERAL_HOSTS = /^[^/?#]+\/\/[^/?#]*@[^@/?#]*,/;
 const ONE_HOST =
   'lists several hosts: specify one that always points to the primary, such as a DNS name or a ' +
   'proxy';
-/** What a connection without TLS would silently leave unread. */
+/** Parameters that a connection without TLS would silently ignore. */
 const TLS_FILES = ['sslrootcert', 'sslcert', 'sslkey'];
 const TLS_MODES = ['disable', 'require', 'verify-ca', 'verify-full'];
 
-/** A user and no host, as for a socket's folder in `host=`: not a URL by the WHATWG's rules. */
+/** A user without a host, as with a socket directory in `host=`. The WHATWG parser rejects this. */
 const NO_HOST = /^(postgres(?:ql)?:\/\/[^/@?]*@)(?=[/?]|$)/;
 
-/** What a URL says, parameter for parameter. */
+/** A parsed database URL. */
 interface Target {
   readonly host: string;
   readonly port: number;
@@ -76,10 +77,9 @@ interface Target {
 }
 
 /**
- * What every statement runs under, on whatever connection. Each has one right plan, by the index
- * that its comment names, whatever is known of the tables or was when the plan was made. And where
- * row level security would hide rows, the server refuses the statement: what is hidden would be
- * taken for what is not there.
+ * Settings for every statement. Each statement has one correct plan, using the index that its
+ * comment names, regardless of table statistics. With `row_security=off`, a statement fails instead
+ * of skipping hidden rows, which would look absent.
  */
 const STATEMENT_SETTINGS = [
   'plan_cache_mode=force_generic_plan',
@@ -87,41 +87,41 @@ const STATEMENT_SETTINGS = [
   'jit=off',
   'row_security=off',
 ];
-/** A client that stops in a transaction is cut off by the server, and its locks are free again. */
+/** The server disconnects a client that stalls in a transaction, which releases its locks. */
 const IDLE_IN_TRANSACTION_MS = 2_000;
-/** Above what a stopped client can hold a lock for, so that waiting for one succeeds. */
+/** Longer than a stalled client can hold a lock, so that waiting for its lock succeeds. */
 export const LOCK_MS = 3_000;
 export const STATEMENT_MS = 5_000;
-/** The server gives up before we do, or it would go on for nobody, on a connection too many. */
+/**
+ * The server times out before the client. Otherwise an abandoned statement would keep a connection.
+ */
 const BOUNDS = [
   `idle_in_transaction_session_timeout=${IDLE_IN_TRANSACTION_MS}`,
   `lock_timeout=${LOCK_MS}`,
   `statement_timeout=${STATEMENT_MS}`,
 ];
-/** The same in a transaction, since a pooler passes on no settings of a session. */
+/** The same settings per transaction, since a pooler does not preserve session settings. */
 export const SET_FOR_STATEMENTS = setLocal([...STATEMENT_SETTINGS, ...BOUNDS]);
-/** A client that was lost without a word is gone for the server after ten seconds. */
+/** The server drops a client that vanished without closing its connection after ten seconds. */
 const NETWORK_SETTINGS = [
   'tcp_keepalives_idle=5',
   'tcp_keepalives_interval=1',
   'tcp_keepalives_count=5',
   'tcp_user_timeout=10000',
 ];
-/** For a client that may have come through a pooler, whose own sessions this harms in nothing. */
+/** Safe through a pooler: these settings do no harm if they stay on its sessions. */
 export const SET_FOR_NETWORK = NETWORK_SETTINGS.map((one) => `SET ${one}`).join('; ');
 /**
- * What an administrator may have set for the role or the database, and what statements outside a
- * unit of work would then fail of: two that meet on a row in a stricter isolation, and a connection
- * that is closed under the next statement because it was idle.
+ * Overrides role or database defaults that would break statements outside a unit of work: stricter
+ * isolation fails concurrent updates of a row, and an idle timeout closes pool connections.
  */
 const OWN_SETTINGS = ['default_transaction_isolation=read\\ committed', 'idle_session_timeout=0'];
 
-/** Statements that hold settings until the end of a transaction. */
 export function setLocal(settings: readonly string[]): string {
   return settings.map((setting) => `SET LOCAL ${setting}`).join('; ');
 }
 
-/** For connections that are ours alone: settings at their start, which no pooler passes on. */
+/** Adds the settings as startup options, which only direct connections support. */
 export function directConfig(
   config: pg.ClientConfig,
   settings: readonly string[] = [],
@@ -132,9 +132,9 @@ export function directConfig(
 }
 
 /**
- * Everything pg needs, with nothing left to its environment variables but the password file. Throws
- * `database_tls_required` for a URL to a host that is not this machine and that does not say
- * `sslmode=verify-full`, unless `insecureTls`; `database_url_invalid` for what cannot be read.
+ * The complete pg configuration; only the password file comes from pg's environment. Throws
+ * `database_tls_required` for a remote host without `sslmode=verify-full`, unless `insecureTls` is
+ * set, and `database_url_invalid` for a malformed URL.
  */
 export function clientConfig({
   url,
@@ -165,7 +165,7 @@ function parseConfig(url: string, insecureTls: boolean): pg.ClientConfig {
   };
 }
 
-/** What is wrong mostly; each of them ends the part of a URL that a password stands in. */
+/** The most common mistake: each of these characters ends the URL's authority part. */
 const ENCODED = 'in a password, encode # as %23, / as %2F and ? as %3F';
 
 function parseTarget(text: string): Target {
@@ -177,7 +177,7 @@ function parseTarget(text: string): Target {
   } catch {
     throw invalid(`is not a valid URL: ${ENCODED}`);
   }
-  // It ends a text in the protocol: what follows would be read as another setting.
+  // NUL terminates strings in the protocol, so the rest would be read as another setting.
   if (/%00|\0/.test(text)) throw invalid('contains a NUL character');
   const parameters = new Map<string, string>();
   for (const [name, value] of url.searchParams) {
@@ -201,7 +201,7 @@ function parseTarget(text: string): Target {
   };
 }
 
-/** Node's connect throws for what is no port, where nobody would hear of it. */
+/** Validated here, because Node's `connect` would throw where nothing handles the error. */
 function portOf(text: string): number {
   if (text === '') return DEFAULT_PORT;
   const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
@@ -233,7 +233,7 @@ function isLoopback(host: string): boolean {
   return ipaddr.process(host).range() === 'loopback';
 }
 
-/** The authorities of the machine vouch for any name: without a look at it they prove nothing. */
+/** System CAs sign certificates for any name, so they prove nothing without a host name check. */
 function modeOf({ parameters }: Target): string {
   const isSystem = parameters.get('sslrootcert') === 'system';
   const mode = parameters.get('sslmode') ?? (isSystem ? 'verify-full' : 'disable');
@@ -246,7 +246,7 @@ function modeOf({ parameters }: Target): string {
   return mode;
 }
 
-/** Whether the password is to be bound to this very TLS connection (RFC 5929), if it can be. */
+/** Whether to bind authentication to the TLS connection (RFC 5929), if the server supports it. */
 function bindsChannel({ parameters }: Target): boolean {
   const binding = parameters.get('channel_binding') ?? 'disable';
   if (binding === 'require') {
@@ -271,10 +271,10 @@ function tlsOptions(target: Target): NonNullable<pg.ClientConfig['ssl']> {
   const [cert, key] = [parameters.get('sslcert'), parameters.get('sslkey')];
   if (mode === 'verify-ca' && root === undefined) throw invalid('requires sslrootcert');
   return {
-    ...(root === undefined ? {} : { ca: root === 'system' ? rootsHere() : rootsIn(root) }),
+    ...(root === undefined ? {} : { ca: root === 'system' ? requireSystemRoots() : rootsIn(root) }),
     ...(cert === undefined ? {} : { cert: readFile('sslcert', cert) }),
     ...(key === undefined ? {} : { key: readFile('sslkey', key) }),
-    // Said outright, since NODE_TLS_REJECT_UNAUTHORIZED would change the default.
+    // Explicit, because NODE_TLS_REJECT_UNAUTHORIZED would change the default.
     rejectUnauthorized: mode !== 'require' || root !== undefined,
     ...(mode === 'verify-full' ? {} : { checkServerIdentity: () => undefined }),
   };
@@ -282,7 +282,7 @@ function tlsOptions(target: Target): NonNullable<pg.ClientConfig['ssl']> {
 
 const rootsIn = (path: string): string => readFile('sslrootcert', path);
 
-function rootsHere(): string {
+function requireSystemRoots(): string {
   const roots = systemRoots();
   if (roots !== undefined) return roots;
   throw invalid(

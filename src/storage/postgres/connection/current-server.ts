@@ -10,29 +10,30 @@
  */
 import { StoreError } from '../../store-error.js';
 
-/** One start of one server. */
+/** Identifies one run of a server, from its start to its stop. */
 export interface ServerRun {
-  /** The same for all copies that replication makes; 0 where the server does not tell. */
+  /**
+   * The system identifier, which all replication copies share; 0 if the server does not expose it.
+   */
   readonly system: bigint;
-  /** The timeline, and the time of the start in ms below it. */
+  /** The timeline in the high bits, and the start time in milliseconds in the low bits. */
   readonly age: bigint;
 }
 
-/** Enough for the ms until the year 2109; two million timelines are above them. */
+/** Enough for milliseconds until the year 2109, leaving room for two million timelines. */
 const START_BITS = 42n;
 const [SYSTEM, AGE] = [0, 1];
 
-/** With it a later timeline is always the greater age. */
+/** A later timeline always has a greater `age`. */
 export function serverRun(system: bigint, timeline: number, startMs: number): ServerRun {
   return { system, age: (BigInt(timeline) << START_BITS) | BigInt(startMs) };
 }
 
-/** When it was started, on its own clock. */
+/** The server's start time, on its own clock. */
 export function startMsOf({ age }: ServerRun): number {
   return Number(BigInt.asUintN(Number(START_BITS), age));
 }
 
-/** A thread's view of it. */
 export class CurrentServer {
   private readonly words: BigInt64Array;
 
@@ -40,52 +41,56 @@ export class CurrentServer {
     this.words = new BigInt64Array(memory);
   }
 
-  /** The one that is current now; of age 0 while none is known. */
+  /** `age` is 0 until a server is known. */
   get run(): ServerRun {
     return { system: Atomics.load(this.words, SYSTEM), age: Atomics.load(this.words, AGE) };
   }
 
-  /** Whether what was asked of that run still counts; true while none was known. */
+  /** Whether results from that run are still valid. True for the unknown run, with `age` 0. */
   is(run: ServerRun): boolean {
     return run.age === 0n || isSame(run, this.run);
   }
 
-  /** For a new connection: it may lead to a newer server, and all others are then obsolete. */
+  /**
+   * Checks a new connection. Throws for an older or unrelated server; a newer one becomes current.
+   */
   accept(run: ServerRun): void {
     Atomics.compareExchange(this.words, SYSTEM, 0n, run.system);
     for (;;) {
       const { system, age } = this.run;
-      if (system !== run.system || age > run.age) throw refused(isNewer(this.run, run));
+      if (system !== run.system || age > run.age) throw wrongServerError(isNewer(this.run, run));
       if (Atomics.compareExchange(this.words, AGE, age, run.age) === age) return;
     }
   }
 
-  /** For the probe: the name leads there now. */
+  /**
+   * For the probe: makes the server that the host name now points to current, unless it is older.
+   */
   follow(run: ServerRun): void {
-    if (isNewer(this.run, run)) throw refused(true);
-    // Meanwhile nothing is current, rather than a mixture of the two.
+    if (isNewer(this.run, run)) throw wrongServerError(true);
+    // Clear `age` first, so that no reader sees a mix of the two servers.
     if (this.run.system !== run.system) Atomics.store(this.words, AGE, 0n);
     Atomics.store(this.words, SYSTEM, run.system);
     Atomics.store(this.words, AGE, run.age);
   }
 }
 
-/** Two servers that start in the same ms are none that take each other's place. */
+/** Assumes that a server and its replacement do not start in the same millisecond. */
 export function isSame(one: ServerRun, other: ServerRun): boolean {
   return one.system === other.system && one.age === other.age;
 }
 
-/** Whether one was promoted after the other, of two copies. */
+/** Whether both are copies of one database, and `one` has the later timeline. */
 export function isNewer(one: ServerRun, other: ServerRun): boolean {
   return one.system === other.system && one.age >> START_BITS > other.age >> START_BITS;
 }
 
-/** For whoever asked something on a connection to a server that is not current any more. */
+/** The error for a query on a connection whose server is no longer current. */
 export function serverMovedError(): StoreError {
   return new StoreError('store_unavailable', 'The database has moved to another server.');
 }
 
-function refused(isOld: boolean): StoreError {
+function wrongServerError(isOld: boolean): StoreError {
   const message = isOld
     ? 'The database URL points to an old primary: a newer one was seen earlier.'
     : 'The database URL now points to a different server.';

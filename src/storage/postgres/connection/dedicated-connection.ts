@@ -11,23 +11,22 @@ import { GuardedClient } from './guarded-client.js';
 import { handshake, rowQueryOf } from './handshake.js';
 import { beginPooled, settleAll } from './transaction.js';
 
-/** Where it leads, and what it is held to. */
 export interface DedicatedConnectionOptions {
   readonly config: pg.ClientConfig;
-  /** Whether a pooler stands between: then each statement has a transaction, for its settings. */
+  /** Behind a pooler, each statement runs in a transaction that applies its settings. */
   readonly pooled: boolean;
   readonly current: CurrentServer;
-  /** Beside those of all connections, or in their place. */
+  /** Settings that extend or override those of all connections. */
   readonly settings?: readonly string[];
-  /** Told where it leads, and throws when it may not; admits it to `current` unless given. */
+  /** Receives the server's identity, and throws to reject it. Default: `current.accept`. */
   readonly onServer?: (run: ServerRun) => void;
 }
 
-/** Everything rejects with what pg rejects with, or with a `StoreError`. */
+/** Methods reject with pg's errors or a `StoreError`. */
 export class DedicatedConnection {
   readonly client: pg.Client;
   private opening: Promise<pg.Client> | undefined;
-  /** Behind a pooler it may be another one for each transaction. */
+  /** Undefined behind a pooler, where each transaction may reach a different server. */
   private server: ServerRun | undefined;
   private isBroken = false;
 
@@ -42,7 +41,7 @@ export class DedicatedConnection {
     this.client.on('end', broken);
   }
 
-  /** Whether it may be asked, and whether what it has answered counts. */
+  /** Whether the connection is usable, and its results are still valid. */
   get isGood(): boolean {
     const { server } = this;
     return !this.isBroken && (server === undefined || this.options.current.is(server));
@@ -58,7 +57,7 @@ export class DedicatedConnection {
   }
 
   /** With a `name`, the statement is prepared once, except behind a pooler. */
-  async ask(text: string, values: readonly unknown[] = [], name?: string): Promise<Row[]> {
+  async query(text: string, values: readonly unknown[] = [], name?: string): Promise<Row[]> {
     await this.open();
     const { current, pooled } = this.options;
     const server = this.server ?? current.run;
@@ -69,24 +68,24 @@ export class DedicatedConnection {
     throw serverMovedError();
   }
 
-  /** Lets the process end, until it is asked again. */
+  /** Lets the process exit, until the next query. */
   unref(): void {
     this.socket.unref();
   }
 
-  /** Ends it at once. Idempotent. */
+  /** Closes the socket immediately. Idempotent. */
   destroy(): void {
     this.isBroken = true;
     this.socket.destroy();
   }
 
-  /** Lets the server know; resolves when it is closed. */
+  /** Closes the connection gracefully. */
   async end(): Promise<void> {
     this.isBroken = true;
     await this.client.end().catch(() => undefined);
   }
 
-  /** In a transaction, so that a pooler closes its session at the server, too. */
+  /** Disconnects inside a transaction, so that a pooler also closes its server session. */
   async endSession(): Promise<void> {
     await this.client.query('BEGIN').catch(() => undefined);
     this.destroy();

@@ -5,20 +5,20 @@ import type { Socket } from 'node:net';
 import pg from 'pg';
 import type { RenewableConfig } from './renewed-config.js';
 
-/** After its goodbye pg waits for the server to close; one that stands still never does. */
+/** After Terminate, pg waits for the server to close the socket, which a stalled one never does. */
 const CLOSE_MAX_MS = 1_000;
 
-/** What pg's types leave out. */
+/** Internals that pg's types omit. */
 interface Parsing {
-  /** Puts the parser on the socket, or on the TLS above it, as a listener for its data. */
+  /** Adds the parser as a `data` listener of the socket, or of its TLS wrapper. */
   attachListeners(stream: Socket): void;
 }
 
-/** Every connection of the product is one. */
+/** Used for every database connection. */
 export class GuardedClient extends pg.Client {
   constructor(config?: RenewableConfig) {
     super(config?.currentCredentials ? { ...config, ...config.currentCredentials() } : config);
-    // Nobody listens while a pool hands a client out; its statements are told of the error anyway.
+    // A checked-out pool client has no error listener. Its queries still receive the error.
     this.on('error', () => undefined);
     const connection = this.connection as pg.Connection & Parsing;
     const attach = connection.attachListeners.bind(connection);
@@ -31,8 +31,8 @@ export class GuardedClient extends pg.Client {
 }
 
 /**
- * The parser throws on a malformed message, out of the socket's event. pgbouncer makes one when it
- * loses its server within a message: it writes its own error behind the part that it has passed on.
+ * pg's parser throws from the socket's event handler on a malformed message. PgBouncer produces one
+ * when it loses its server mid-message: it appends its own error to the part already sent.
  */
 function guardParser(stream: Socket): void {
   const parse = stream.listeners('data').at(-1) as (chunk: Buffer) => void;

@@ -6,29 +6,29 @@ import { flag, integer, type Row, rawText, text } from '../row.js';
 import { CONNECT_MAX_MS } from './client-config.js';
 import { type ServerRun, serverRun } from './current-server.js';
 
-/** Asks one statement without parameters, and resolves with its row. */
+/** Runs a statement without parameters, and resolves with its first row. */
 export type QueryRow = (text: string) => Promise<Row>;
 
-/** In ms, on the server's clock: it tells two starts apart, on whatever machines they were. */
+/** The server's start time in milliseconds, which distinguishes its runs. */
 export const SERVER_START = "(date_part('epoch', pg_postmaster_start_time()) * 1000)::int8";
 /**
- * The name of a WAL file begins with the timeline, and is right from the promotion on; what
- * `pg_control_checkpoint` says is from before it for minutes.
+ * A WAL file name starts with the timeline, and is correct immediately after a promotion.
+ * `pg_control_checkpoint` reports the old timeline for minutes.
  */
 const IDENTITY = `
   SELECT ${SERVER_START}, oid, pg_is_in_recovery(), system_identifier,
     CASE WHEN pg_is_in_recovery() THEN '' ELSE pg_walfile_name(pg_current_wal_lsn()) END
   FROM pg_database, pg_control_system() WHERE datname = current_database()`;
-/** Some services that are operated for others refuse the functions above. */
+/** For managed services that deny access to the functions above. */
 const PLAIN_IDENTITY = `
   SELECT ${SERVER_START}, oid, pg_is_in_recovery(), 0, ''
   FROM pg_database WHERE datname = current_database()`;
 const TIMELINE_DIGITS = 8;
 
 /**
- * What not every server has, so that it cannot be named when a connection is made: a look every
- * second whether the client of a running statement is still there, which only Linux has at every
- * version; and a bound for whole transactions (PostgreSQL 17), which may be set for other programs.
+ * Settings that not every server supports, so they cannot be startup options: a check every second
+ * that a running statement's client is still connected (Linux), and disabling a
+ * `transaction_timeout` meant for other programs (PostgreSQL 17).
  */
 const SETTINGS = `
   SELECT CASE WHEN version() LIKE '%linux%'
@@ -36,9 +36,8 @@ const SETTINGS = `
     CASE WHEN current_setting('transaction_timeout', true) <> '0'
       THEN set_config('transaction_timeout', '0', false) END`;
 
-/** Where a connection leads. */
 export interface ServerIdentity extends ServerRun {
-  /** Of the databases of that server. */
+  /** The database's OID. */
   readonly database: string;
 }
 
@@ -56,13 +55,13 @@ export async function identify(ask: QueryRow): Promise<ServerIdentity> {
   return { ...run, database: text(row, 1) };
 }
 
-/** For a new connection that is ours alone. */
+/** Identifies the server of a new direct connection, and applies `SETTINGS`. */
 export async function handshake(ask: QueryRow): Promise<ServerRun> {
   const [run] = await Promise.all([identify(ask), ask(SETTINGS)]);
   return run;
 }
 
-/** Asks on a client that is connected, within the time that connecting may take. */
+/** Each query times out after `CONNECT_MAX_MS`. */
 export function rowQueryOf(client: pg.ClientBase): QueryRow {
   return async (text) => {
     const query = { text, rowMode: 'array' as const, types: rawText };

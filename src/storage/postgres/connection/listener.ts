@@ -3,10 +3,9 @@
  * connection that bypasses any pooler, and `NOTIFY` in the change's transaction. A notification
  * only avoids waiting for the next poll; correctness does not depend on it.
  *
- *   connecting → (its own beat comes back) listening → (a beat does not) connecting …
- *
- * A connection that looks alive but delivers nothing (half-open, or an undeclared pooler) fails its
- * next heartbeat, and is replaced within ten seconds of the failure.
+ * The listener sends itself heartbeats, and counts as listening only while they arrive. A
+ * connection that looks alive but delivers nothing (half-open, or an undeclared pooler) is thus
+ * replaced within ten seconds.
  */
 import type pg from 'pg';
 import { describe } from '../../../runtime/failure.js';
@@ -20,40 +19,38 @@ import { CurrentServer, serverMovedError } from './current-server.js';
 import { DedicatedConnection } from './dedicated-connection.js';
 import type { Statement } from './pool.js';
 
-/** The channel of all hints of a database; the payload is the stream. */
+/** The channel for stream notifications. The payload is the stream's name. */
 export const NOTIFY_CHANNEL = 'halo_hint';
-/** Of electors: the main thread has nothing to do with the hints of streams. */
+/** A separate channel, so that the elector does not receive stream notifications. */
 export const LEASES_CHANNEL = 'halo_leases';
-/** Leases were given back, or somebody is asked to. */
+/** The payload for a released lease or a requested step-down. */
 export const LEASES_CHANGED = 'changed';
-/** A pause between two beats: with `ECHO_MAX_MS` and a connect it stays below ten seconds. */
+/** With `ECHO_MAX_MS` and a reconnect, this keeps recovery below ten seconds. */
 export const BEAT_PERIOD_MS = 3_000;
-/** A notification to oneself takes a millisecond; four seconds say that it will not come. */
+/** A heartbeat normally returns in a millisecond. After this, it is considered lost. */
 const ECHO_MAX_MS = 4_000;
-/** Between two attempts while the database cannot be reached: the poll delivers meanwhile. */
+/** The delay between connection attempts. Polling continues meanwhile. */
 const RETRY_MS = 1_000;
 
-/** Sent with the writes of a unit of work, so that it is delivered when they are committed. */
+/** Sent with the writes of a unit of work, so that it is delivered when they commit. */
 export const NOTIFY: Statement = { name: 'halo_hint', text: 'SELECT pg_notify($1, $2)' };
 
-/** The parameters of `NOTIFY` for one stream. */
 export function notifyValues(stream: string): unknown[] {
   return stream === LEASES_HINT ? [LEASES_CHANNEL, LEASES_CHANGED] : [NOTIFY_CHANNEL, stream];
 }
 
-/** What a listener needs of its thread. */
 export interface NotificationListenerOptions {
-  /** Leads directly to the database: no pooler in between. */
+  /** Must bypass any pooler. */
   readonly config: pg.ClientConfig;
   readonly currentServer?: SharedArrayBuffer | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** A stream has changed; undefined: any may have, since hints may have been missed. */
+  /** Receives the changed stream, or undefined if notifications may have been missed. */
   readonly onHint: (stream: string | undefined) => void;
 }
 
-/** One for each process. It takes one connection. */
+/** One per process, with one connection. */
 export class NotificationListener {
   private readonly beat: string;
   private readonly current: CurrentServer;
@@ -70,22 +67,22 @@ export class NotificationListener {
     this.beat = `beat ${Buffer.from(options.random.bytes(8)).toString('hex')}`;
   }
 
-  /** Whether hints arrive, as far as the last beat tells. */
+  /** Whether the last heartbeat arrived. */
   get isListening(): boolean {
     return this.listening;
   }
 
-  /** Connections that it holds now. */
+  /** The number of open connections. */
   get open(): number {
     return this.connection === undefined ? 0 : 1;
   }
 
-  /** Listens from now on, through failures, until it is closed. Idempotent. */
+  /** Listens, reconnecting after failures, until `close`. Idempotent. */
   start(): void {
     this.running ??= this.run();
   }
 
-  /** Resolves when the connection is gone. Idempotent, and safe before `start`. */
+  /** Idempotent, and safe before `start`. */
   async close(): Promise<void> {
     this.closed = true;
     this.lifetime.end(undefined);
@@ -113,7 +110,7 @@ export class NotificationListener {
     }
   }
 
-  /** Ends by throwing, when the connection does not deliver any more, or when it is closed. */
+  /** Throws when the connection stops delivering, or the listener is closed. */
   private async listen(): Promise<void> {
     const { config, clock, log, onHint } = this.options;
     const connection = new DedicatedConnection({ config, pooled: false, current: this.current });
@@ -148,7 +145,7 @@ export class NotificationListener {
     else if (!payload.startsWith('beat ')) this.options.onHint(payload);
   }
 
-  /** Without a goodbye: whoever does not deliver does not answer one either. */
+  /** Not a graceful close, which a dead connection would never complete. */
   private drop(): void {
     this.connection?.destroy();
     this.connection = undefined;

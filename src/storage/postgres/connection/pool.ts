@@ -24,17 +24,17 @@ import { runStandalone, type Statement, type Transactor } from './transaction.js
 
 export type { Statement, Write } from './transaction.js';
 
-/** Within this time a single statement answers; no transaction holds a lock for longer. */
+/** The client's timeout for a single statement: a second more than the server's. */
 export const STATEMENT_MAX_MS = 6_000;
-/** More than there are replicas that write one row at once, each with a batch at a time. */
+/** More than the number of replicas that can contend for one row. */
 const STATEMENT_ATTEMPTS_MAX = 20;
-/** An idle connection is closed after this: reconnecting costs milliseconds, so peaks decide. */
+/** Idle connections are closed after this. Reconnecting takes only milliseconds. */
 const IDLE_MAX_MS = 60_000;
 
-/** What queries failed with, to be told apart from what the code around them throws. */
+/** Errors from queries, to distinguish them from errors of the surrounding code. */
 const queryErrors = new WeakSet<object>();
 
-/** What the pool shares with its store. `pooled` says that the URL leads to a pooler. */
+/** `pooled` is true if the URL points to a pooler. */
 export interface ConnectionsOptions {
   readonly config: pg.ClientConfig;
   readonly connectionsMax: number;
@@ -43,19 +43,19 @@ export interface ConnectionsOptions {
   readonly current: CurrentServer;
 }
 
-/** Connections for everything but catch-ups, and how often the database failed on them. */
+/** The pool for everything except catch-up reads. */
 export class Connections {
   private pool: pg.Pool;
-  /** That was current when the pool was made. */
+  /** The server that was current when the pool was created. */
   private server: ServerRun;
   private readonly options: ConnectionsOptions;
   private readonly waiting = new Set<(error: unknown) => void>();
-  /** Of those that are idle, when they were last heard of, and where they lead. */
-  private readonly heard = new WeakMap<pg.PoolClient, { atMs: number; server: ServerRun }>();
-  /** Reads that have no connection yet, by statement and values. */
+  /** When each idle connection was last used, and which server it reaches. */
+  private readonly lastUsed = new WeakMap<pg.PoolClient, { atMs: number; server: ServerRun }>();
+  /** Reads that are waiting for a connection, by statement and values. */
   private readonly queuedReads = new Map<string, Promise<Row[]>>();
   private closing: Promise<void> | undefined;
-  /** Failures of the database, whatever was asked; not what it refused. */
+  /** Counts outages and unknown outcomes, but not rejected statements. */
   errors = 0;
 
   constructor(options: ConnectionsOptions) {
@@ -68,10 +68,10 @@ export class Connections {
     return this.pool.totalCount;
   }
 
-  /** Hands a connection to `work`; one in an unknown state afterwards is destroyed. */
+  /** Runs `work` on a connection, and destroys the connection if its state is unknown afterward. */
   async use<T>(work: (session: Session) => Promise<T>): Promise<T> {
     const { current, watch } = this.options;
-    const session = await this.trusted();
+    const session = await this.checkOut();
     try {
       const result = await work(session);
       if (current.is(session.server)) return result;
@@ -83,7 +83,7 @@ export class Connections {
       throw this.failed(error);
     } finally {
       session.release();
-      this.heard.set(session.client, { atMs: watch.nowMs(), server: session.server });
+      this.lastUsed.set(session.client, { atMs: watch.nowMs(), server: session.server });
     }
   }
 
@@ -110,7 +110,7 @@ export class Connections {
     return rows.then((shared) => [...shared]);
   }
 
-  /** One statement that writes: when its answer is lost, its outcome is unknown. */
+  /** Runs one statement that writes. Rejects with `outcome_unknown` if its response is lost. */
   write(statement: Statement, values: readonly unknown[]): Promise<Row[]> {
     return this.use(async (session) => {
       const sent = !session.isBroken;
@@ -123,7 +123,7 @@ export class Connections {
     });
   }
 
-  /** Counts a failure and gives it a code of the seam. */
+  /** Converts a query's error to a `StoreError` and counts it. Other errors pass through. */
   failed(error: unknown): unknown {
     if (!(error instanceof StoreError) && !queryErrors.has(error as object)) return error;
     const failure = this.closing === undefined ? toStoreError(error) : closedBefore(error);
@@ -133,7 +133,7 @@ export class Connections {
     return failure;
   }
 
-  /** Idempotent; rejects whoever waits for a connection. */
+  /** Idempotent. Rejects callers that are waiting for a connection. */
   close(): Promise<void> {
     this.closing ??= this.pool.end();
     this.rejectWaiting(storeClosedError());
@@ -149,29 +149,29 @@ export class Connections {
       max: connectionsMax,
       idleTimeoutMillis: IDLE_MAX_MS,
     });
-    // An idle connection that breaks is gone from the pool by then; nobody waits for it.
+    // The pool has already removed the broken idle connection, and no query is affected.
     pool.on('error', () => {
       this.errors += 1;
     });
     return pool;
   }
 
-  /** Lets go of those that may be half-open, up to all: each would cost a deadline. */
-  private async trusted(): Promise<Session> {
+  /** Gets a connection, discarding any that may be half-open: each would cost a timeout. */
+  private async checkOut(): Promise<Session> {
     const { current, watch, connectionsMax } = this.options;
-    for (let gone = 0; ; gone += 1) {
+    for (let discarded = 0; ; discarded += 1) {
       const client = await this.acquire();
-      const heard = this.heard.get(client);
-      const session = new Session(client, heard?.server ?? current.run, this.options);
-      if (heard === undefined) return this.greeted(session);
-      const isSilent = gone < connectionsMax && watch.mayBeSilent(heard.atMs);
-      if (!isSilent && current.is(heard.server)) return session;
+      const lastUsed = this.lastUsed.get(client);
+      const session = new Session(client, lastUsed?.server ?? current.run, this.options);
+      if (lastUsed === undefined) return this.identified(session);
+      const isSilent = discarded < connectionsMax && watch.mayBeSilent(lastUsed.atMs);
+      if (!isSilent && current.is(lastUsed.server)) return session;
       session.abandon();
       session.release();
     }
   }
 
-  private async greeted(session: Session): Promise<Session> {
+  private async identified(session: Session): Promise<Session> {
     if (session.isPooled) return session;
     const ask: QueryRow = async (text) =>
       (await session.send({ name: '', text }, [], CONNECT_MAX_MS))[0] ?? [];
@@ -188,7 +188,7 @@ export class Connections {
 
   private acquire(): Promise<pg.PoolClient> {
     if (this.closing !== undefined) return Promise.reject(storeClosedError());
-    this.leaveObsolete();
+    this.replaceObsoletePool();
     return new Promise((resolve, reject) => {
       this.waiting.add(reject);
       this.pool.connect((error, client) => {
@@ -200,8 +200,8 @@ export class Connections {
     });
   }
 
-  /** After a failover nothing is asked on connections from before, and none stays open. */
-  private leaveObsolete(): void {
+  /** Replaces the pool after a failover, so that no connection to the old server is used. */
+  private replaceObsoletePool(): void {
     const { current } = this.options;
     if (!current.is(this.server)) {
       this.rejectWaiting(serverMovedError());
@@ -211,7 +211,7 @@ export class Connections {
     this.server = current.run;
   }
 
-  /** The pool itself would leave those who wait for a connection waiting. */
+  /** pg's pool would leave them waiting after it ends. */
   private rejectWaiting(error: StoreError): void {
     for (const reject of this.waiting) reject(error);
     this.waiting.clear();
@@ -219,8 +219,8 @@ export class Connections {
 }
 
 /**
- * A statement that met another on a row and was refused for it has done nothing, and starts over:
- * one of those that meet always gets through.
+ * Retries after a serialization failure or deadlock. The statement had no effect, and one of the
+ * contenders always succeeds.
  */
 async function single(
   session: Session,
@@ -236,7 +236,7 @@ async function single(
   }
 }
 
-/** One connection while somebody uses it. */
+/** A checked-out connection. */
 export class Session implements Transactor {
   private failure: unknown;
   private unfinished = 0;
@@ -250,7 +250,7 @@ export class Session implements Transactor {
 
   constructor(
     readonly client: pg.PoolClient,
-    /** Where it leads; behind a pooler, where each transaction has to lead. */
+    /** The server that it reaches. Behind a pooler, the one that each transaction must reach. */
     public server: ServerRun,
     { pooled, current, watch }: ConnectionsOptions,
   ) {
@@ -260,12 +260,12 @@ export class Session implements Transactor {
     client.on('error', this.onError);
   }
 
-  /** What is sent on a broken connection never reaches the server. */
+  /** Nothing sent on a broken connection reaches the server. */
   get isBroken(): boolean {
     return this.failure !== undefined || this.stream.destroyed;
   }
 
-  /** Rows in text form. Rejects with what pg rejects with. */
+  /** Returns rows as text. Rejects with pg's errors. */
   async send(statement: Statement, values: readonly unknown[], boundMs: number): Promise<Row[]> {
     const query = {
       ...(this.isPooled ? {} : { name: statement.name }),
@@ -278,7 +278,7 @@ export class Session implements Transactor {
     return result.rows;
   }
 
-  /** Several statements without parameters in one message; the tag of the last is returned. */
+  /** Sends several statements without parameters in one message. Returns the last command tag. */
   async script(text: string, boundMs: number): Promise<string> {
     const result = (await this.bounded(boundMs, () => this.client.query(text))) as
       | pg.QueryResult
@@ -286,7 +286,7 @@ export class Session implements Transactor {
     return (Array.isArray(result) ? result.at(-1) : result)?.command ?? '';
   }
 
-  /** What `ask` sends leaves in one piece: one system call, and one packet where it fits. */
+  /** Corks the socket during `ask`, so that its statements go out in one system call. */
   inOnePiece<T>(ask: () => T): T {
     this.stream.cork();
     try {
@@ -296,13 +296,15 @@ export class Session implements Transactor {
     }
   }
 
-  /** Ends the connection at once: the server rolls back what is open on it. */
+  /** Closes the socket immediately. The server rolls back any open transaction. */
   abandon(): void {
     this.failure ??= new Error('The connection was abandoned.');
     this.stream.destroy();
   }
 
-  /** Gives the connection back, unless it is broken, busy or in a transaction. */
+  /**
+   * Returns the connection to the pool, or destroys it if it is broken, busy or in a transaction.
+   */
   release(): void {
     const isIdle = this.unfinished === 0 && this.client.getTransactionStatus() === 'I';
     const unfit = this.isBroken || !isIdle;
@@ -331,7 +333,6 @@ export class Session implements Transactor {
   }
 }
 
-/** What every call on a store that was closed rejects with. */
 export function storeClosedError(): StoreError {
   return new StoreError('store_unavailable', 'Storage is closed.');
 }

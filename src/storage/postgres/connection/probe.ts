@@ -16,13 +16,13 @@ import { CurrentServer, isNewer, isSame } from './current-server.js';
 import { DedicatedConnection, type DedicatedConnectionOptions } from './dedicated-connection.js';
 import { identify, rowQueryOf, type ServerIdentity } from './handshake.js';
 
-/** Readiness says so within three seconds of a fault: one of these after one a second. */
+/** With at most a second between pings, readiness reports a fault within three seconds. */
 export const PING_MAX_MS = 2_000;
-/** With a look twice a second, a server that takes no new connection is known within 2.5 s. */
+/** With two pings a second, a server that rejects new connections is detected within 2.5 s. */
 const KEPT_FOR_MS = 1_500;
-/** Half of a ping's time; the rest is for a new connection. */
+/** Half of the ping timeout. The rest is for retrying on a new connection. */
 const KEPT_ANSWER_MAX_MS = 1_000;
-/** A replica that was not heard of for fifteen pings does not run any more. */
+/** A replica that has not pinged for this long is considered stopped. */
 const REPLICA_TTL_SECONDS = 15;
 
 const RENEW = `
@@ -32,29 +32,29 @@ const RENEW = `
   SET reads_format = excluded.reads_format, expires_at = excluded.expires_at
   RETURNING current_setting('synchronous_commit'),
     (extract(epoch FROM clock_timestamp()) * 1000)::bigint`;
-/** Those that died long ago; skipped where another replica does the same. */
+/** Also deletes long-dead replicas, skipping rows that another replica is deleting. */
 const FORGET = `
   DELETE FROM halo_replicas WHERE replica = $1
   OR replica IN (SELECT replica FROM halo_replicas
     WHERE expires_at < clock_timestamp() - interval '1 hour' FOR UPDATE SKIP LOCKED)`;
 
 /**
- * A file beside the tables that is gone with the statement: the replica's row finds room in its own
- * page for long after a disk is full. The sort of file is the one that a result too large for
- * `work_mem` is kept in; the settings are made before there is any.
+ * Detects a full disk by writing a temporary file, since updates of the replica's row fit in its
+ * page long after that. The result spills because it exceeds `work_mem`, and the subquery applies
+ * the settings first.
  */
-const TAKE_ROOM = `
+const CHECK_DISK = `
   SELECT count(*) FROM (
     SELECT set_config('work_mem', '64kB', true), set_config('temp_tablespaces', '', true) AS spaces
     OFFSET 0
   ) s, generate_series(1, 8000 + length(s.spaces))`;
-/** The server is told to write no such files: `configuration_limit_exceeded`. */
-const NO_ROOM_ALLOWED = '53400';
+/** `configuration_limit_exceeded`: the server is configured not to write such files. */
+const TEMP_FILE_LIMIT = '53400';
 
 /**
- * Sessions of this role that hold a lock, and wait for a client that has been silent for longer
- * than we ever are: it was stopped, or lost in the middle of a message, where no bound of the
- * server's ends them. Who waits for a synchronous standby is waiting for no client.
+ * Terminates this role's sessions that hold a lock while waiting on a client that has been silent
+ * for longer than Halos ever is. No server timeout covers a client that stalled in the middle of a
+ * message. A session that waits for a synchronous standby is not affected.
  */
 const END_SILENT = `
   SELECT pg_terminate_backend(pid) FROM pg_stat_activity a
@@ -63,37 +63,36 @@ const END_SILENT = `
     AND EXISTS (SELECT 1 FROM pg_locks l
       WHERE l.pid = a.pid AND granted AND locktype IN ('advisory', 'transactionid'))`;
 
-/** Of one role and database: what pgbouncer has by default (`default_pool_size`). */
+/** PgBouncer's default number of sessions per role and database (`default_pool_size`). */
 const SESSIONS_KEPT_MAX = 20;
 
-/** Ends before the probe does. */
+/** The server times out before the probe does. */
 const SETTINGS = ['lock_timeout=1500', 'statement_timeout=1800'];
 
-/** Whom the probe speaks for. */
 export interface ProbeOptions extends DatabaseAccess {
-  /** Names this process among the replicas, the same for its whole life. */
+  /** Identifies this process among the replicas, for its whole lifetime. */
   readonly replica: string;
   readonly clock: Clock;
-  /** The URL leads to a transaction pooler. */
+  /** The URL points to a transaction pooler. */
   readonly pooled?: boolean;
-  /** A way past the pooler, which must lead to the same server. */
+  /** Bypasses the pooler, and must reach the same server. */
   readonly directUrl?: string | undefined;
   readonly currentServer?: SharedArrayBuffer;
-  /** How long a connection is used; 0: for one ping. */
+  /** How long a connection is reused; 0 for a new one per ping. */
   readonly keptForMs?: number;
 }
 
-/** Connections that it has at the most: the next is made before the last is closed. */
+/** The next connection opens before the previous one closes. */
 export const PROBE_CONNECTIONS_MAX = 2;
 
-/** Made to be called twice a second, by the thread that answers for readiness; one at a time. */
+/** The readiness thread pings twice a second, one ping at a time. */
 export class PostgresProbe {
-  private readonly way: DedicatedConnectionOptions;
-  private readonly directWay: DedicatedConnectionOptions | undefined;
+  private readonly viaUrl: DedicatedConnectionOptions;
+  private readonly viaDirectUrl: DedicatedConnectionOptions | undefined;
   private readonly current: CurrentServer;
   private kept: { readonly connection: DedicatedConnection; readonly sinceMs: number } | undefined;
-  /** What is waited for now. */
-  private asked: DedicatedConnection | undefined;
+  /** The connection being waited on, which a timeout destroys. */
+  private active: DedicatedConnection | undefined;
   private pinging: Promise<unknown> = Promise.resolve();
   private isRemoved = false;
   private isLate = false;
@@ -102,18 +101,18 @@ export class PostgresProbe {
     const { pooled = false, directUrl } = options;
     const current = new CurrentServer(options.currentServer);
     this.current = current;
-    // It is for the probe to say where they may lead.
+    // The probe itself decides which server is current.
     const common = { current, settings: SETTINGS, onServer: () => undefined };
-    this.way = { ...common, config: clientConfig(options), pooled };
+    this.viaUrl = { ...common, config: clientConfig(options), pooled };
     if (directUrl === undefined) return;
     const config = clientConfig({ ...options, url: directUrl });
-    this.directWay = { ...common, config, pooled: false };
+    this.viaDirectUrl = { ...common, config, pooled: false };
   }
 
   /**
-   * Rejects with `store_unavailable` within `PING_MAX_MS` when the store cannot be written, or when
-   * it says that something is written before it is: what the start refuses may come later. Resolves
-   * with the server's clock, in ms since the Unix epoch.
+   * Resolves with the server's clock, in milliseconds since the Unix epoch. Rejects with
+   * `store_unavailable` within `PING_MAX_MS` if storage is not writable, or if `synchronous_commit`
+   * was turned off after the startup check.
    */
   async ping(): Promise<number> {
     if (this.isRemoved) throw new StoreError('store_unavailable', 'This replica has deregistered.');
@@ -124,7 +123,9 @@ export class PostgresProbe {
     throw new StoreError('store_unavailable', 'synchronous_commit is off for this role.');
   }
 
-  /** At shutdown: this replica no longer holds up an upgrade, nor does a ping still under way. */
+  /**
+   * Deregisters the replica at shutdown, after any ping in flight, so that it blocks no upgrade.
+   */
   async remove(): Promise<void> {
     this.isRemoved = true;
     await this.pinging;
@@ -137,19 +138,19 @@ export class PostgresProbe {
   }
 
   /**
-   * Rejects with `database_unsuitable` when the URL of a pooler and the direct one differ, also
-   * after the pooler has replaced all sessions that it may have kept from when it led elsewhere.
+   * Rejects with `database_unsuitable` if the pooled and direct URLs reach different databases,
+   * even after the pooler has replaced every session that it may have kept from an earlier target.
    */
   async compare(): Promise<void> {
-    if (this.directWay === undefined) return;
-    for (let looks = 1; ; looks += 1) {
+    if (this.viaDirectUrl === undefined) return;
+    for (let attempts = 1; ; attempts += 1) {
       try {
-        await this.bounded(async () => (await this.look()).end());
+        await this.bounded(async () => (await this.connectToCurrent()).end());
         return;
       } catch (error) {
-        // A pooler that lags behind a failover follows: readiness waits for it.
+        // A pooler that lags behind a failover will catch up, and readiness waits for it.
         if (!(error instanceof DatabaseError)) return;
-        if (!this.way.pooled || looks > SESSIONS_KEPT_MAX) throw error;
+        if (!this.viaUrl.pooled || attempts > SESSIONS_KEPT_MAX) throw error;
       }
     }
   }
@@ -157,20 +158,23 @@ export class PostgresProbe {
   private run(text: string, values: readonly unknown[]): Promise<Row[]> {
     return this.bounded(async () => {
       const kept = this.usable();
-      const rows = kept && (await this.soon(kept, text, values));
-      return rows ?? (await this.renewed()).ask(text, values);
+      const rows = kept && (await this.tryKept(kept, text, values));
+      return rows ?? (await this.renewed()).query(text, values);
     });
   }
 
-  /** An old primary without its standby answers no write: a new connection then tells the way. */
-  private async soon(
+  /**
+   * Gives up early: an old primary without its standby hangs on writes, and a new connection finds
+   * the new primary.
+   */
+  private async tryKept(
     kept: DedicatedConnection,
     text: string,
     values: readonly unknown[],
   ): Promise<Row[] | undefined> {
-    this.asked = kept;
+    this.active = kept;
     const timer = this.options.clock.schedule(() => kept.destroy(), KEPT_ANSWER_MAX_MS);
-    const rows = await kept.ask(text, values).catch(() => undefined);
+    const rows = await kept.query(text, values).catch(() => undefined);
     timer.cancel();
     if (rows === undefined) kept.destroy();
     return rows;
@@ -180,23 +184,23 @@ export class PostgresProbe {
     this.isLate = false;
     const timer = this.options.clock.schedule(() => {
       this.isLate = true;
-      this.asked?.destroy();
+      this.active?.destroy();
     }, PING_MAX_MS);
     try {
       return await work();
     } catch (error) {
-      // While no new one can be had the old one is held: on a full server its place would be free,
-      // and this replica ready again for as long as it lasts.
-      this.asked?.destroy();
+      // Keep the old connection while no new one opens. On a full server, closing it would free a
+      // slot and make this replica briefly ready again.
+      this.active?.destroy();
       this.requireTime();
       throw error instanceof DatabaseError ? error : toStoreError(error);
     } finally {
       timer.cancel();
-      this.asked?.unref();
+      this.active?.unref();
     }
   }
 
-  /** The one from the last ping, for as long as it is young and leads to the current server. */
+  /** The previous ping's connection, if it is recent and reaches the current server. */
   private usable(): DedicatedConnection | undefined {
     const { clock, keptForMs = KEPT_FOR_MS } = this.options;
     const { kept } = this;
@@ -204,57 +208,57 @@ export class PostgresProbe {
     return clock.monotonicMs() - kept.sinceMs < keptForMs ? kept.connection : undefined;
   }
 
-  /** A new one, with what need not be looked at each time. */
+  /** Opens a new connection, and runs the checks that are not needed on every ping. */
   private async renewed(): Promise<DedicatedConnection> {
     const sinceMs = this.options.clock.monotonicMs();
-    const connection = await this.look();
-    await connection.ask(END_SILENT);
-    await connection.ask(TAKE_ROOM).catch((error: unknown) => {
-      if (serverError(error)?.code !== NO_ROOM_ALLOWED) throw error;
+    const connection = await this.connectToCurrent();
+    await connection.query(END_SILENT);
+    await connection.query(CHECK_DISK).catch((error: unknown) => {
+      if (serverError(error)?.code !== TEMP_FILE_LIMIT) throw error;
     });
-    // Through a pooler alone no connection is new, unless one is closed now and then.
-    const isPoolerAlone = this.way.pooled && this.directWay === undefined;
+    // With only a pooler, a new server session opens only if an old one is closed.
+    const isPoolerAlone = this.viaUrl.pooled && this.viaDirectUrl === undefined;
     void (isPoolerAlone ? this.kept?.connection.endSession() : this.kept?.connection.end());
     this.kept = { connection, sinceMs };
     return connection;
   }
 
-  /** Where the URLs lead now, which the others may not know yet: see `CurrentServer`. */
-  private async look(): Promise<DedicatedConnection> {
-    const { current, way, directWay } = this;
-    const direct = directWay === undefined ? undefined : await this.whereTo(directWay);
-    const connection = this.begin(way);
-    const place = await identify(rowQueryOf(await connection.open()));
-    const seen = direct === undefined ? [place] : [place, direct];
+  /** Connects, and updates `CurrentServer` with the server that the URLs now reach. */
+  private async connectToCurrent(): Promise<DedicatedConnection> {
+    const { current, viaUrl, viaDirectUrl } = this;
+    const direct = viaDirectUrl === undefined ? undefined : await this.identifyServer(viaDirectUrl);
+    const connection = this.begin(viaUrl);
+    const identity = await identify(rowQueryOf(await connection.open()));
+    const seen = direct === undefined ? [identity] : [identity, direct];
     for (const one of seen) if (isNewer(one, current.run)) current.follow(one);
     const old = seen.find((one) => isNewer(current.run, one));
-    // A pooler's session there ends itself with the next statement, so that another is made.
-    if (old === place && way.pooled) await connection.ask('SELECT 1').catch(() => undefined);
-    const isOne =
-      direct === undefined || (isSame(direct, place) && direct.database === place.database);
-    if (old === undefined && !isOne) {
-      if (way.pooled) await connection.endSession();
+    // The next statement terminates a pooler's session on the old server, forcing a new one.
+    if (old === identity && viaUrl.pooled) await connection.query('SELECT 1').catch(() => undefined);
+    const isSameDatabase =
+      direct === undefined || (isSame(direct, identity) && direct.database === identity.database);
+    if (old === undefined && !isSameDatabase) {
+      if (viaUrl.pooled) await connection.endSession();
       throw new DatabaseError(
         'database_unsuitable',
         'The pooled URL and the direct URL point to different databases.',
       );
     }
-    current.follow(old ?? place);
+    current.follow(old ?? identity);
     return connection;
   }
 
-  private async whereTo(way: DedicatedConnectionOptions): Promise<ServerIdentity> {
-    const connection = this.begin(way);
-    const place = await identify(rowQueryOf(await connection.open()));
+  private async identifyServer(via: DedicatedConnectionOptions): Promise<ServerIdentity> {
+    const connection = this.begin(via);
+    const identity = await identify(rowQueryOf(await connection.open()));
     await connection.end();
-    return place;
+    return identity;
   }
 
-  private begin(way: DedicatedConnectionOptions): DedicatedConnection {
-    // Once the time is up, nothing would end a wait on this one.
+  private begin(via: DedicatedConnectionOptions): DedicatedConnection {
+    // After the timeout has fired, nothing would end a wait on a new connection.
     this.requireTime();
-    this.asked = new DedicatedConnection(way);
-    return this.asked;
+    this.active = new DedicatedConnection(via);
+    return this.active;
   }
 
   private requireTime(): void {

@@ -5,21 +5,21 @@
  */
 import type { Clock, Timer } from '../../../runtime/time/clock.js';
 
-/** One question to the database that has not been answered yet; a token for `end`. */
+/** A query in flight. Pass it to `end`. */
 export interface InFlight {
-  /** Both on the monotonic clock. */
-  readonly askedMs: number;
+  /** Both times are monotonic. */
+  readonly sentMs: number;
   readonly deadlineMs: number;
-  /** Found late once. After a pause of this process the answer may lie unread in the socket. */
+  /** Overdue at one check. It gets another, since after a pause the response may be unread. */
   late: boolean;
-  /** Ends the connection; its queries then fail by themselves. */
+  /** Destroys the connection, which fails its queries. */
   readonly abandon: () => void;
 }
 
-/** A bound of two seconds is kept to within an eighth, at eight wake-ups a second under load. */
-const LOOK_EVERY_MS = 125;
+/** Timeouts fire up to two periods late, for eight wake-ups a second under load. */
+const CHECK_PERIOD_MS = 125;
 
-/** The questions of one store. It keeps no timer while nothing is in flight. */
+/** One per store. It keeps no timer while nothing is in flight. */
 export class QueryTimeout {
   private readonly inFlight = new Set<InFlight>();
   private timer: Timer | undefined;
@@ -28,8 +28,8 @@ export class QueryTimeout {
   constructor(private readonly clock: Clock) {}
 
   /**
-   * Whether a connection that was last heard of at that time may be half-open: another one was
-   * asked something later, and never answered. What one of them lost all may have lost.
+   * Whether a connection last used at that time may be half-open, because a later query on another
+   * connection timed out. The fault that broke one may have broken all.
    */
   mayBeSilent(heardMs: number): boolean {
     return heardMs <= this.silentSinceMs;
@@ -42,10 +42,10 @@ export class QueryTimeout {
 
   /** Calls `abandon` once unless `end` is called within `boundMs`. */
   begin(boundMs: number, abandon: () => void): InFlight {
-    const askedMs = this.clock.monotonicMs();
-    const entry = { askedMs, deadlineMs: askedMs + boundMs, late: false, abandon };
+    const sentMs = this.clock.monotonicMs();
+    const entry = { sentMs, deadlineMs: sentMs + boundMs, late: false, abandon };
     this.inFlight.add(entry);
-    this.timer ??= this.clock.schedule(() => this.look(), LOOK_EVERY_MS);
+    this.timer ??= this.clock.schedule(() => this.check(), CHECK_PERIOD_MS);
     return entry;
   }
 
@@ -53,7 +53,6 @@ export class QueryTimeout {
     this.inFlight.delete(entry);
   }
 
-  /** Abandons everything, as when the store closes. */
   abandonAll(): void {
     for (const entry of this.inFlight) entry.abandon();
     this.inFlight.clear();
@@ -61,7 +60,7 @@ export class QueryTimeout {
     this.timer = undefined;
   }
 
-  private look(): void {
+  private check(): void {
     this.timer = undefined;
     const nowMs = this.clock.monotonicMs();
     for (const entry of this.inFlight) {
@@ -71,9 +70,9 @@ export class QueryTimeout {
         continue;
       }
       this.inFlight.delete(entry);
-      this.silentSinceMs = Math.max(this.silentSinceMs, entry.askedMs);
+      this.silentSinceMs = Math.max(this.silentSinceMs, entry.sentMs);
       entry.abandon();
     }
-    if (this.inFlight.size > 0) this.timer = this.clock.schedule(() => this.look(), LOOK_EVERY_MS);
+    if (this.inFlight.size > 0) this.timer = this.clock.schedule(() => this.check(), CHECK_PERIOD_MS);
   }
 }

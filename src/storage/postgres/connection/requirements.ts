@@ -13,7 +13,7 @@ const SUITABILITY = `
       WHERE relname LIKE 'halo\\_%' AND relkind IN ('r', 'p') AND pg_table_is_visible(oid)
         AND row_security_active(oid)
       ORDER BY relname) AS hidden`;
-/** Made for throw-away databases, so no reason to refuse; each is lost data on a bad day. */
+/** Unsafe settings that are common on disposable databases, so they are reported but allowed. */
 const HAZARDS = `
   SELECT name FROM pg_settings WHERE name IN ('fsync', 'full_page_writes') AND setting = 'off'
   ORDER BY name`;
@@ -27,14 +27,13 @@ interface Suitability {
   readonly version: number;
   readonly encoding: string;
   readonly commits: string;
-  /** Tables of which this role may not see every row. */
+  /** Tables in which row-level security hides rows from this role. */
   readonly hidden: readonly string[];
 }
 
 /**
- * Throws `database_unsuitable`. A commit that is answered before it is durable can be lost by a
- * crash that the server survives without a restart, which nobody would notice; and a row that is
- * hidden would be taken for one that is not there.
+ * Throws `database_unsuitable`. With asynchronous commits, a crash that the server recovers from
+ * without restarting could lose acknowledged writes undetected. Hidden rows would look absent.
  */
 export async function requireSuitable(client: pg.Client): Promise<void> {
   const [found] = (await client.query<Suitability>(SUITABILITY)).rows;
@@ -60,8 +59,8 @@ export async function requireSuitable(client: pg.Client): Promise<void> {
 }
 
 /**
- * Throws `database_unsuitable` where a table was copied by hand without what numbers its rows: then
- * nothing could be recorded. `migrate` mends it.
+ * Throws `database_unsuitable` if the outbox was copied without its ID sequence, so that no event
+ * could be recorded. `migrate` repairs it.
  */
 export async function requireOutboxSequence(client: pg.Client): Promise<void> {
   if ((await client.query(NUMBERED)).rows.length > 0) return;
@@ -70,13 +69,13 @@ export async function requireOutboxSequence(client: pg.Client): Promise<void> {
   );
 }
 
-/** Settings that are off, so that a crash of the database's machine can lose what is written. */
+/** Settings that are off, so that a crash of the database host can lose data. */
 export async function readHazards(client: pg.Client): Promise<string[]> {
   const { rows } = await client.query<{ name: string }>(HAZARDS);
   return rows.map(({ name }) => name);
 }
 
-/** Why nothing can be written at the moment; undefined where it can. */
+/** Undefined if the database is writable. */
 export async function readOnlyReason(client: pg.Client): Promise<string | undefined> {
   const { rows } = await client.query<{ standby: boolean; read_only: string }>(WRITABLE);
   if (rows[0]?.standby === true) return 'it is a standby, or still in recovery';

@@ -1,7 +1,7 @@
 /** The certificate authorities that this machine trusts, for `sslrootcert=system`. */
 import { readFileSync } from 'node:fs';
 
-/** Node has a list of its own, which lacks what an administrator has added to these. */
+/** Node's built-in list lacks the CAs that an administrator has added to these bundles. */
 const BUNDLES = [
   // Debian, Ubuntu, Alpine, Arch.
   '/etc/ssl/certs/ca-certificates.crt',
@@ -13,13 +13,13 @@ const BUNDLES = [
   '/etc/ssl/cert.pem',
 ];
 
-/** As PEM; undefined where there is none, as in a container without the package. */
+/** PEM text; undefined if there is no bundle, as in a container without the package. */
 export function systemRoots(bundles: readonly string[] = BUNDLES): string | undefined {
   for (const path of bundles) {
     try {
       return readFileSync(path, 'utf8');
     } catch {
-      // The next system keeps it elsewhere.
+      // Try the next location.
     }
   }
   return undefined;

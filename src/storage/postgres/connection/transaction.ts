@@ -6,16 +6,15 @@ import { LOCK_MS, SET_FOR_STATEMENTS, STATEMENT_MS, setLocal } from './client-co
 import { type CurrentServer, startMsOf } from './current-server.js';
 import { SERVER_START } from './handshake.js';
 
-/** A query with the name that it is prepared under; a new text needs a new name. */
+/** A query and its prepared statement name. Changed text needs a new name. */
 export interface Statement {
   readonly name: string;
   readonly text: string;
 }
 
-/** A statement of a unit of work with its parameters. */
 export type Write = readonly [statement: Statement, values: readonly unknown[]];
 
-/** What is needed here of a `Session`. */
+/** The part of `Session` that this module uses. */
 export interface Transactor {
   readonly isPooled: boolean;
   readonly current: CurrentServer;
@@ -26,29 +25,29 @@ export interface Transactor {
   abandon(): void;
 }
 
-/** The wait for the locks and then one statement, each at its bound, and a second for the way. */
+/** The lock timeout, the statement timeout, and a second for the network. */
 export const ROUND_TRIP_MAX_MS = LOCK_MS + STATEMENT_MS + 1_000;
 
 /**
- * The start refuses a database that answers before a commit is durable, but somebody may say so
- * later, for the role or the whole server. Whatever else they choose is left as it is.
+ * Startup rejects `synchronous_commit=off`, but it may be turned off later. This turns it back on
+ * for the transaction, and leaves any other value unchanged.
  */
 export const DURABLE =
   "SELECT set_config('synchronous_commit', 'on', true) " +
   "WHERE current_setting('synchronous_commit') = 'off'";
 
-/** Not READ WRITE: a database that was set read-only, as when its disk is full, must refuse. */
+/** Not READ WRITE: a database that was set read-only, as on a full disk, must reject writes. */
 const BEGIN = `BEGIN ISOLATION LEVEL READ COMMITTED; ${DURABLE}`;
 
-/** PostgreSQL 17 has a bound for whole transactions, which may be set for other programs. */
+/** Disables a `transaction_timeout` (PostgreSQL 17) that is meant for other programs. */
 const UNBOUNDED =
   "SELECT set_config('transaction_timeout', '0', true) " +
   "WHERE current_setting('transaction_timeout', true) <> '0'";
 
 /**
- * Behind a pooler, with the settings that direct connections have from their start. A pooler may
- * keep its connections to an old primary after a failover: there the session ends itself before it
- * does anything, so that the pooler makes another one.
+ * Begins a transaction behind a pooler, with the settings that direct connections get at startup. A
+ * pooler may keep sessions on an old primary after a failover. Such a session terminates itself
+ * first, so that the pooler opens a new one.
  */
 export function beginPooled(current: CurrentServer, settings: readonly string[] = []): string {
   const startMs = startMsOf(current.run);
@@ -58,13 +57,13 @@ export function beginPooled(current: CurrentServer, settings: readonly string[] 
   return [BEGIN, SET_FOR_STATEMENTS, ...own, UNBOUNDED, ...checked].join('; ');
 }
 
-/** Begins a transaction, and runs more statements without parameters with it. */
+/** Begins a transaction, and sends further statements without parameters in the same message. */
 export function begin(session: Transactor, ...more: readonly string[]): Promise<string> {
   const first = session.isPooled ? beginPooled(session.current) : BEGIN;
   return session.script([first, ...more].join('; '), ROUND_TRIP_MAX_MS);
 }
 
-/** One statement that is of no transaction; behind a pooler it gets one, for its settings. */
+/** Runs one statement on its own. Behind a pooler it gets a transaction, to apply the settings. */
 export async function runStandalone(
   session: Transactor,
   statement: Statement,
@@ -84,14 +83,14 @@ export async function runStandalone(
   return rows;
 }
 
-/** A connection that fails meanwhile is rolled back by the server. */
+/** If the rollback fails, closing the connection makes the server roll back. */
 export async function rollBack(session: Transactor): Promise<void> {
   await session.script('ROLLBACK', ROUND_TRIP_MAX_MS).catch(() => session.abandon());
 }
 
 /**
- * Sends the writes and the commit in one round trip. Nothing was written if a write failed: the
- * server then answers the commit with ROLLBACK. If the connection was lost, nobody knows.
+ * Sends the writes and the commit in one round trip. If a write fails, the server responds to the
+ * commit with ROLLBACK and nothing is written. If the connection is lost, the outcome is unknown.
  */
 export async function commitTogether(
   session: Transactor,
@@ -105,9 +104,9 @@ export async function commitTogether(
     return [session.script('COMMIT', ROUND_TRIP_MAX_MS), ...all] as const;
   });
   const [commit, ...written] = await Promise.allSettled(sent);
-  const refused = written.find((write) => write.status === 'rejected');
+  const failed = written.find((write) => write.status === 'rejected');
   const isAnswered = commit.status === 'fulfilled';
-  if (refused && (isAnswered || provesRollback(refused.reason))) throw refused.reason;
+  if (failed && (isAnswered || provesRollback(failed.reason))) throw failed.reason;
   if (commit.status === 'rejected') {
     if (provesRollback(commit.reason) || wasBroken || writes.length === 0) throw commit.reason;
     throw outcomeUnknown(commit.reason);
@@ -121,7 +120,7 @@ export async function commitTogether(
   return written.map((write) => (write.status === 'fulfilled' ? write.value : []));
 }
 
-/** Waits for all, so that nothing is left on the connection, then throws the first failure. */
+/** Waits for all, so that nothing is pending on the connection, then throws the first failure. */
 export async function settleAll<T extends readonly unknown[]>(
   sent: T,
 ): Promise<{ -readonly [K in keyof T]: Awaited<T[K]> }> {

@@ -6,10 +6,9 @@ import { StoreError } from '../../store-error.js';
 
 type ColumnType = 'text' | 'int8' | 'time';
 
-/** A table that rows are copied into. */
 interface TableForm {
   readonly table: string;
-  /** In the order of `CopiedRow.values`; the first `names` of them name a row. */
+  /** In the order of `CopiedRow.values`. The first `names` columns are the row's key. */
   readonly columns: ReadonlyArray<readonly [name: string, type: ColumnType]>;
   readonly names: number;
 }
@@ -76,7 +75,6 @@ const FORMS: Readonly<Record<CopiedTable, TableForm>> = {
   },
 };
 
-/** The name of a table in the database, and of its columns. */
 export function tableOf(copied: CopiedTable): {
   readonly name: string;
   readonly columns: string[];
@@ -86,40 +84,40 @@ export function tableOf(copied: CopiedTable): {
 }
 
 /**
- * What an import does with the tables that it copies no rows into. A test fails for a table that
- * stands neither here nor above: whoever adds one says what becomes of it.
+ * The tables that an import copies no rows into. A test fails for a table that is listed neither
+ * here nor above, so every new table needs a decision.
  */
 export const OTHER_TABLES: Readonly<Record<string, 'must be empty' | 'has rows of its own'>> = {
-  // The epoch stays, the format becomes the source's.
+  // The epoch is kept, and the write format becomes the source's.
   halo_store: 'has rows of its own',
-  // Becomes the source's.
+  // Set to the source's head.
   halo_audit_head: 'has rows of its own',
   halo_schema_migrations: 'has rows of its own',
   halo_leases: 'must be empty',
   halo_replicas: 'must be empty',
   halo_gateway_acks: 'must be empty',
-  // On files nothing waits for its place.
+  // The file backend has no outbox.
   halo_evidence_outbox: 'must be empty',
   halo_evidence_writers: 'must be empty',
-  // Made again from the chain.
+  // Rebuilt from the audit log.
   halo_audit_blocks: 'must be empty',
   halo_audit_marks: 'must be empty',
 };
 
-/** Rows of a table that go into one statement: so few that what they take is soon free again. */
+/** Rows per statement: few enough that their memory is freed quickly. */
 export const ROWS_MAX = 5_000;
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
 const MARK_BYTES = 8;
 
-/** Takes the rows of one table, and keeps the newest of each name. Within one transaction. */
+/** Copies rows into one table within one transaction, keeping the newest row of each key. */
 export class TableCopy {
-  /** How many rows the table has by now. */
+  /** The table's current row count. */
   count = 0;
   private waiting = new Map<string, CopiedRow>();
   private characters = 0;
   private readonly form: TableForm;
-  /** Between the texts of a column; nobody who wrote one of them can have known it. */
+  /** Separates a column's values. It is random, so that no stored value can contain it. */
   private readonly separator: string;
   private readonly noValue: string;
 
@@ -135,21 +133,21 @@ export class TableCopy {
     this.noValue = mark();
   }
 
-  /** True when `write` has to be called before more is added. */
+  /** Returns true if `write` must be called before the next `add`. */
   add(row: CopiedRow): boolean {
     this.waiting.set(row.name, row);
     for (const value of row.values) this.characters += typeof value === 'string' ? value.length : 8;
     return this.waiting.size >= this.rowsMax || this.characters >= CHARACTERS_MAX;
   }
 
-  /** Puts what was added into the table. */
+  /** Flushes the buffered rows. */
   async write(): Promise<void> {
     const rows = [...this.waiting.values()];
     this.waiting = new Map();
     this.characters = 0;
     const replacing = rows.filter((row) => row.isFirst !== true && this.isNamed(row));
     if (replacing.length > 0) this.count -= await this.run(this.removal(), replacing);
-    const kept = rows.filter(({ isGone }) => isGone !== true);
+    const kept = rows.filter(({ isDeleted }) => isDeleted !== true);
     if (kept.length === 0) return;
     const written = await this.run(this.insertion(), kept);
     this.count += written;
@@ -159,7 +157,7 @@ export class TableCopy {
     throw new StoreError('write_refused', message);
   }
 
-  /** A record without a key replaces none. */
+  /** A record without a key replaces no other. */
   private isNamed({ values }: CopiedRow): boolean {
     return values.slice(0, this.form.names).every((value) => value !== null);
   }
@@ -170,7 +168,7 @@ export class TableCopy {
     return (await this.client.query(statement.text, values)).rowCount ?? 0;
   }
 
-  /** Of an array `pg` would escape each text; begins with one text that does not count. */
+  /** Joins the values, since `pg` would escape each array element. The first is an empty dummy. */
   private column(rows: readonly CopiedRow[], at: number): string {
     let text = '';
     for (const { values } of rows) text += this.separator + this.textOf(values[at] ?? null);

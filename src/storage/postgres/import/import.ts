@@ -19,26 +19,25 @@ import { DatabaseError, provesRollback } from '../database-error.js';
 import { check, connected, locked } from '../migration/migrate.js';
 import { OTHER_TABLES, ROWS_MAX, TableCopy, tableOf } from './copied-tables.js';
 
-/** How an import is told what to change on the way, and tells how far it is. */
 export interface ImportOptions extends DatabaseAccess {
-  /** Makes of a row what it has to be in the database, whose epoch is another. */
+  /** Rewrites a row for the destination, which has a different epoch. */
   readonly fit?: (row: CopiedRow, epoch: string) => CopiedRow;
   readonly random?: Random;
-  /** Rows of a table in one statement; `ROWS_MAX` unless a test says otherwise. */
+  /** For tests. Default: `ROWS_MAX`. */
   readonly rowsMax?: number;
-  /** `done` is the part of everything: 0 to 1. */
+  /** `done` is a fraction from 0 to 1. */
   readonly onProgress?: (copied: { readonly records: number; readonly done: number }) => void;
 }
 
-/** How many rows each table got. */
+/** The number of rows in each table. */
 export type ImportedRows = Readonly<Record<CopiedTable, number>>;
 
-/** Whoever is in the way for longer does not end by himself. */
+/** A session that holds a lock for longer is unlikely to release it soon. */
 const LOCK_WAIT_MS = 10_000;
 
 /**
- * Throws `DatabaseError` `schema_behind`, `schema_ahead`, and `CodedError` `database_not_empty` or
- * `database_clock_behind`: a look before the work begins, which `importStore` repeats.
+ * A preflight check, part of which `importStore` repeats under its locks. Throws `schema_behind`,
+ * `schema_ahead`, `store_unavailable`, `database_not_empty` or `database_clock_behind`.
  */
 export async function requireImportable(
   access: DatabaseAccess,
@@ -53,15 +52,15 @@ export async function requireImportable(
     const message = `The database is not writable: ${readOnly}.`;
     throw new StoreError('store_unavailable', message);
   }
-  await connected(access, (client) => requireRoom(client, source));
+  await connected(access, (client) => requireEmpty(client, source));
 }
 
 /** Reading and sending a batch can be slow, and no replica is waiting for the locks. */
 const PAUSE_MAX_MS = 60_000;
 
 /**
- * Copies everything, by the role that owns the tables. Throws as `requireImportable`, what the
- * source throws, `tables_in_use` where others do not let go, and `outcome_unknown`.
+ * Requires the role that owns the tables. Throws `database_not_empty`, `database_clock_behind`,
+ * `tables_in_use`, `outcome_unknown` or the source's errors.
  */
 export function importStore(options: ImportOptions, source: CopySource): Promise<ImportedRows> {
   return connected({ ...options, silenceMaxMs: PAUSE_MAX_MS }, async (client) => {
@@ -72,7 +71,7 @@ export function importStore(options: ImportOptions, source: CopySource): Promise
         LOCK_WAIT_MS,
         async () => {
           await lockOut(client);
-          await requireRoom(client, source);
+          await requireEmpty(client, source);
           const counts = await copyAll(client, source, options);
           await source.requireUnused();
           isWritten = true;
@@ -94,11 +93,11 @@ const TABLES = `
   SELECT relname::text AS name FROM pg_class
   WHERE relname LIKE 'halo\\_%' AND relkind IN ('r', 'p') AND pg_table_is_visible(oid)
   ORDER BY relname`;
-const PLACE = `
+const DESTINATION = `
   SELECT epoch, (date_part('epoch', clock_timestamp()) * 1000)::float8 AS now_ms,
     (SELECT seq FROM halo_audit_head)::float8 AS head
   FROM halo_store`;
-/** Each batch finds its rows by their index, however little is known of the tables yet. */
+/** Forces index lookups, since the new tables have no statistics yet. */
 const BY_INDEX = `
   SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;
   SET LOCAL enable_mergejoin = off; SET LOCAL jit = off; SET LOCAL work_mem = '64MB'`;
@@ -111,29 +110,29 @@ async function tables(client: pg.Client): Promise<string[]> {
   return (await client.query<{ name: string }>(TABLES)).rows.map(({ name }) => name);
 }
 
-/** Who reads may go on; who writes waits, and finds the rows that were copied. */
+/** Readers continue. Writers wait, and then see the copied rows. */
 async function lockOut(client: pg.Client): Promise<void> {
   await client.query(`LOCK TABLE ${(await tables(client)).join(', ')} IN EXCLUSIVE MODE`);
 }
 
-interface Place {
+interface Destination {
   readonly epoch: string;
   readonly now_ms: number;
   readonly head: number;
 }
 
-/** Throws unless the database is empty and its clock has reached what the source has seen. */
-async function requireRoom(
+/** Throws unless the database is empty and its clock has reached the source's latest time. */
+async function requireEmpty(
   client: pg.Client,
   { newestTimeMs }: Pick<CopySource, 'newestTimeMs'>,
 ): Promise<void> {
-  const place = await placeIn(client);
-  const full = place.head >= 0 ? 'halo_audit_head' : await firstFull(client);
+  const destination = await readDestination(client);
+  const full = destination.head >= 0 ? 'halo_audit_head' : await firstNonemptyTable(client);
   if (full !== undefined) {
     const message = `Found existing rows in ${full}: import into a new, migrated database.`;
     throw new CodedError('database_not_empty', message);
   }
-  const behindMs = newestTimeMs - place.now_ms;
+  const behindMs = newestTimeMs - destination.now_ms;
   if (behindMs <= 0) return;
   throw new CodedError(
     'database_clock_behind',
@@ -142,13 +141,13 @@ async function requireRoom(
   );
 }
 
-async function placeIn(client: pg.Client): Promise<Place> {
-  const [place] = (await client.query<Place>(PLACE)).rows;
-  if (place === undefined) throw new StoreError('incompatible', 'The halo_store row is missing.');
-  return place;
+async function readDestination(client: pg.Client): Promise<Destination> {
+  const [destination] = (await client.query<Destination>(DESTINATION)).rows;
+  if (destination === undefined) throw new StoreError('incompatible', 'The halo_store row is missing.');
+  return destination;
 }
 
-async function firstFull(client: pg.Client): Promise<string | undefined> {
+async function firstNonemptyTable(client: pg.Client): Promise<string | undefined> {
   for (const name of await tables(client)) {
     if (OTHER_TABLES[name] === 'has rows of its own') continue;
     if ((await client.query(`SELECT 1 FROM ${name} LIMIT 1`)).rows.length > 0) return name;
@@ -161,7 +160,7 @@ async function copyAll(
   source: CopySource,
   options: ImportOptions,
 ): Promise<ImportedRows> {
-  const { epoch, now_ms: nowMs } = await placeIn(client);
+  const { epoch, now_ms: nowMs } = await readDestination(client);
   const { random = systemRandom, rowsMax = ROWS_MAX } = options;
   const copies = new Map(
     COPIED_TABLES.map((name) => [name, new TableCopy(client, name, random, rowsMax)]),
@@ -182,7 +181,7 @@ async function copyAll(
   return counts as ImportedRows;
 }
 
-/** The source is read while the database is busy with what was read before. */
+/** Reads the next rows from the source while the database inserts the previous ones. */
 async function copyRows(
   copies: ReadonlyMap<CopiedTable, TableCopy>,
   source: CopySource,
@@ -193,7 +192,7 @@ async function copyRows(
   const write = async (table: TableCopy): Promise<void> => {
     await writing;
     writing = table.write();
-    // Whoever waits for it next is told.
+    // The error is thrown where `writing` is next awaited.
     writing.catch(() => undefined);
   };
   let records = 0;
@@ -208,7 +207,7 @@ async function copyRows(
       records += step.rows.length;
       bytes = bytesBefore + step.bytesRead;
       onProgress?.({ records, done: bytes / source.bytes });
-      // What is on its way to the database goes on only between two turns.
+      // Yield, so that the socket can send the pending statement.
       await new Promise<void>((resolve) => systemClock.afterTurn(resolve));
     }
     bytesBefore = bytes;

@@ -26,14 +26,13 @@ import {
   parseCatchUp,
 } from './journal.js';
 
-/** An answer later than this is of no use: the caller's knowledge would be stale. */
+/** A later response would be too stale to use. */
 export const CATCH_UP_MAX_MS = 2_000;
 /** Reads fail immediately during the backoff. A recovered server is noticed within a second. */
 const RECONNECT_BACKOFF = { backoffMinMs: 100, backoffMaxMs: 1_000 };
 /** The server cancels the statement when the client gives up on it. */
 const SETTINGS = [`statement_timeout=${CATCH_UP_MAX_MS}`];
 
-/** What the reader shares with its store. The configuration is the pool's, without settings. */
 export interface ReaderOptions {
   readonly config: pg.ClientConfig;
   readonly pooled: boolean;
@@ -43,7 +42,7 @@ export interface ReaderOptions {
   readonly current: CurrentServer;
 }
 
-/** Catches up on a connection that nothing else uses. It connects when first asked. */
+/** Connects on first use. */
 export class CatchUpReader {
   private readonly options: ReaderOptions;
   private connection: DedicatedConnection | undefined;
@@ -67,7 +66,7 @@ export class CatchUpReader {
   ): Promise<CatchUpWithFormat> {
     try {
       const connection = this.usable() ?? (await this.connect());
-      return await this.ask(connection, position, documents);
+      return await this.read(connection, position, documents);
     } catch (error) {
       throw this.failed(error);
     }
@@ -85,7 +84,7 @@ export class CatchUpReader {
     return undefined;
   }
 
-  private async ask(
+  private async read(
     connection: DedicatedConnection,
     position: Position,
     documents: readonly DocumentKey[] | undefined,
@@ -97,7 +96,7 @@ export class CatchUpReader {
     const entry = watch.begin(CATCH_UP_MAX_MS, () => connection.destroy());
     let rows: Row[];
     try {
-      rows = await connection.ask(text, values, name);
+      rows = await connection.query(text, values, name);
     } catch (error) {
       connection.destroy();
       throw toStoreError(error);

@@ -8,16 +8,16 @@ import { connected, type MigrationOptions } from '../migration/migrate.js';
 /** A few megabytes of bodies. */
 const PAGE_MAX = 10_000;
 /**
- * A replica that starts reads a stream page by page. One that has read a record of the first part
- * must find that of the second too: it has long done so after this time, however much there is.
+ * A starting replica reads a stream page by page. If it read a record of the first part, it must
+ * also find its counterpart in the second. This pause lets any such replay finish.
  */
 const PAUSE_MS = 60_000;
 
-/** Index of all three: the primary key (stream, id). */
+/** Index for both statements: the primary key (stream, id). */
 const PAGE = `
   SELECT id, key, batch, body, (date_part('epoch', clock_timestamp()) * 1000)::int8 AS time
   FROM halo_journal WHERE stream = $1 AND id > $2 ORDER BY id LIMIT ${PAGE_MAX}`;
-const TAKE_OUT = `
+const REMOVE = `
   DELETE FROM halo_journal WHERE stream = $1 AND id = ANY($2::int8[]) AND key IS NULL`;
 
 interface JournalRow {
@@ -28,7 +28,7 @@ interface JournalRow {
   readonly time: string;
 }
 
-/** Resolves with how many there were. */
+/** Resolves with the number of records removed. */
 export async function compactStream(
   options: MigrationOptions,
   records: SupersededRecords,
@@ -51,16 +51,16 @@ export async function compactStream(
   const minute = pauseMs >= PAUSE_MS ? '; this takes about a minute' : '';
   options.onWaiting?.(`Removing ${taken} obsolete records from ${stream}${minute}.`);
   await connected(options, (client) => remove(client, stream, first));
-  // Without a connection, since one that says nothing for long may be closed.
-  const letGo = keepProcessAlive();
+  // No connection is held during the pause, because an idle one may be closed.
+  const allowExit = keepProcessAlive();
   await delay(systemClock, pauseMs);
-  letGo();
+  allowExit();
   await connected(options, (client) => remove(client, stream, second));
   return taken;
 }
 
 async function remove(client: pg.Client, stream: string, ids: readonly number[]): Promise<void> {
   for (let from = 0; from < ids.length; from += PAGE_MAX) {
-    await client.query(TAKE_OUT, [stream, ids.slice(from, from + PAGE_MAX)]);
+    await client.query(REMOVE, [stream, ids.slice(from, from + PAGE_MAX)]);
   }
 }

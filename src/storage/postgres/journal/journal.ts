@@ -14,17 +14,16 @@ import type { Statement } from '../connection/pool.js';
 import { flag, integer, type Row, text } from '../row.js';
 
 /**
- * Everything a catch-up has to know, in one statement and so from one snapshot: the identity of the
- * history, the server's clock, and of each stream the rows from its cursor on. The row at the
- * cursor comes along, without its body: it tells at once that the end is not before the cursor and
- * that the history is the one we read; so a catch-up that finds nothing new gets one row a stream.
+ * A catch-up read in one statement, and thus one snapshot: the epoch, the server's clock, and each
+ * stream's rows from its cursor on. The row at the cursor is included without its body, which
+ * proves that the history is unchanged. A read that finds nothing new returns one row per stream.
  *
- * Index: the primary key (stream, id), one descent a stream. The database takes 40 µs for one
- * stream and 44 for three (`SELECT 1`: 27), but 215 where it has to plan anew, as behind a pooler.
+ * Index: the primary key (stream, id), one descent per stream. The database takes 40 µs for one
+ * stream and 44 for three (`SELECT 1`: 27), but 215 if it must plan each time, as behind a pooler.
  */
 export const CATCH_UP: Statement = { name: 'halo_catch_up', text: catchUp('s.*') };
 
-/** The same for large pages: what is of the store is only in the first row, not in each. */
+/** For large pages: only the first row has the columns of `halo_store`. */
 export const CATCH_UP_FAR: Statement = {
   name: 'halo_catch_up_far',
   text: catchUp(
@@ -34,7 +33,7 @@ export const CATCH_UP_FAR: Statement = {
   ),
 };
 
-/** Marks the rows of documents, where the others have the number of their stream. */
+/** Marks document rows, in the column where journal rows have their stream's number. */
 const OF_DOCUMENT = '-1';
 
 /** `CATCH_UP` and some live documents, in the same round trip. Index: their primary key. */
@@ -47,7 +46,7 @@ export const CATCH_UP_WITH_DOCUMENTS: Statement = {
     WHERE d.expires_at IS NULL OR d.expires_at > clock_timestamp()`,
 };
 
-/** As `parseCatchUp`, for the rows of `CATCH_UP_WITH_DOCUMENTS`. */
+/** Like `parseCatchUp`, for the rows of `CATCH_UP_WITH_DOCUMENTS`. */
 export function interpretWithDocuments(
   query: CatchUpQuery,
   keys: readonly DocumentKey[],
@@ -85,23 +84,21 @@ const [TIME, EPOCH, WRITE_FORMAT, RECOVERY, START, NUMBER, ID, BATCH, KEY, BODY]
   0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
 ] as const;
 
-/** What a catch-up asks for: a position, cut into the parameters of the statement. */
 export interface CatchUpQuery {
   readonly position: Position;
   readonly streams: readonly string[];
-  /** Rows a stream at most; the row at the cursor is one of them. */
+  /** The row limit per stream, including the row at the cursor. */
   readonly rowsMax: number;
 }
 
-/** Cuts a position into the question for what came after it, at most `recordsMax` records. */
+/** Divides `recordsMax` evenly among the position's streams. */
 export function catchUpQuery(position: Position, recordsMax: number): CatchUpQuery {
   const streams = Object.keys(position.cursors);
   const share = Math.floor(recordsMax / Math.max(1, streams.length));
-  // The row at the cursor and one more, or nothing would ever move.
+  // At least the row at the cursor and one more, or the cursor could never advance.
   return { position, streams, rowsMax: Math.max(2, share) };
 }
 
-/** The parameters of `CATCH_UP`: streams, their cursors, and the rows of each at most. */
 export function catchUpParameters({
   position,
   streams,
@@ -110,14 +107,13 @@ export function catchUpParameters({
   return [streams, streams.map((stream) => cursorOf(position, stream).id), rowsMax];
 }
 
-/** A catch-up that also knows the format in which a unit of work must write. */
 export interface CatchUpWithFormat extends CatchUp {
   readonly writeFormat: number;
 }
 
 const NO_RECORDS: readonly StoredRecord[] = [];
 
-/** Reads the answer, and throws `history_changed` when it is not of the position's history. */
+/** Throws `history_changed` if the position is not in the database's history. */
 export function parseCatchUp(
   { position, streams, rowsMax }: CatchUpQuery,
   rows: Row[],
@@ -171,7 +167,7 @@ function endOfStream(rows: readonly Row[], from: number, number: number): number
   return end;
 }
 
-/** Adds the records after the cursor and returns the cursor after them. */
+/** Adds the rows after the cursor to `records`, and returns the new cursor. */
 function readStream(
   rows: readonly Row[],
   stream: string,
@@ -188,8 +184,8 @@ function readStream(
   if (isAtCursor && first[BATCH] !== cursor.batch) {
     throw historyChanged('the last record read has changed');
   }
-  // The newest record of a key replaces the older ones, so the row at the cursor may rightly be
-  // gone. After a restart of the server it may also have been lost, and the two look the same.
+  // A key's newest record replaces older ones, so the row at the cursor may legitimately be gone.
+  // After a server restart it may also have been lost, and the two cases look the same.
   if (!isAtCursor && cursor.id > 0 && restarted) {
     throw historyChanged('the server restarted without the last record read');
   }
@@ -201,30 +197,29 @@ function readStream(
   return newest;
 }
 
-/** A stream that the position does not name has been read up to nothing. */
+/** A stream that is not in the position starts at the beginning. */
 export function cursorOf(position: Position, stream: string): Cursor {
   return position.cursors[stream] ?? BEGINNING;
 }
 
 const BEGINNING: Cursor = { id: 0, batch: '' };
 
-/** Before the first record: fits every history, so that a replay never meets another one. */
+/** The position before the first record. It matches every history, so a replay can always start. */
 export function initialPosition(streams: readonly string[]): Position {
   const cursors = Object.fromEntries(streams.map((stream) => [stream, BEGINNING]));
   return { epoch: '', serverStart: '', cursors };
 }
 
-/** Its code is `history_changed`. */
 export function historyChanged(why: string): StoreError {
   return new StoreError('history_changed', `The database was restored or failed over: ${why}.`);
 }
 
 /**
- * Appends, and moves the older row of a key to the new id. The caller holds the streams' locks, and
- * no key is given twice.
+ * Appends records, moving the existing row of a key to the new ID. The caller holds the streams'
+ * locks, and passes no key twice.
  *
- * Index: halo_journal_key. An update prunes the page it is on. Deleting the older rows and
- * inserting new ones would leave a table nine times as large.
+ * Index: halo_journal_key. An update prunes its page. Deleting old rows and inserting new ones
+ * would leave a table nine times as large.
  */
 export const APPEND: Statement = {
   name: 'halo_append',
@@ -236,7 +231,6 @@ export const APPEND: Statement = {
     DO UPDATE SET id = excluded.id, batch = excluded.batch, body = excluded.body`,
 };
 
-/** The parameters of `APPEND`; all records of a unit carry its batch mark. */
 export function appendValues(records: readonly StoredRecord[], batch: string): unknown[] {
   return [
     records.map((record) => record.stream),
@@ -248,8 +242,8 @@ export function appendValues(records: readonly StoredRecord[], batch: string): u
 }
 
 /**
- * The records that the appends become: each id follows on the newest of its stream, as a position
- * read under the stream's lock names it. Throws a `RangeError` for a stream that is not followed.
+ * Assigns each append the next ID of its stream. The position must have been read under the
+ * streams' locks. Throws a `RangeError` for a stream that is not in it.
  */
 export function numberAppends(
   { cursors }: Position,

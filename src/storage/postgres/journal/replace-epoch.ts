@@ -8,7 +8,6 @@ import { DatabaseError } from '../database-error.js';
 import { connected, type MigrationOptions, plan } from '../migration/migrate.js';
 import { mintEpoch } from '../tables/store-row.js';
 
-/** The epoch before, and the one from now on. */
 export interface ReplacedEpoch {
   readonly from: string;
   readonly to: string;
@@ -18,7 +17,7 @@ const REPLACE = `
   WITH before AS (SELECT epoch FROM halo_store FOR UPDATE)
   UPDATE halo_store SET epoch = $1 FROM before RETURNING before.epoch AS old`;
 
-/** Throws `schema_behind` where there is no store yet. Replicas that run replay everything. */
+/** Running replicas then replay everything. Throws `schema_behind` for an empty database. */
 export async function replaceEpoch(
   options: MigrationOptions,
   random: Random,

@@ -15,30 +15,30 @@ import {
   parseCatchUp,
 } from './journal.js';
 
-/** About 1 MB of bodies a page: so what is read of it dies young. Two are in memory at a time. */
+/** About 1 MB of bodies, so that pages are collected young. Two are in memory at a time. */
 const REPLAY_PAGE_MAX = 4_000;
 
-/** Reads streams from their beginning; what `onRecords` throws ends it and is rethrown. */
+/** An exception from `onRecords` ends the replay and is rethrown. */
 export function replay(
   connections: Connections,
   streams: readonly string[],
   onRecords: (records: readonly StoredRecord[]) => void,
 ): Promise<Position> {
   return connections.use(async (session) => {
-    const ask = (position: Position) => {
-      const asked = catchUpQuery(position, REPLAY_PAGE_MAX);
+    const readPage = (position: Position) => {
+      const query = catchUpQuery(position, REPLAY_PAGE_MAX);
       const answer = runStandalone(
         session,
         CATCH_UP_FAR,
-        catchUpParameters(asked),
+        catchUpParameters(query),
         STATEMENT_MAX_MS,
       );
-      return answer.then((rows) => parseCatchUp(asked, rows));
+      return answer.then((rows) => parseCatchUp(query, rows));
     };
-    let page = await ask(initialPosition(streams));
+    let page = await readPage(initialPosition(streams));
     while (page.more) {
-      // The server works on the next page while this one is handed over.
-      const next = ask(page.position);
+      // The server reads the next page while this one is applied.
+      const next = readPage(page.position);
       next.catch(() => undefined);
       onRecords(page.records);
       page = await next;

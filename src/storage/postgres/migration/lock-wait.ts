@@ -6,19 +6,19 @@
 import type pg from 'pg';
 import { DatabaseError, serverError } from '../database-error.js';
 
-/** Who waits longer gives up, and its orchestrator tries again. */
+/** After this the migration fails, and its orchestrator retries it. */
 export const WAIT_MAX_MS = 300_000;
-/** Nobody is let in on knowledge older than a second. */
+/** Reads queue behind the migration, and authentication fails on state older than a second. */
 const TABLE_LOCK_MS = 250;
-/** A vacuum that PostgreSQL began by itself gives way to whoever waits for a second. */
+/** Autovacuum cancels itself for a session that has waited for a second. */
 const VACUUM_LOCK_MS = 1_200;
 const PAUSE_MS = 2_000;
 
-/** A bound meant for queries of people must end no migration. The second is PostgreSQL 17's. */
+/** Timeouts meant for ordinary queries must not end a migration. The second needs PostgreSQL 17. */
 export const UNBOUNDED = `
   SELECT set_config(name, '0', true) FROM pg_settings
   WHERE name IN ('statement_timeout', 'transaction_timeout')`;
-/** On the server: a connection that is idle may be closed, and without one this process ends. */
+/** Sleeps on the server, since an idle connection may be closed and the process would then exit. */
 const PAUSE = `BEGIN; ${UNBOUNDED}; SELECT pg_sleep(${PAUSE_MS / 1_000}); COMMIT`;
 
 const HOLDERS = `
@@ -40,21 +40,20 @@ interface Holder {
   readonly who: string;
 }
 
-/** What the waiting needs of whoever migrates. */
 export interface LockWaitOptions {
-  /** Told who is in the way, once for each change. */
+  /** Reports the sessions that hold the locks, each time they change. */
   readonly onWaiting?: (message: string) => void;
-  /** Runs something on a connection of its own. */
+  /** Runs `work` on a new connection. */
   readonly connected: <T>(work: (client: pg.Client) => Promise<T>) => Promise<T>;
 }
 
-/** Calls `attempt` with how long it may wait for a table, until it does not fail of that. */
+/** Retries `attempt`, which receives its lock timeout, while it fails with `tables_in_use`. */
 export async function retryOnLockTimeout<T>(
   { onWaiting, connected }: LockWaitOptions,
   attempt: (client: pg.Client, lockMs: number) => Promise<T>,
 ): Promise<T> {
   let lockMs = TABLE_LOCK_MS;
-  let told = '';
+  let reported = '';
   for (let pausedMs = 0; ; pausedMs += PAUSE_MS) {
     try {
       return await connected((client) => attempt(client, lockMs));
@@ -65,12 +64,12 @@ export async function retryOnLockTimeout<T>(
     const isVacuum = holders.length > 0 && holders.every(({ vacuum }) => vacuum);
     lockMs = isVacuum ? VACUUM_LOCK_MS : TABLE_LOCK_MS;
     const who = holders.map((holder) => holder.who).join(', ');
-    if (who !== '' && who !== told) onWaiting?.(`Waiting for tables that are in use by ${who}.`);
-    told = who;
+    if (who !== '' && who !== reported) onWaiting?.(`Waiting for tables that are in use by ${who}.`);
+    reported = who;
   }
 }
 
-/** Resolves with those who had a lock before the pause and have it still. */
+/** Resolves with the transactions that held a lock both before and after the pause. */
 async function pause(client: pg.Client): Promise<Holder[]> {
   const { rows } = await client.query<Holder>(HOLDERS);
   const before = new Set(rows.map(({ transaction }) => transaction));
@@ -83,12 +82,11 @@ function isInUse(error: unknown): boolean {
   return error instanceof DatabaseError && error.code === 'tables_in_use';
 }
 
-/** Waited in vain for a lock, or met somebody who waits for one of ours. */
+/** A lock timeout or a deadlock. */
 export function isLockTimeout(error: unknown): boolean {
   return ['55P03', '40P01'].includes(serverError(error)?.code ?? '');
 }
 
-/** What an attempt fails with that `isLockTimeout`. */
 export function tablesInUse(): DatabaseError {
   const message = 'The tables are in use, or another migration is running: nothing was changed.';
   return new DatabaseError('tables_in_use', message);

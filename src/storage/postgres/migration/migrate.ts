@@ -26,53 +26,51 @@ import {
 import { type Migration, readMigrations } from './migrations.js';
 import { SilenceWatch } from './silence-watch.js';
 
-/** Where the database is, by a role that may change its tables (`check` and `plan` only read). */
+/** The role must be able to alter the tables, except for `check` and `plan`, which only read. */
 export interface MigrationOptions extends DatabaseAccess {
-  /** The files of this binary unless given, as a test does. */
+  /** For tests. Default: this release's migration files. */
   readonly migrations?: readonly Migration[];
-  /** Told who is in the way while `migrate` waits. */
+  /** Reports the sessions that `migrate` is waiting for. */
   readonly onWaiting?: (message: string) => void;
-  /** How long the connection may be silent while the server is not working for it. */
+  /** How long the connection may be silent while its server session is not working. */
   readonly silenceMaxMs?: number;
 }
 
-/** How far database and binary are apart, for `halo-server migrate --plan` and `--check`. */
+/** For `halo-server migrate --plan` and `--check`. */
 export interface MigrationPlan {
-  /** Of the database; 0 when it is empty. */
+  /** The database's schema version; 0 if it is empty. */
   readonly version: number;
-  /** Of this binary. */
+  /** This release's schema version. */
   readonly target: number;
   readonly pending: readonly { readonly version: number; readonly name: string }[];
-  /** Settings that are off, so that a crash of the database's machine can lose what is written. */
+  /** Settings that are off, so that a crash of the database host can lose data. */
   readonly hazards: readonly string[];
 }
 
-/** What `check` found, beside that this binary can run on the database. */
 export interface SchemaCheck extends MigrationPlan {
-  /** Why nothing can be written to it now; absent where it can. */
+  /** Why the database is not writable; absent if it is. */
   readonly readOnly?: string;
 }
 
-/** What one call of `migrate` did; `applied` is empty where another process had done it all. */
+/** `applied` is empty if the schema was already current. */
 export interface MigrationResult {
-  /** Before this call. */
   readonly from: number;
   readonly to: number;
   readonly applied: readonly { readonly version: number; readonly name: string }[];
 }
 
-/** 64 bits that nothing else in this database locks: "halomigr" in ASCII. */
+/** The advisory lock key: "halomigr" in ASCII. */
 const MIGRATION_LOCK = '7521983763894560626';
 /** Replicas wait for a migration's table locks, so the server ends one whose client went silent. */
 const IDLE_IN_TRANSACTION_MS = 10_000;
 const SILENCE_MAX_MS = 12_000;
 const DUPLICATE_OBJECT = new Set(['42P07', '42701', '42710', '42723']);
-/** A look at the schema takes milliseconds: after this its connection is taken for lost. */
-const LOOK_MAX_MS = 10_000;
+/** Reading the schema version takes milliseconds. After this, the connection is considered lost. */
+const READ_MAX_MS = 10_000;
 
-/** What `migrate` would do. Changes nothing, and does not wait for another's migration. */
+/** Reports what `migrate` would do. Changes nothing, and does not wait for a running migration. */
 export function plan(options: MigrationOptions): Promise<MigrationPlan> {
-  return looking(options, async (client) => {
+  return connectedToRead(options, async (client) => {
     const migrations = options.migrations ?? readMigrations();
     const applied = await readApplied(client);
     const version = applied.at(-1)?.version ?? 0;
@@ -82,16 +80,15 @@ export function plan(options: MigrationOptions): Promise<MigrationPlan> {
 }
 
 /**
- * Applies what is missing. Throws `schema_ahead` as `check` does, `database_unsuitable` for a
- * server or an encoding that does not fit.
+ * Applies the pending migrations. Throws `schema_ahead` and `database_unsuitable`, like `check`.
  */
 export function migrate(options: MigrationOptions): Promise<MigrationResult> {
   const migrations = options.migrations ?? readMigrations();
-  const patience: LockWaitOptions = {
+  const lockWait: LockWaitOptions = {
     ...(options.onWaiting === undefined ? {} : { onWaiting: options.onWaiting }),
     connected: (work) => connected(options, work),
   };
-  return retryOnLockTimeout(patience, async (client, lockMs) => {
+  return retryOnLockTimeout(lockWait, async (client, lockMs) => {
     await requireSuitable(client);
     return locked(client, lockMs, async () => {
       await client.query(MIGRATIONS_TABLE);
@@ -100,8 +97,8 @@ export function migrate(options: MigrationOptions): Promise<MigrationResult> {
       const from = applied.at(-1)?.version ?? 0;
       const pending = migrations.slice(from);
       for (const migration of pending) await apply(client, migration);
-      await client.query(MEND_SEQUENCE);
-      // Nobody older can be on a database that was empty a moment ago.
+      await client.query(REPAIR_SEQUENCE);
+      // No older release can be running on a database that was empty.
       if (from === 0) await client.query(RAISE_WRITE_FORMAT, [FORMAT_NEWEST]);
       return { from, to: Math.max(from, migrations.length), applied: pending.map(summary) };
     });
@@ -109,11 +106,11 @@ export function migrate(options: MigrationOptions): Promise<MigrationResult> {
 }
 
 /**
- * Whether this binary can run on the database. Throws `schema_behind`, `schema_ahead` unless every
- * newer migration still accepts this binary, and `database_unsuitable`. Needs no right but SELECT.
+ * Checks that this release can run on the database. Throws `schema_behind`, `database_unsuitable`,
+ * or `schema_ahead` if a newer migration excludes this release. Needs only SELECT.
  */
 export function check(options: MigrationOptions): Promise<SchemaCheck> {
-  return looking(options, async (client) => {
+  return connectedToRead(options, async (client) => {
     await requireSuitable(client);
     const migrations = options.migrations ?? readMigrations();
     const applied = await readApplied(client);
@@ -134,16 +131,15 @@ export function check(options: MigrationOptions): Promise<SchemaCheck> {
   });
 }
 
-/** What `finish` came to; both are equal when the newest format was written already. */
+/** The envelope format before and after `finish`; equal if it was already the newest. */
 export interface FinishResult {
-  /** The envelope format that was written before, and the one that is written now. */
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * Ends a rolling upgrade: new records are written in the newest format from now on. Throws
- * `replica_too_old`, naming the replica, while one that is alive reads only older ones.
+ * Ends a rolling upgrade by switching new records to the newest format. Throws `replica_too_old`,
+ * naming the replica, while a live one cannot read it.
  */
 export function finish(options: MigrationOptions): Promise<FinishResult> {
   return connected(options, (client) =>
@@ -191,10 +187,10 @@ const OLD_REPLICAS = `
 const WRITE_FORMAT = 'SELECT write_format FROM halo_store FOR UPDATE';
 const RAISE_WRITE_FORMAT = 'UPDATE halo_store SET write_format = $1 WHERE write_format < $1';
 /**
- * What waits for its place in the chain is numbered by a sequence, which does not come along when
- * only rows are copied, and gives numbers in order only one by one.
+ * Repairs the outbox's ID sequence. It is lost or reset when only rows are copied, and yields IDs
+ * in order only with `CACHE 1`.
  */
-const MEND_SEQUENCE = `
+const REPAIR_SEQUENCE = `
   DO $$
   DECLARE
     numbers regclass := pg_get_serial_sequence('halo_evidence_outbox', 'id');
@@ -232,12 +228,12 @@ async function apply(client: pg.Client, migration: Migration): Promise<void> {
   try {
     await client.query(migration.sql);
   } catch (error) {
-    const said = serverError(error);
-    if (said === undefined || isLockTimeout(error)) throw error;
+    const reported = serverError(error);
+    if (reported === undefined || isLockTimeout(error)) throw error;
     throw new DatabaseError(
       'migration_invalid',
-      `Migration ${migration.version} (${migration.name}) failed with ${said.code}; ` +
-        `nothing was changed.${DUPLICATE_OBJECT.has(said.code) ? LEFT_BY_RESTORE : ''}`,
+      `Migration ${migration.version} (${migration.name}) failed with ${reported.code}; ` +
+        `nothing was changed.${DUPLICATE_OBJECT.has(reported.code) ? LEFT_BY_RESTORE : ''}`,
       { cause: error },
     );
   }
@@ -245,12 +241,12 @@ async function apply(client: pg.Client, migration: Migration): Promise<void> {
 }
 
 function requireNotAhead(applied: readonly Applied[], target: number): void {
-  const refusing = applied.find((row) => row.version > target && row.min_binary > target);
-  if (refusing === undefined) return;
+  const incompatible = applied.find((row) => row.version > target && row.min_binary > target);
+  if (incompatible === undefined) return;
   throw new DatabaseError(
     'schema_ahead',
-    `The database has migration ${refusing.version} (${refusing.name}), which requires a ` +
-      `release with schema version ${refusing.min_binary} or later; this release has ${target}: ` +
+    `The database has migration ${incompatible.version} (${incompatible.name}), which requires a ` +
+      `release with schema version ${incompatible.min_binary} or later; this release has ${target}: ` +
       'use a newer release.',
   );
 }
@@ -259,7 +255,7 @@ function summary({ version, name }: Migration): { version: number; name: string 
   return { version, name };
 }
 
-/** Everything or nothing, one migrator at a time. The lock ends with the transaction. */
+/** Runs `work` in one transaction under the migration lock. */
 export async function locked<T>(
   client: pg.Client,
   lockMs: number,
@@ -283,12 +279,12 @@ export async function locked<T>(
   }
 }
 
-/** For work that waits for no lock. */
-function looking<T>(access: DatabaseAccess, work: (client: pg.Client) => Promise<T>): Promise<T> {
-  return connected(access, work, { query_timeout: LOOK_MAX_MS });
+/** For reads that wait for no lock, and can therefore have a timeout. */
+function connectedToRead<T>(access: DatabaseAccess, work: (client: pg.Client) => Promise<T>): Promise<T> {
+  return connected(access, work, { query_timeout: READ_MAX_MS });
 }
 
-/** A connection of its own, ended whatever happens. Throws what `migrate` does. */
+/** Runs `work` on a new connection, and always closes it. Rejects with a `CodedError`. */
 export async function connected<T>(
   access: MigrationOptions,
   work: (client: pg.Client) => Promise<T>,

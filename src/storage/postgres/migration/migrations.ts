@@ -4,23 +4,21 @@ import { fileURLToPath } from 'node:url';
 import { programFile } from '../../../runtime/program-file.js';
 import { DatabaseError } from '../database-error.js';
 
-/** One file of `migrations/`, which is never edited after it landed. */
+/** A file in `migrations/`. It is never edited after its release. */
 export interface Migration {
   readonly version: number;
-  /** What the file's name says it does. */
   readonly name: string;
-  /** A binary whose own newest migration is older than this cannot run on the result. */
+  /** A release whose newest migration is older than this cannot run on the resulting schema. */
   readonly minBinary: number;
   readonly sql: string;
 }
 
-/** Beside `dist`, in the package. */
 const FOLDER = fileURLToPath(programFile('../../migrations/'));
 
 const FILE_NAME = /^(\d{4})_([a-z0-9_]+)\.sql$/;
 const HEADER = /^-- min-binary-schema: (\d+)$/;
 
-/** Throws `migration_invalid` for a missing, misnamed or headless file. */
+/** Throws `migration_invalid` if a file is missing, misnamed or without its header. */
 export function readMigrations(folder: string = FOLDER): readonly Migration[] {
   const names = readdirSync(folder).sort();
   const migrations = names.map((name, index) => {

@@ -25,7 +25,7 @@ const IS_WORKING = `
 const TERMINATE = `
   SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = $1 AND usename = session_user`;
 
-/** What pg's types leave out. */
+/** Internals that pg's types omit. */
 interface ClientState {
   readonly readyForQuery: boolean;
   readonly processID: number;
@@ -68,14 +68,14 @@ export class SilenceWatch {
   }
 
   private async check(): Promise<void> {
-    const isSilent = this.isWaiting() && !(await this.ask(IS_WORKING)) && this.isWaiting();
+    const isSilent = this.isWaiting() && !(await this.queryOnNewConnection(IS_WORKING)) && this.isWaiting();
     this.checks = isSilent ? this.checks + 1 : 0;
     if (this.checks < CHECKS_MAX || this.isStopped) {
       this.schedule();
       return;
     }
-    // The server cannot notice by itself if it received only half of a statement.
-    if (this.pid !== null) await this.ask(TERMINATE);
+    // The server cannot detect the stall if it received only half of a statement.
+    if (this.pid !== null) await this.queryOnNewConnection(TERMINATE);
     this.client.connection.stream.destroy(
       new Error('Connection terminated: the database stopped responding'),
     );
@@ -90,7 +90,7 @@ export class SilenceWatch {
   }
 
   /** Whether the statement returned a row. A server without a free connection counts as working. */
-  private async ask(statement: string): Promise<boolean> {
+  private async queryOnNewConnection(statement: string): Promise<boolean> {
     const other = new GuardedClient({ ...this.config, query_timeout: CHECK_MAX_MS });
     try {
       await other.connect();

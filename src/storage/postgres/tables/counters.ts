@@ -4,9 +4,9 @@ import type { Connections, Statement, Write } from '../connection/pool.js';
 import { integer, integerOrNull, text } from '../row.js';
 
 /**
- * The clock is read once for each row that is there, under its lock: with a reading for the count
- * and another for the end, a counter that expired between the two would get the end of a new one
- * and keep the count of the old. `newEnd` is that of a counter that starts anew `now.at`.
+ * Reads the clock once per existing row, under its lock. With two readings, a counter that expired
+ * between them would get a new expiry but keep its old count. `newEnd` is the SQL expiry of a
+ * counter that restarts at `now.at`.
  */
 function addTo(newEnd: string): string {
   return `
@@ -28,8 +28,8 @@ const ADD_ALL: Statement = {
 };
 
 /**
- * A life begins when the count is made: one that waited for the lock would otherwise start a
- * counter that is over already, and whoever counts next would start at 0 again.
+ * The TTL starts when the row is written. Otherwise a call that waited for the lock could create a
+ * counter that has already expired, and the next call would start from 0 again.
  */
 const COUNT: Statement = {
   name: 'halo_counters_count',
@@ -49,7 +49,10 @@ const GET: Statement = {
     WHERE key = ANY($1::text[]) AND (expires_at IS NULL OR expires_at > clock_timestamp())`,
 };
 
-/** One change for each key: a statement can touch a row only once. The first says the expiry. */
+/**
+ * Sums the changes per key, since a statement can update a row only once. The first sets the
+ * expiry.
+ */
 function addedUp<Change extends { readonly key: string; readonly delta: number }>(
   changes: readonly Change[],
 ): Change[] {
@@ -62,7 +65,6 @@ function addedUp<Change extends { readonly key: string; readonly delta: number }
   return [...sums.values()];
 }
 
-/** One statement; of several changes of a counter the first says when a new one expires. */
 export function writeCounters(changes: readonly CounterChange[]): Write[] {
   if (changes.length === 0) return [];
   const all = addedUp(changes);
@@ -70,7 +72,7 @@ export function writeCounters(changes: readonly CounterChange[]): Write[] {
   return [[ADD_ALL, [...columns, all.map(({ expiresAtMs }) => expiresAtMs)]]];
 }
 
-/** See `Store.counters`: those that are absent or have expired are left out. */
+/** Omits counters that are absent or have expired. */
 export async function getCounters(
   connections: Connections,
   keys: readonly string[],
@@ -79,7 +81,7 @@ export async function getCounters(
   return new Map(rows.map((row) => [text(row, 0), integer(row, 1)]));
 }
 
-/** See `Store.count`. When the answer is lost, the counts may have been made. */
+/** See `Store.count`. If the response is lost, the counts may have been applied. */
 export async function count(
   connections: Connections,
   counts: readonly Count[],
@@ -100,8 +102,8 @@ export async function count(
 }
 
 /**
- * Sorted, so that batches of two replicas never wait for each other. What does not move is not
- * written: a row that is not updated leaves no old version behind.
+ * Sorted, so that two replicas' batches cannot deadlock. A time that does not advance is not
+ * written, which avoids a dead row version.
  */
 const RECORD_LAST_SEEN: Statement = {
   name: 'halo_device_seen_record',
@@ -120,7 +122,6 @@ const GET_LAST_SEEN: Statement = {
     FROM halo_device_seen WHERE device = ANY($1::text[])`,
 };
 
-/** See `Store.recordLastSeen`. */
 export async function recordLastSeen(
   connections: Connections,
   seenAtMs: ReadonlyMap<string, number>,
@@ -129,7 +130,6 @@ export async function recordLastSeen(
   await connections.write(RECORD_LAST_SEEN, [[...seenAtMs.keys()], [...seenAtMs.values()]]);
 }
 
-/** See `Store.sightings`. */
 export async function getLastSeen(
   connections: Connections,
   ids: readonly string[],

@@ -18,7 +18,7 @@ const GET: Statement = {
   text: `SELECT ${COLUMNS} FROM halo_documents d JOIN ${WANTED}`,
 };
 
-/** In key order, so that two units never wait for each other. */
+/** In key order, to prevent deadlocks. */
 export const LOCK_DOCUMENTS: Statement = {
   name: 'halo_documents_lock',
   text: `
@@ -28,8 +28,8 @@ export const LOCK_DOCUMENTS: Statement = {
 };
 
 /**
- * Locks each document in key order, and makes an expired one where there is none: a row that is not
- * there cannot be locked. One that is there is locked and, by the condition, not written.
+ * Locks documents in key order. A missing row cannot be locked, so an expired placeholder is
+ * inserted. An existing row is locked but, because of `WHERE false`, not written.
  */
 export const LOCK_ROWS: Statement = {
   name: 'halo_documents_lock_rows',
@@ -46,13 +46,13 @@ const LIST: Statement = {
     WHERE d.kind = $1 AND d.id > $2 AND ${LIVE} ORDER BY d.id LIMIT $3`,
 };
 
-/** The rows that `putColumns` names. */
+/** The rows passed by `putColumns`. */
 export const INCOMING = `
     SELECT kind, id, puts, body, to_timestamp(expires_ms / 1000)
     FROM unnest($1::text[], $2::text[], $3::int8[], $4::text[], $5::float8[])
       AS c (kind, id, puts, body, expires_ms)`;
 
-/** A document that is new, expired or deleted earlier in the unit begins at its own count. */
+/** The version restarts for a document that is new, expired or was deleted in this unit of work. */
 const PUT_ALL: Statement = {
   name: 'halo_documents_put_all',
   text: `
@@ -70,7 +70,7 @@ const DELETE_ALL: Statement = {
     WHERE (d.kind, d.id) IN (SELECT * FROM unnest($1::text[], $2::text[]))`,
 };
 
-/** Expired rows are left out: they were read to be locked, and count as absent. */
+/** Omits expired rows, which were read only to lock them. */
 export function readDocuments(rows: readonly Row[]): StoredDocument[] {
   const live = rows.filter((row) => flag(row, 5));
   return live.map((row) => ({
@@ -82,7 +82,7 @@ export function readDocuments(rows: readonly Row[]): StoredDocument[] {
   }));
 }
 
-/** Live documents of these keys, in no order; an absent one is left out. */
+/** The live documents with these keys, in any order. */
 export async function getDocuments(
   connections: Connections,
   keys: readonly DocumentKey[],
@@ -91,7 +91,6 @@ export async function getDocuments(
   return readDocuments(await connections.read(GET, keyColumns(distinctRows(keys))));
 }
 
-/** A page of a kind, by id, so that a caller goes on after the last id it has seen. */
 export async function listDocuments(
   connections: Connections,
   kind: string,
@@ -101,35 +100,35 @@ export async function listDocuments(
   return readDocuments(await connections.read(LIST, [kind, afterId, limit]));
 }
 
-/** What a unit's changes of one document come to. */
+/** The net effect of a unit of work's changes to one document. */
 export interface FoldedDocument extends DocumentKey {
-  /** Undefined: deleted in the end. */
+  /** Undefined if the last change deletes it. */
   readonly put: { readonly body: string; readonly expiresAtMs: number | null } | undefined;
-  /** How often it was put since it was last deleted in this unit. */
+  /** The number of puts since its last deletion in this unit of work. */
   readonly puts: number;
-  /** Deleted in this unit before: the version begins anew. */
-  readonly anew: boolean;
+  /** It was deleted in this unit of work, so its version restarts. */
+  readonly wasDeleted: boolean;
 }
 
-/** One change a document, since a statement can touch a row only once. */
+/** Folds the changes per document, since a statement can update a row only once. */
 export function foldDocuments(changes: readonly DocumentChange[]): FoldedDocument[] {
   const folded = new Map<string, FoldedDocument>();
   for (const change of changes) {
     const { kind, id } = change;
     const name = `${kind.length}/${kind}${id}`;
-    const { puts, anew } = folded.get(name) ?? { puts: 0, anew: false };
+    const { puts, wasDeleted } = folded.get(name) ?? { puts: 0, wasDeleted: false };
     if (change.op === 'delete') {
-      folded.set(name, { kind, id, put: undefined, puts: 0, anew: true });
+      folded.set(name, { kind, id, put: undefined, puts: 0, wasDeleted: true });
     } else {
-      folded.set(name, { kind, id, put: change, puts: puts + 1, anew });
+      folded.set(name, { kind, id, put: change, puts: puts + 1, wasDeleted });
     }
   }
   return [...folded.values()];
 }
 
-/** At most two statements: what was deleted goes first, then come the puts. */
+/** At most two statements: the deletions, then the puts. */
 export function writeDocuments(changes: readonly FoldedDocument[]): Write[] {
-  const deletes = changes.filter((change) => change.anew);
+  const deletes = changes.filter((change) => change.wasDeleted);
   const puts = changes.filter((change) => change.put !== undefined);
   return [
     ...(deletes.length === 0 ? [] : [[DELETE_ALL, keyColumns(deletes)] as const]),
@@ -137,12 +136,11 @@ export function writeDocuments(changes: readonly FoldedDocument[]): Write[] {
   ];
 }
 
-/** Parameters that name documents. */
 export function keyColumns(keys: readonly DocumentKey[]): unknown[] {
   return [keys.map(({ kind }) => kind), keys.map(({ id }) => id)].map(encodeTextArray);
 }
 
-/** Parameters of `INCOMING`, of documents that are put in the end. */
+/** The parameters of `INCOMING`. */
 export function putColumns(puts: readonly FoldedDocument[]): unknown[] {
   return [
     ...keyColumns(puts),

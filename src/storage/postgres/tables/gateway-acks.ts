@@ -6,7 +6,7 @@ import type { GatewayAck, GatewayAckRow } from '../../store.js';
 import type { Connections, Statement } from '../connection/pool.js';
 import { integer, text } from '../row.js';
 
-/** Touches one replica's rows only, so that no two replicas ever wait for each other. */
+/** Touches only one replica's rows, so replicas never wait for each other. */
 const RECORD: Statement = {
   name: 'halo_gateway_acks_record',
   text: `
@@ -32,7 +32,6 @@ const LIST: Statement = {
     ORDER BY replica_start, gateway`,
 };
 
-/** One statement, in which the gateways that are gone go too; see `Store.recordGatewayAcks`. */
 export async function recordGatewayAcks(
   connections: Connections,
   replicaStart: string,
@@ -47,7 +46,6 @@ export async function recordGatewayAcks(
   await connections.write(RECORD, [replicaStart, ...columns, ttlMs]);
 }
 
-/** The live rows of all replicas, judged on the database's clock. */
 export async function listGatewayAcks(connections: Connections): Promise<GatewayAckRow[]> {
   const rows = await connections.read(LIST, []);
   return rows.map((row) => ({

@@ -10,7 +10,7 @@ import { flag, integer, integerOrNull, type Row, text } from '../row.js';
 
 const LIVE = '(expires_at IS NULL OR expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', expires_at) * 1000)::int8";
-/** From a lifetime in milliseconds; null is for ever. Counted from the moment it is written. */
+/** The expiry for a TTL in milliseconds, counted from the write. NULL never expires. */
 const FROM_TTL = "clock_timestamp() + $3::float8 * interval '1 millisecond'";
 
 const GET: Statement = {
@@ -18,7 +18,7 @@ const GET: Statement = {
   text: `SELECT key, value, ${EXPIRES_MS} FROM halo_kv WHERE key = ANY($1::text[]) AND ${LIVE}`,
 };
 
-/** In key order, so that two units never wait for each other; expired rows are locked as well. */
+/** In key order, to prevent deadlocks. Expired rows are locked too. */
 export const LOCK_VALUES: Statement = {
   name: 'halo_kv_lock',
   text: `
@@ -65,8 +65,8 @@ const UNLOCK: Statement = {
 };
 
 /**
- * A row that lives keeps the later of both expiries, since its value may stay. The clock is read
- * once for each row, under its lock. `end` is what a value that is written now gets.
+ * A live row keeps the later of the two expiries, since its value may stay. The clock is read once
+ * per row, under its lock. `end` is the SQL expiry of a newly written value.
  */
 function raiseTo(end: string): string {
   return `
@@ -87,7 +87,7 @@ const RAISE: Statement = {
     ${raiseTo(FROM_TTL)} RETURNING value`,
 };
 
-/** Rows of `LOCK_VALUES` say whether they live, and expired ones are left out. */
+/** Omits the expired rows that `LOCK_VALUES` returns. */
 export function readEntries(rows: readonly Row[]): Map<string, KvEntry> {
   const entries = new Map<string, KvEntry>();
   for (const row of rows) {
@@ -97,7 +97,6 @@ export function readEntries(rows: readonly Row[]): Map<string, KvEntry> {
   return entries;
 }
 
-/** The calls on values outside a unit of work, each one statement and so atomic. */
 export function keyValue(connections: Connections): KeyValue {
   return {
     async get(keys) {
@@ -130,19 +129,19 @@ export function keyValue(connections: Connections): KeyValue {
   };
 }
 
-/** What a unit's changes of one key come to. */
+/** The net effect of a unit of work's changes to one key. */
 export interface FoldedValue {
   readonly key: string;
   readonly op: 'put' | 'delete' | 'raise';
   readonly value: string;
   readonly expiresAtMs: number | null;
-  /** No live row may be there when the unit begins. */
+  /** The first change is an `add`, so no live row may exist. */
   readonly mustBeFree: boolean;
 }
 
 /**
- * One change a key, in key order: a statement can touch a row only once, and units that write the
- * same keys must do so in the same order.
+ * Folds the changes per key, since a statement can update a row only once, and sorts them by key to
+ * prevent deadlocks.
  */
 export function foldValues(changes: readonly KvChange[]): FoldedValue[] {
   const folded = new Map<string, FoldedValue>();
@@ -189,7 +188,7 @@ const INCOMING = `
   SELECT key, value, to_timestamp(expires_ms / 1000)
   FROM unnest($1::text[], $2::text[], $3::float8[]) AS c (key, value, expires_ms)`;
 
-/** A live row makes this violate halo_kv_pkey: the unit starts over. */
+/** A live row violates halo_kv_pkey, and the unit of work is retried. */
 const ADD_ALL: Statement = {
   name: 'halo_kv_add_all',
   text: `
@@ -214,10 +213,10 @@ const RAISE_ALL: Statement = {
     ${raiseTo('excluded.expires_at')}`,
 };
 
-/** True for the failure of `ADD_ALL` that makes a unit start over. */
+/** Whether `ADD_ALL` found a live row. */
 export function isLiveRowConflict(error: unknown): boolean {
-  const said = serverError(error);
-  return said?.code === '23505' && said.constraint === 'halo_kv_pkey';
+  const reported = serverError(error);
+  return reported?.code === '23505' && reported.constraint === 'halo_kv_pkey';
 }
 
 /** At most four statements, however many changes. */

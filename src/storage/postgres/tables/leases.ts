@@ -28,9 +28,9 @@ import { toStoreError } from '../database-error.js';
 import { flag, integer, integerOrNull, type Row, text } from '../row.js';
 
 /**
- * A new lease's token is the time, and a later one greater than the time as well: so a token never
- * comes twice, not even when a failover lost the row or a restore brought an old one back.
- * The times are taken in `SET`, after any wait for a fenced write that holds the row.
+ * A new token is at least the current time in milliseconds, so tokens never repeat, even if a
+ * failover lost the row or a restore brought back an old one. The times are read in `SET`, after
+ * any wait for a fenced write that holds the row.
  */
 const CLAIM = `
   WITH asked AS (
@@ -60,7 +60,7 @@ const CLAIM = `
   LEFT JOIN halo_kv s ON s.key = '${STEP_DOWN_PREFIX}' || a.name
     AND (s.expires_at IS NULL OR s.expires_at > clock_timestamp())`;
 
-/** The row stays, and with it the token that the next one must be above. */
+/** Keeps the row, so that the next token is greater than this one. */
 const RELEASE = `
   WITH released AS (
     UPDATE halo_leases l SET expires_at = clock_timestamp()
@@ -70,8 +70,8 @@ const RELEASE = `
   SELECT pg_notify('${LEASES_CHANNEL}', '${LEASES_CHANGED}') FROM released LIMIT 1`;
 
 /**
- * The row stays locked until the end: a takeover waits for it. A term that was taken over while
- * this waited is not found any more, since the row is then read again. Index: the primary key.
+ * Locks the row until the transaction ends, so a takeover waits for it. If a takeover committed
+ * during the wait, the row is rechecked and no longer matches. Index: the primary key.
  */
 export const LOCK_TERM: Statement = {
   name: 'halo_leases_lock_term',
@@ -88,22 +88,21 @@ const LIST: Statement = {
     FROM halo_leases ORDER BY name`,
 };
 
-/** The server gives up a little before the client does. */
+/** The server times out a little before the client does. */
 const SETTINGS = ['lock_timeout=1500', 'statement_timeout=1800'];
 const BOUND_MAX_MS = 2_000;
-/** A connection is made within this on the same network, whatever the lease's life is. */
+/** Enough to connect on a local network, however short the lease's TTL is. */
 const BOUND_MIN_MS = 300;
 
-/** How to reach the database, and whether the way leads through a pooler. */
 export interface LeasesOptions extends DatabaseAccess {
-  /** Then hints cannot be heard. */
+  /** Notifications do not work through a pooler. */
   readonly pooled: boolean;
   readonly currentServer?: SharedArrayBuffer | undefined;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** Every lease that there is, expired ones included. */
+/** Includes expired leases. */
 export async function listLeases(connections: Connections): Promise<LeaseRow[]> {
   const rows = await connections.read(LIST, []);
   return rows.map((row) => ({
@@ -114,7 +113,7 @@ export async function listLeases(connections: Connections): Promise<LeaseRow[]> 
   }));
 }
 
-/** For the elector alone; connects when it is first asked. */
+/** Used only by the elector. Connects on first use. */
 export class PostgresLeases implements LeaseStore {
   private readonly config: pg.ClientConfig;
   private readonly beat: string;
@@ -122,7 +121,7 @@ export class PostgresLeases implements LeaseStore {
   private connection: DedicatedConnection | undefined;
   private hinted = false;
   private closed = false;
-  private tellHint: () => void = () => undefined;
+  private notify: () => void = () => undefined;
 
   constructor(private readonly options: LeasesOptions) {
     this.config = clientConfig(options);
@@ -135,7 +134,7 @@ export class PostgresLeases implements LeaseStore {
   }
 
   onHint(callback: () => void): void {
-    this.tellHint = callback;
+    this.notify = callback;
   }
 
   async claim(claims: readonly LeaseClaim[], ttlMs: number): Promise<ClaimedLease[]> {
@@ -181,9 +180,9 @@ export class PostgresLeases implements LeaseStore {
       connection.destroy();
     }, boundMs);
     try {
-      return await connection.ask(query, values);
+      return await connection.query(query, values);
     } catch (error) {
-      // What failed once is not asked again, whatever it failed of.
+      // A connection is not reused after any failure.
       connection.destroy();
       if (connection === this.connection) this.hinted = false;
       const late = `No response within ${Math.round(boundMs)} ms.`;
@@ -205,24 +204,25 @@ export class PostgresLeases implements LeaseStore {
     return connection;
   }
 
-  /** Hints count only once one of our own has come back: nobody says that this is no pooler. */
+  /** Notifications count as working only once a heartbeat returns: the pooler may be undeclared. */
   private listen(connection: DedicatedConnection): void {
     const { client } = connection;
     client.on('notification', ({ payload }) => {
       if (connection !== this.connection) return;
       if (payload === this.beat) this.hinted = true;
-      else if (payload === LEASES_CHANGED) this.tellHint();
+      else if (payload === LEASES_CHANGED) this.notify();
     });
     const beat = `SELECT pg_notify('${LEASES_CHANNEL}', '${this.beat}')`;
     const listening = connection
       .open()
       .then(() => client.query(`LISTEN ${LEASES_CHANNEL}; ${beat}`));
-    // Without hints it asks more often; that the connection failed is told to whoever asks.
+    // Without notifications the elector polls more often. The next query reports a failed
+    // connection.
     listening.catch(() => undefined);
   }
 }
 
-/** A renewal that is not answered in a third of the lease's life is worth another attempt. */
+/** A renewal without a response after a third of the TTL is retried. */
 function boundOf(ttlMs: number): number {
   return Math.min(BOUND_MAX_MS, Math.max(BOUND_MIN_MS, ttlMs / 3));
 }

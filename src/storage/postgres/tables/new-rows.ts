@@ -1,6 +1,6 @@
 /**
- * Rows that a unit expects not to exist (`RowKey.isNew`). Locking one would write it twice, so it
- * is looked up and then inserted, and the primary key catches a concurrent insert. See
+ * Rows that a unit of work expects not to exist (`RowKey.isNew`). Locking one would write it twice,
+ * so it is looked up and then inserted, and the primary key catches a concurrent insert. See
  * docs/internals/adr/0007-new-rows.md. Index: the primary key.
  */
 import { type DocumentKey, documentName } from '../../store.js';
@@ -16,14 +16,14 @@ import {
 } from './documents.js';
 
 /**
- * The insert is out of the order of locks, so whoever it waits for may be waiting for its unit. It
- * gives way long before `deadlock_timeout` (1 s), and after longer than a table takes to grow.
+ * The insert breaks the lock order and can deadlock. Its lock timeout is far below
+ * `deadlock_timeout` (1 s), but longer than extending a table takes.
  */
-const GIVE_WAY_MS = 20;
+const INSERT_LOCK_MS = 20;
 const UNIQUE_VIOLATION = '23505';
 const LOCK_NOT_AVAILABLE = '55P03';
 
-/** Expired ones too: they would be in the way of the insert. */
+/** Includes expired rows, which would also conflict with the insert. */
 const FIND: Statement = {
   name: 'halo_documents_find_new',
   text: `
@@ -31,15 +31,15 @@ const FIND: Statement = {
     WHERE (SELECT true FROM halo_documents d WHERE d.kind = w.kind AND d.id = w.id) LIMIT 1`,
 };
 
-/** The condition runs once, before the first row; its setting holds for the rest of the unit. */
+/** The condition runs once, before the first row. Its setting lasts until the transaction ends. */
 const INSERT: Statement = {
   name: 'halo_documents_insert_new',
   text: `
     INSERT INTO halo_documents (kind, id, version, body, expires_at) ${INCOMING}
-    WHERE (SELECT set_config('lock_timeout', '${GIVE_WAY_MS}', true)) IS NOT NULL`,
+    WHERE (SELECT set_config('lock_timeout', '${INSERT_LOCK_MS}', true)) IS NOT NULL`,
 };
 
-/** Whether one of them is there after all. Waits for nobody. */
+/** Takes no locks. */
 export async function anyRowExists(
   session: Session,
   keys: readonly DocumentKey[],
@@ -48,7 +48,7 @@ export async function anyRowExists(
   return (await session.send(FIND, keyColumns(keys), ROUND_TRIP_MAX_MS)).length > 0;
 }
 
-/** As `writeDocuments`, but those that were found `absent` and are not locked are inserted. */
+/** Like `writeDocuments`, but uses a plain insert for the unlocked rows in `absent`. */
 export function writeWithNew(
   changes: readonly FoldedDocument[],
   absent: readonly DocumentKey[],
@@ -64,7 +64,7 @@ export function writeWithNew(
   return inserts.length === 0 ? writes : [...writes, [INSERT, putColumns(inserts)]];
 }
 
-/** True where another unit has made one of them meanwhile, or is making it. */
+/** Whether another transaction has inserted one of the rows, or is inserting it. */
 export function isInsertConflict(error: unknown): boolean {
   const { code, constraint } = serverError(error) ?? {};
   const isTaken = code === UNIQUE_VIOLATION && constraint === 'halo_documents_pkey';

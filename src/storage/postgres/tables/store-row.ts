@@ -10,8 +10,8 @@ const REPLACE_EPOCH: Statement = {
 };
 
 /**
- * A statement of its own, so that it sees what another replica replaced while the one before it
- * waited. (Tried in one statement: the one that came second was told the old epoch.)
+ * A separate statement, so that it sees an epoch that another replica wrote while the update
+ * waited. In the same statement, it would return the old epoch.
  */
 const EPOCH: Statement = { name: 'halo_store_epoch', text: 'SELECT epoch FROM halo_store' };
 
@@ -22,15 +22,13 @@ const HAS_RECORDS: Statement = {
 
 const EPOCH_BYTES = 8;
 
-/** An epoch that no store has had. */
 export function mintEpoch(random: Random): string {
   return Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex');
 }
 
-/** The epochs of a store as one process has seen them go by. */
 export class Epochs {
-  /** Whoever restores twice brings one of these back, and its versions would come a second time. */
-  private readonly left = new Set<string>();
+  /** Replaced epochs. A second restore brings one back, which must be replaced again. */
+  private readonly replaced = new Set<string>();
 
   constructor(
     private readonly connections: Connections,
@@ -38,9 +36,9 @@ export class Epochs {
   ) {}
 
   /**
-   * For a view that had records. Where there are none at all, in none of the streams, it is more
-   * likely that something took them away or is still bringing them: then nothing is served until
-   * they are back, or until somebody says by a new epoch that this is how it should be.
+   * For a view that had records. A completely empty journal more likely means an accident or an
+   * unfinished restore, so nothing is served until the records return or an operator sets a new
+   * epoch.
    */
   async replaceUnlessEmpty(seenEpoch: string): Promise<string> {
     const [row] = await this.connections.read(HAS_RECORDS, []);
@@ -51,20 +49,19 @@ export class Epochs {
     return this.replace(seenEpoch);
   }
 
-  /** Compare-and-set: of the replicas that notice the same restore, one replaces the epoch. */
+  /** Compare-and-set: of the replicas that detect the same restore, only one replaces the epoch. */
   async replace(seenEpoch: string): Promise<string> {
-    this.left.add(seenEpoch);
+    this.replaced.add(seenEpoch);
     const next = mintEpoch(this.random);
-    await this.connections.write(REPLACE_EPOCH, [[...this.left], next]);
+    await this.connections.write(REPLACE_EPOCH, [[...this.replaced], next]);
     const [row] = await this.connections.read(EPOCH, []);
     return text(row ?? [], 0);
   }
 }
 
 /**
- * Small and off the request path. Rows that somebody holds are left for the next time, so that it
- * never waits. Indexes: the partial ones on expires_at; the statement's time, since a clock that
- * moves within the statement could not use them. Acknowledgements have none: they are few.
+ * Skips locked rows, so it never waits. Indexes: the partial ones on expires_at, which need the
+ * stable `statement_timestamp()`. Acknowledgments are few, and have no such index.
  */
 const SWEEP: Statement = {
   name: 'halo_sweep',
@@ -94,7 +91,7 @@ const SWEEP: Statement = {
       + (SELECT count(*) FROM counters) + (SELECT count(*) FROM acks)`,
 };
 
-/** Removes at most `limit` expired values, documents and counters each; says how many. */
+/** Deletes at most `limit` expired rows from each table, and returns the total. */
 export async function sweep(connections: Connections, limit: number): Promise<number> {
   const [row] = await connections.write(SWEEP, [limit]);
   return integer(row ?? [], 0);
