@@ -64,7 +64,9 @@ export interface DirectLinker extends ChainLinker {
 /** Signs in this thread. */
 export function directLinker(options: LinkerOptions): DirectLinker {
   const seal = (records: readonly LinkedRecord[]): ChainedRecord[] =>
-    records.map((record) => sealRecord(record, signingKey(options, record).sign(signedBytes(record))));
+    records.map((record) =>
+      sealRecord(record, signingKey(options, record).sign(signedBytes(record))),
+    );
   return {
     link: (tail, events) => seal(linkEvents(options, tail, events)),
     state: (tail, statement) => seal(linkStatement(options, tail, statement)),
@@ -201,7 +203,11 @@ function checkQueued(secret: Uint8Array, event: QueuedEvent, counts: Map<string,
   counts.set(writer, count);
 }
 
-function linkStatement(options: LinkerOptions, tail: ChainTail, request: ChainStatement): LinkedRecord[] {
+function linkStatement(
+  options: LinkerOptions,
+  tail: ChainTail,
+  request: ChainStatement,
+): LinkedRecord[] {
   const { keyring, clock } = options;
   const { by, ...rest } = request as StatementRequest;
   const begun = tail.seq === -1 ? linkEvents(options, tail, []) : [];

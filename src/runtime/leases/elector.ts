@@ -234,7 +234,10 @@ export class Elector {
     this.schedule();
   }
 
-  private async sendClaims(due: readonly (readonly [string, State])[], sentMs: number): Promise<void> {
+  private async sendClaims(
+    due: readonly (readonly [string, State])[],
+    sentMs: number,
+  ): Promise<void> {
     const { store, timing, clock, random } = this.options;
     const claims = due.map(([lease, { holder }]) => ({ lease, holder }));
     try {

@@ -179,7 +179,7 @@ export class ChainSegments {
   }
 }
 
-export type LoadedChain = Pick<ChainSegments, 'tail' | 'append' | 'goOnWith' | 'failure'>;
+export type LoadedChain = Pick<ChainSegments, 'tail' | 'append' | 'resume' | 'failure'>;
 
 /** Reconciles the segments with the commit logs at startup. Throws `damaged` if they conflict. */
 export class ChainLoad {
@@ -266,7 +266,10 @@ export class ChainLoad {
     const segment = this.segmentOf(seq) ?? this.segmentOf(seq - 1);
     if (segment === undefined) return;
     if (segment.firstSeq !== this.segments.at(-1)) {
-      throw this.mismatchError(seq, 'a later segment exists, but this record is different or missing');
+      throw this.mismatchError(
+        seq,
+        'a later segment exists, but this record is different or missing',
+      );
     }
     const { bytes, offset } = segment.from(seq);
     if (bytes.length > 0) {

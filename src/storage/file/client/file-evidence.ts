@@ -83,7 +83,8 @@ export class FileEvidence implements EvidenceStore {
     return this.retryIfArchived(async () => {
       await this.firstOf(head.seq, true);
       for (const first of this.firsts.toReversed()) {
-        if (!mayOverlap(this.bounds.get(first)?.refTimes, [createdSeconds, createdSeconds])) continue;
+        if (!mayOverlap(this.bounds.get(first)?.refTimes, [createdSeconds, createdSeconds]))
+          continue;
         const segment = this.segment(first);
         for (const line of (await this.marked(segment, head.seq)).linesOf(ref)) {
           const [record] = await segment.read([line]);
@@ -185,7 +186,10 @@ export class FileEvidence implements EvidenceStore {
     const { fileSystem, dataDir } = this.options;
     const known = this.cached.find((segment) => segment.firstSeq === firstSeq);
     const segment = known ?? new SegmentFile(fileSystem, this.reader, dataDir, firstSeq);
-    this.cached = [segment, ...this.cached.filter((one) => one !== segment)].slice(0, SEGMENTS_CACHED);
+    this.cached = [segment, ...this.cached.filter((one) => one !== segment)].slice(
+      0,
+      SEGMENTS_CACHED,
+    );
     return segment;
   }
 

@@ -41,7 +41,9 @@ interface Target {
  */
 export async function replaceFile(path: string, mode: number, flags = 0): Promise<AtomicFile> {
   const target = await resolveLinks(path);
-  return target.isReplaceable ? writeAndRename(target.path, mode) : writeInPlace(target.path, flags);
+  return target.isReplaceable
+    ? writeAndRename(target.path, mode)
+    : writeInPlace(target.path, flags);
 }
 
 /** Removes the file that `replaceFile` wrote. Pipes, devices and symbolic links remain. */

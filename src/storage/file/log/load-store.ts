@@ -24,7 +24,7 @@ import { loadSnapshot } from './snapshot-load.js';
 export interface LoadState {
   readonly tables: Pick<Tables, 'apply' | 'epoch' | 'writeFormat'>;
   readonly heads: Pick<HeadsWriter, 'set' | 'setEpoch'>;
-  readonly storeClock: Pick<StoreClock, 'nowMs' | 'saidBefore'>;
+  readonly storeClock: Pick<StoreClock, 'nowMs' | 'restore'>;
   readonly chain: LoadedChain;
   newestId: number;
 }

@@ -233,7 +233,8 @@ export class PostgresProbe {
     for (const one of seen) if (isNewer(one, current.run)) current.follow(one);
     const old = seen.find((one) => isNewer(current.run, one));
     // The next statement terminates a pooler's session on the old server, forcing a new one.
-    if (old === identity && viaUrl.pooled) await connection.query('SELECT 1').catch(() => undefined);
+    if (old === identity && viaUrl.pooled)
+      await connection.query('SELECT 1').catch(() => undefined);
     const isSameDatabase =
       direct === undefined || (isSame(direct, identity) && direct.database === identity.database);
     if (old === undefined && !isSameDatabase) {

@@ -73,6 +73,7 @@ export class QueryTimeout {
       this.silentSinceMs = Math.max(this.silentSinceMs, entry.sentMs);
       entry.abandon();
     }
-    if (this.inFlight.size > 0) this.timer = this.clock.schedule(() => this.check(), CHECK_PERIOD_MS);
+    if (this.inFlight.size > 0)
+      this.timer = this.clock.schedule(() => this.check(), CHECK_PERIOD_MS);
   }
 }

@@ -143,7 +143,8 @@ async function requireEmpty(
 
 async function readDestination(client: pg.Client): Promise<Destination> {
   const [destination] = (await client.query<Destination>(DESTINATION)).rows;
-  if (destination === undefined) throw new StoreError('incompatible', 'The halo_store row is missing.');
+  if (destination === undefined)
+    throw new StoreError('incompatible', 'The halo_store row is missing.');
   return destination;
 }
 

@@ -64,7 +64,8 @@ export async function retryOnLockTimeout<T>(
     const isVacuum = holders.length > 0 && holders.every(({ vacuum }) => vacuum);
     lockMs = isVacuum ? VACUUM_LOCK_MS : TABLE_LOCK_MS;
     const who = holders.map((holder) => holder.who).join(', ');
-    if (who !== '' && who !== reported) onWaiting?.(`Waiting for tables that are in use by ${who}.`);
+    if (who !== '' && who !== reported)
+      onWaiting?.(`Waiting for tables that are in use by ${who}.`);
     reported = who;
   }
 }

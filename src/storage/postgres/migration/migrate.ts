@@ -280,7 +280,10 @@ export async function locked<T>(
 }
 
 /** For reads that wait for no lock, and can therefore have a timeout. */
-function connectedToRead<T>(access: DatabaseAccess, work: (client: pg.Client) => Promise<T>): Promise<T> {
+function connectedToRead<T>(
+  access: DatabaseAccess,
+  work: (client: pg.Client) => Promise<T>,
+): Promise<T> {
   return connected(access, work, { query_timeout: READ_MAX_MS });
 }
 

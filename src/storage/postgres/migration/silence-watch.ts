@@ -68,7 +68,8 @@ export class SilenceWatch {
   }
 
   private async check(): Promise<void> {
-    const isSilent = this.isWaiting() && !(await this.queryOnNewConnection(IS_WORKING)) && this.isWaiting();
+    const isSilent =
+      this.isWaiting() && !(await this.queryOnNewConnection(IS_WORKING)) && this.isWaiting();
     this.checks = isSilent ? this.checks + 1 : 0;
     if (this.checks < CHECKS_MAX || this.isStopped) {
       this.schedule();
