@@ -106,8 +106,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'catch-up: a batch joins the one that is under way',
     file: STREAM_ACTOR,
-    find: /caughtUp = this\.store\.catchUp\(this\.known\(\), wanted\);/,
-    put: `caughtUp = this.underWay ?? this.store.catchUp(this.known());
+    find: /caughtUp = this\.store\.catchUp\(this\.currentPosition\(\), wanted\);/,
+    put: `caughtUp = this.underWay ?? this.store.catchUp(this.currentPosition());
       if (caughtUp instanceof Promise) {
         this.underWay = caughtUp;
         caughtUp.then(() => (this.underWay = undefined), () => (this.underWay = undefined));

@@ -246,8 +246,8 @@ function requireNotAhead(applied: readonly Applied[], target: number): void {
   throw new DatabaseError(
     'schema_ahead',
     `The database has migration ${incompatible.version} (${incompatible.name}), which requires a ` +
-      `release with schema version ${incompatible.min_binary} or later; this release has ${target}: ` +
-      'use a newer release.',
+      `release with schema version ${incompatible.min_binary} or later; this release has ` +
+      `${target}: use a newer release.`,
   );
 }
 
