@@ -26,6 +26,7 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   const [server] = servers as [HaloServer];
   const { credential } = await server.enrol();
   t.equal(await server.authenticate(credential), 'in');
+  const loggedAtStartup = server.output.length;
   await cluster.server.kill();
   // Outlasts the read lease of the request above.
   await pause(COMMIT_WAIT_MS);
@@ -46,7 +47,10 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   const status = async (): Promise<any> => (await server.admin('GET', '/v1/status')).json;
   t.match((await status()).readiness, { ready: false, reasons: [/storage is not writable/] });
   const warnings = () =>
-    server.output.split('\n').filter((line) => /"level":"(warn|error)"/.test(line));
+    server.output
+      .slice(loggedAtStartup)
+      .split('\n')
+      .filter((line) => /"level":"(warn|error)"/.test(line));
   const unready = (): number => warnings().filter((line) => line.includes('"Not ready."')).length;
   await eventually(() => unready() > 0, BACK_WITHIN_MS, 'the log line');
   t.equal(unready(), 1);

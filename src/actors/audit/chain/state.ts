@@ -21,10 +21,14 @@ export class AuditState {
     this.drained += events;
   }
 
-  /** Whether it was not known before that nothing is chained, for this reason. */
+  /**
+   * Records why nothing is chained, and returns whether that reason is new. An outage is one
+   * reason, although its message changes as connections are cut, refused or time out.
+   */
   failed(code: string, message: string): boolean {
     const stopped = `${code}: ${message}`;
-    const isNew = stopped !== this.stopped;
+    const isSameOutage = code === 'store_unavailable' && this.stopped.startsWith(`${code}: `);
+    const isNew = stopped !== this.stopped && !isSameOutage;
     this.errors += 1;
     this.stopped = stopped;
     return isNew;
