@@ -92,7 +92,7 @@ t.test('routes that need a credential say when it is missing and when it is wron
   t.teardown(() => front.close());
   const admin = ADMIN_TOKEN;
   for (const route of ROUTES.filter(needsToken)) {
-    // OAuth errors have another format: see `agents/server.test.ts`.
+    // OAuth errors have another format: see `agents/server.system.test.ts`.
     if (route.dialect !== undefined) continue;
     const body = goodBody(route);
     const withHeader = (authorization: string): Promise<Received> =>
