@@ -15,6 +15,8 @@ export interface Root {
   /** The user's counters at that time; 0 for a workload. */
   readonly generation: number;
   readonly signedOut: number;
+  /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
+  readonly holder?: string;
 }
 
 /** The token that proved a sub-agent's identity. */
@@ -23,7 +25,7 @@ export interface ActorProof {
   readonly root: Root;
   /** The user whom that token acts for, so that a gateway can match kills without a server. */
   readonly user?: string;
-  /** IDs of the tokens that it was narrowed from. */
+  /** Set only by older releases, if the proof was derived from another token. See `standing.ts`. */
   readonly via?: readonly string[];
 }
 

@@ -35,6 +35,8 @@ export interface WorkloadToken extends Grant {
   readonly workload: string;
   /** Digest of the entry's name and the token's identity. */
   readonly replayId: string;
+  /** For a token without `jti`: tells it from others with the same claims. See `replay.ts`. */
+  readonly issuanceId?: string;
   readonly notBeforeMs: number;
   readonly expiresAtMs: number;
   readonly holder?: Holder;

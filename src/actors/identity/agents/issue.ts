@@ -11,7 +11,6 @@ import { userIn } from '../directory/state.js';
 import {
   ACTOR_AUDIENCE,
   actOf,
-  actorsOf,
   CHAIN_LINKS_MAX,
   type Claims,
   type Link,
@@ -20,7 +19,7 @@ import {
   userOf,
   words,
 } from './claims.js';
-import type { Exchange, IssuePersonal, TokenRequest, WorkloadToken } from './contract.js';
+import type { Exchange, Grant, IssuePersonal, TokenRequest, WorkloadToken } from './contract.js';
 import { agentProblems } from './problems.js';
 import { checkReplay, type ReplayChecked, rejected } from './replay.js';
 import type { Workloads } from './settings.js';
@@ -40,6 +39,13 @@ interface Planned extends Pick<Claims, 'sub' | 'aud' | 'scope' | 'exp' | 'halo'>
   readonly checked?: ReplayChecked | undefined;
 }
 
+/** A new link, and the most that its agent may have. */
+interface Step extends Pick<Grant, 'scope' | 'audiences'>, Pick<Planned, 'exp' | 'checked'> {
+  readonly link: Link;
+}
+
+/** 128 bits in base64url. */
+const HOLDER_LENGTH = 22;
 /** The header, the signature and the dots, in base64url. */
 const ENVELOPE_BYTES = 200;
 
@@ -82,34 +88,63 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
   if (chain.length >= CHAIN_LINKS_MAX) {
     throw rejected(`A chain can have at most ${CHAIN_LINKS_MAX} links.`);
   }
-  let link: Link = { agent: parent.client_id, jti: newId(draft) };
-  let checked: ReplayChecked | undefined;
-  if (isWorkload(actor)) {
-    checked = checkReplay(draft.unit, actor, link.jti);
-    const { jti } = checked;
-    link = { agent: actor.agent, jti, actor: { jti, root: workloadRoot(actor) } };
-  } else if (actor !== undefined) link = delegatedLink(draft, actor, link.jti);
+  if (input.audiences.includes(ACTOR_AUDIENCE)) {
+    // Every service that an agent calls holds one of its tokens, so a token proves no identity.
+    const source = 'the agent’s own workload token, device credential or session';
+    throw refused(agentProblems.invalid_target, `${ACTOR_AUDIENCE} requires ${source}.`);
+  }
+  const step = actor === undefined ? narrowing(draft, parent) : delegation(draft, actor);
+  const audiences = parent.aud.filter((one) => step.audiences.includes(one));
+  if (audiences.length === 0) {
+    const detail = `The parent token has none of the audiences of ${step.link.agent}.`;
+    throw refused(agentProblems.invalid_target, detail);
+  }
+  const scope = words(parent.scope).filter((one) => step.scope.includes(one));
   return {
     sub: parent.sub,
-    aud: audiencesWithin(input, parent.aud, true),
-    scope: scopeWithin(input, words(parent.scope)),
-    exp: parent.exp,
-    halo: { root, chain: [...chain, link] },
+    aud: audiencesWithin(input, audiences, true),
+    scope: scopeWithin(input, scope),
+    exp: Math.min(parent.exp, step.exp),
+    halo: { root, chain: [...chain, step.link] },
     by: { type: 'agent', id: parent.client_id },
-    checked,
+    checked: step.checked,
   };
 }
 
-function delegatedLink({ nowMs }: Issuing, actor: Claims, jti: string): Link {
-  const { root, chain } = actor.halo;
-  if (actor.aud[0] !== ACTOR_AUDIENCE || actorsOf(chain).length > 1) {
-    throw rejected(`actor_token must be undelegated and have only the audience ${ACTOR_AUDIENCE}.`);
+function narrowing(draft: Issuing, { client_id: agent, aud, scope, exp }: Claims): Step {
+  return { link: { agent, jti: newId(draft) }, audiences: aud, scope: words(scope), exp };
+}
+
+function delegation(draft: Issuing, actor: WorkloadToken | Claims): Step {
+  if (!isWorkload(actor)) return delegationByProof(draft, actor);
+  const { agent, audiences, scope, ttlMs } = actor;
+  const checked = checkReplay(draft.unit, actor, newId(draft));
+  const { jti } = checked;
+  const link = { agent, jti, actor: { jti, root: workloadRoot(actor) } };
+  return { link, audiences, scope, exp: seconds(draft.nowMs + ttlMs), checked };
+}
+
+function delegationByProof(draft: Issuing, actor: Claims): Step {
+  const { nowMs, workloads } = draft;
+  const { client_id: agent, halo } = actor;
+  const { root } = halo;
+  if (actor.aud[0] !== ACTOR_AUDIENCE || halo.chain.length > 1) {
+    throw rejected(`actor_token must be underived and have only the audience ${ACTOR_AUDIENCE}.`);
   }
   if (nowMs >= actor.exp * 1000) throw rejected('actor_token has expired.');
-  const via = chain.slice(0, -1).map((link) => link.jti);
-  const proof = { jti: actor.jti, root, ...(via.length === 0 ? {} : { via }) };
+  const entry =
+    root.type === 'workload'
+      ? workloads.workloads.find(({ name }) => name === root.id)
+      : workloads.personal.get(agent);
+  if (entry?.agent !== agent) throw rejected('workloads.yaml has no entry for actor_token.');
   const user = userOf(actor);
-  return { agent: actor.client_id, jti, actor: user === undefined ? proof : { ...proof, user } };
+  const proof = { jti: actor.jti, root, ...(user === undefined ? {} : { user }) };
+  return {
+    link: { agent, jti: newId(draft), actor: proof },
+    audiences: entry.audiences,
+    scope: words(actor.scope).filter((one) => entry.scope.includes(one)),
+    exp: Math.min(actor.exp, seconds(nowMs + entry.ttlMs)),
+  };
 }
 
 /** Throws `principal_not_own`, `invalid_scope`, `invalid_target`, or why the token would fail. */
@@ -190,8 +225,9 @@ function scopeWithin({ scope }: TokenRequest, allowed: readonly string[]): strin
   throw refused(agentProblems.invalid_scope, `Allowed scopes: ${allowed.join(' ') || 'none'}`);
 }
 
-function workloadRoot({ workload }: WorkloadToken): Root {
-  return { type: 'workload', id: workload, generation: 0, signedOut: 0 };
+function workloadRoot({ workload, holder }: WorkloadToken): Root {
+  const root = { type: 'workload', id: workload, generation: 0, signedOut: 0 } as const;
+  return holder === undefined ? root : { ...root, holder: holder.key.slice(0, HOLDER_LENGTH) };
 }
 
 function newId({ random, nowMs }: Issuing): string {

@@ -62,6 +62,13 @@ export const agentProblems = problems({
     meaning: 'The token endpoint supports only RFC 8693 token exchange.',
     usualCause: 'An OAuth client that is configured for another flow.',
   },
+  response_type_unsupported: {
+    status: 400,
+    title: 'Interactive authorization is not supported',
+    detail: 'Obtain an agent token through token exchange, or with halod token.',
+    meaning: 'Halos supports no OAuth flow that uses the authorization endpoint.',
+    usualCause: 'An MCP client without a credential tried to sign in with a browser.',
+  },
   exchange_rejected: {
     status: 400,
     title: 'Token exchange was rejected',
@@ -97,7 +104,7 @@ export const agentProblems = problems({
     status: 400,
     title: 'Scope is not allowed',
     meaning: 'A requested scope is not in the `workloads.yaml` entry or the parent token.',
-    usualCause: 'A sub-agent requested more than its parent has.',
+    usualCause: 'A sub-agent requested more than its parent or its own entry has.',
   },
   invalid_target: {
     status: 400,

@@ -17,6 +17,7 @@ const REMAINING_MAX_MS = 24 * 3_600_000;
 interface Used {
   readonly jti: string;
   readonly holder?: string | undefined;
+  readonly issuance?: string | undefined;
 }
 
 /** A workload token that may be used. */
@@ -33,10 +34,11 @@ export function rejected(detail: string): CodedError {
 }
 
 /** The rows that `checkReplay` reads. */
-export function replayRows({ replayId, holder }: WorkloadToken): readonly RowKey[] {
+export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): readonly RowKey[] {
   const row = { kind: REPLAY_KIND, id: replayId };
-  if (holder === undefined) return [newRow(row)];
-  return [row, newRow({ kind: REPLAY_KIND, id: holder.proofId })];
+  const rows = issuanceId === undefined ? [row] : [row, { kind: REPLAY_KIND, id: issuanceId }];
+  if (holder === undefined) return rows.map(newRow);
+  return [...rows, newRow({ kind: REPLAY_KIND, id: holder.proofId })];
 }
 
 /** Throws `exchange_rejected`. `freshId` is the token ID for a first use. */
@@ -53,20 +55,33 @@ export function checkReplay(
     throw rejected('The workload token is valid for more than 24 hours.');
   }
   if (holder !== undefined) requireFreshProof(unit, holder);
-  const row = { kind: REPLAY_KIND, id: token.replayId };
-  const body = unit.document(row);
-  const used = body === undefined ? undefined : (JSON.parse(body) as Used);
+  const { row, used } = earlierUse(unit, token);
   if (used !== undefined && (holder === undefined || used.holder !== holder.key)) {
     throw rejected('The workload token was already used. Renewal requires the first holder key.');
   }
   const consume = (): void => {
-    const first: Used = { jti: freshId, holder: holder?.key };
+    const first: Used = { jti: freshId, holder: holder?.key, issuance: token.issuanceId };
     if (used === undefined) unit.putDocument(row, JSON.stringify(first), expiresAtMs + LEEWAY_MS);
     if (holder === undefined) return;
     const untilMs = holder.issuedAtMs + PROOF_AGE_MAX_MS;
     unit.putDocument({ kind: REPLAY_KIND, id: holder.proofId }, '{}', untilMs);
   };
   return { jti: used?.jti ?? freshId, isRenewal: used !== undefined, consume };
+}
+
+/**
+ * Replicas of one workload can get tokens with equal claims. The first uses the row of the claims,
+ * which older releases check too, and each other one a row of its own.
+ */
+function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToken) {
+  const read = (id: string): { row: RowKey; used: Used | undefined } => {
+    const row = { kind: REPLAY_KIND, id };
+    const body = unit.document(row);
+    return { row, used: body === undefined ? undefined : (JSON.parse(body) as Used) };
+  };
+  const first = read(replayId);
+  const isSame = (first.used?.issuance ?? issuanceId) === issuanceId;
+  return isSame || issuanceId === undefined ? first : read(issuanceId);
 }
 
 function requireFreshProof(unit: OpenUnitOfWork, { proofId, issuedAtMs }: Holder): void {

@@ -22,7 +22,9 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
     return refusal(agentProblems.agent_token_expired, 'The token has expired.');
   }
   for (const { agent, jti, actor } of halo.chain) {
-    const ids = actor === undefined ? [jti] : [jti, actor.jti, ...(actor.via ?? [])];
+    // Any recipient of the sub-agent's token could have derived such a proof.
+    if (actor?.via !== undefined) return revoked(`Token ${jti} has a derived actor proof.`);
+    const ids = actor === undefined ? [jti] : [jti, actor.jti];
     const revokedId = ids.find((id) => at.nowMs < (at.revocations.get(id)?.expiresAtMs ?? 0));
     if (revokedId !== undefined) return revoked(`Token ${revokedId} was revoked.`);
     const found = killOf(at, 'agent', agent) ?? (actor && rootRejection(at, actor.root));

@@ -4,6 +4,7 @@ import { agentProblems } from '../problems.js';
 
 const BY_CODE: Readonly<Record<string, string>> = {
   [agentProblems.grant_type_unsupported.code]: 'unsupported_grant_type',
+  [agentProblems.response_type_unsupported.code]: 'unsupported_response_type',
   [agentProblems.invalid_scope.code]: 'invalid_scope',
   [agentProblems.invalid_target.code]: 'invalid_target',
 };

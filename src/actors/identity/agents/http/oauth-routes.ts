@@ -3,6 +3,7 @@ import { array, optional, string } from 'superstruct';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import { count, fields, jsonObject, opaque, yesOrNo } from '../../../../http/schema/schema.js';
+import { refused } from '../../../../runtime/problem.js';
 import { ACTOR_AUDIENCE, userOf } from '../claims.js';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '../oauth-names.js';
 import { agentProblems } from '../problems.js';
@@ -11,6 +12,7 @@ import { oauthDialect } from './dialect.js';
 
 /** Longer than any token that fits in a request header. */
 export const PRESENTED_LENGTH_MAX = 16 * 1024;
+const AUTHORIZATION_PATH = '/oauth/authorize';
 const INTROSPECTION_PATH = '/oauth/introspect';
 const JWKS_PATH = '/.well-known/jwks.json';
 const PUBLIC_CACHING = { 'cache-control': 'public, max-age=300' };
@@ -112,6 +114,22 @@ const introspectToken = defineRoute({
   },
 });
 
+/** RFC 8414 makes this endpoint optional here, but the MCP SDK rejects metadata without one. */
+const authorize = defineRoute({
+  operationId: 'rejectAuthorization',
+  summary: 'Reject an interactive OAuth authorization request',
+  method: 'GET',
+  path: AUTHORIZATION_PATH,
+  callers: ['anyone'],
+  dialect: oauthDialect,
+  ignoresUnknown: true,
+  answers: [],
+  problems: [agentProblems.response_type_unsupported],
+  handle: () => {
+    throw refused(agentProblems.response_type_unsupported);
+  },
+});
+
 const getJwks = defineRoute({
   operationId: 'getJwks',
   summary: 'Get the public keys of agent tokens',
@@ -145,6 +163,7 @@ function metadataRoute(operationId: string, path: string): Route {
       headers: PUBLIC_CACHING,
       body: {
         issuer: keys.issuer,
+        authorization_endpoint: keys.issuer + AUTHORIZATION_PATH,
         token_endpoint: keys.issuer + TOKEN_PATH,
         introspection_endpoint: keys.issuer + INTROSPECTION_PATH,
         jwks_uri: keys.issuer + JWKS_PATH,
@@ -163,6 +182,7 @@ function metadataRoute(operationId: string, path: string): Route {
 export const oauthRoutes: readonly Route[] = [
   exchangeToken,
   introspectToken,
+  authorize,
   getJwks,
   metadataRoute('getOauthMetadata', METADATA_PATH),
   metadataRoute('getOpenIdConfiguration', '/.well-known/openid-configuration'),

@@ -13,6 +13,7 @@ import { loadKeys } from './jwks-source.js';
 import {
   EXTERNAL_ALGORITHMS,
   hasAudience,
+  type Jws,
   type Members,
   parseJws,
   parseMembers,
@@ -46,10 +47,11 @@ export class WorkloadVerifier {
     );
     const { name: workload, agent, scope, audiences, ttlMs } = entry;
     const { jti } = payload;
-    const identity = typeof jti === 'string' && jti !== '' ? jti : jws.signed;
-    const replayId = digestOf(JSON.stringify(['token', workload, identity]));
+    const hasId = typeof jti === 'string' && jti !== '';
+    const replayId = digestOf(JSON.stringify(['token', workload, hasId ? jti : jws.signed]));
+    const issuance = hasId ? {} : issuanceOf(jws, replayId);
     const times = { notBeforeMs: Math.max(...starts), expiresAtMs };
-    return { workload, agent, scope, audiences, ttlMs, replayId, ...times };
+    return { workload, agent, scope, audiences, ttlMs, replayId, ...issuance, ...times };
   }
 
   private async verifiedEntry(token: string, matching: readonly Workload[]): Promise<Workload> {
@@ -92,6 +94,15 @@ export class WorkloadVerifier {
     const used = new Set(entries.map(sourceName));
     for (const name of this.issuers.keys()) if (!used.has(name)) this.issuers.delete(name);
   }
+}
+
+/**
+ * An ECDSA signature is (r, s) with a random r. Anyone can derive a second valid s, but only the
+ * issuer another r, so r identifies one issuance of the claims.
+ */
+function issuanceOf({ header, signature }: Jws, replayId: string): { issuanceId?: string } {
+  if (!String(header['alg']).startsWith('ES')) return {};
+  return { issuanceId: digestOf(replayId + signature.toString('hex', 0, signature.length / 2)) };
 }
 
 function sourceName({ jwksUrl, jwksFile, caFile, tokenFile }: Workload): string {

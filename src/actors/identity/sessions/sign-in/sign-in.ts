@@ -120,7 +120,11 @@ export class SignIn {
       if (state === undefined) throw refused(sessionProblems.login_state_invalid);
       return await this.finishOnce(provider, callback, state, ask);
     } catch (error) {
-      const isUsed = codeOf(error) === sessionProblems.login_state_invalid.code;
+      // Some providers report a used code as `unauthorized_client` instead of `invalid_grant`.
+      const isUsed = [
+        sessionProblems.login_state_invalid,
+        signInProblems.identity_provider_rejected,
+      ].some(({ code }) => code === codeOf(error));
       const location = isUsed ? this.states.returnToOf(sealed) : undefined;
       if (location === undefined || (await this.whoIs(cookies, ask)) === undefined) throw error;
       return { location };
