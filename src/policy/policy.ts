@@ -1,10 +1,10 @@
 /** Evaluates requests against a validated policy. Pure: the caller reads the files. */
 
-import type { EntityJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { JsonObject } from '../audit-format/canonical-json.js';
 import type { Clock } from '../runtime/time/clock.js';
-import { type Reach, reachedFrom } from './analysis/reachability.js';
-import { marksOfRequest } from './analysis/scopes.js';
+import { isGuarded } from './analysis/guarded-arguments.js';
+import type { Reach } from './analysis/reachability.js';
+import { applicablePolicies } from './analysis/scopes.js';
 import { type Cedar, CedarDied, callCedar, newCedar } from './engine/cedar.js';
 import { RequestClasses } from './engine/request-classes.js';
 import {
@@ -23,11 +23,12 @@ import { type EntityUid, entityKey } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
 import { actionKeyOf } from './request/action-name.js';
 import type { AgentContext } from './request/agent-context.js';
-import { type Granted, withGrants } from './request/grants.js';
+import type { Granted } from './request/grants.js';
 import { type Owners, ownersOf } from './request/owners.js';
-import { normalizeRequest, type PolicyQuery, toQuery, uidOf } from './request/policy-query.js';
+import { normalizeRequest, type PolicyQuery, toQuery } from './request/policy-query.js';
 import { POSTURE_FILE } from './request/posture.js';
-import type { PolicyRequest } from './request/request.js';
+import type { Misfit, PolicyRequest } from './request/request.js';
+import { RequestEntities } from './request/request-entities.js';
 import { RequestFaults, withoutValues } from './request/request-errors.js';
 import { ServerContext } from './request/server-context.js';
 import { SCHEMA_FILE } from './validation/cedar-source.js';
@@ -161,6 +162,7 @@ class CedarPolicy implements Policy {
   readonly policies: number;
   readonly approvalTtlMs: number;
   private readonly declared: DeclaredTexts;
+  private readonly entities: RequestEntities;
   private readonly known = new ResultCache<PolicyVerdict>();
   private readonly shapes = new ValidationCache();
   private readonly classes: RequestClasses;
@@ -177,7 +179,8 @@ class CedarPolicy implements Policy {
     this.policies = ready.policies.length;
     this.approvalTtlMs = ready.approvalTtlMs;
     this.declared = new DeclaredTexts(ready.declared);
-    this.classes = new RequestClasses(ready, (question) => this.marksOf(question));
+    this.entities = new RequestEntities(ready, this.declared);
+    this.classes = new RequestClasses(ready, (question) => this.entities.marksOf(question));
     this.server = new ServerContext(ready.timeZone);
     this.faults = new RequestFaults(ready.schema);
   }
@@ -197,9 +200,17 @@ class CedarPolicy implements Policy {
     grantsOf: (owners: Owners) => readonly Granted[] = () => [],
     posture = 'unknown',
   ): PolicyVerdict {
-    const query = toQuery(this.ready.actions, request, (said, names) =>
-      this.server.added(said, names, caller, atMs),
+    const query = this.entities.withGroups(
+      toQuery(this.ready.actions, request, (said, names) =>
+        this.server.added(said, names, caller, atMs),
+      ),
     );
+    const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
+    if (misfit !== undefined) {
+      const name = ['context', 'arguments', ...misfit.path].join('.');
+      const reason = `request_invalid: ${name} must be ${misfit.expected}`;
+      return { decision: 'deny', reasons: [reason.slice(0, REASON_MAX)] };
+    }
     const asked = this.hasPosture(query.principal.type) ? { ...query, posture } : query;
     const hasGrants = this.ready.actions.granted.has(asked.principal.type);
     const question = hasGrants
@@ -218,6 +229,13 @@ class CedarPolicy implements Policy {
     return verdict;
   }
 
+  private guardedMisfit(query: PolicyQuery, misfits: readonly Misfit[]): Misfit | undefined {
+    const { policies, index } = this.ready;
+    const inScope = applicablePolicies(policies, index, this.entities.marksOf(query));
+    const guards = inScope.flatMap((number) => policies[number]?.guards ?? []);
+    return misfits.find(({ path }) => guards.some((guard) => isGuarded(guard, path)));
+  }
+
   /** Undefined: ask again later. */
   private judgeOrDie(question: PolicyQuery): PolicyVerdict | undefined {
     try {
@@ -233,15 +251,15 @@ class CedarPolicy implements Policy {
   private judge(question: PolicyQuery): PolicyVerdict {
     if (this.policies === 0) return NO_POLICY;
     const { principal, action, resource, context } = question;
-    if (principal.id === resource.id && this.speaksOfPrincipal(question)) {
+    if (principal.id === resource.id && this.entities.speaksOfPrincipal(question)) {
       return { decision: 'deny', reasons: ['request_invalid: attributes of the principal'] };
     }
-    const missing = this.missing(question);
+    const missing = this.entities.missing(question);
     if (missing !== undefined) {
       return { decision: 'deny', reasons: [`request_invalid: there is no ${missing}`] };
     }
-    const slice = this.cedar.sliceOf(this.marksOf(question));
-    const entities = this.entities(question, slice.reach);
+    const slice = this.cedar.sliceOf(this.entities.marksOf(question));
+    const entities = this.entities.forEngine(question, slice.reach);
     const shape = entities.length === 0 ? this.shapeOf(question, slice.reach) : undefined;
     const isKnown = shape !== undefined && this.shapes.has(shape);
     const answer = this.cedar.statefulIsAuthorized({
@@ -256,10 +274,10 @@ class CedarPolicy implements Policy {
         : { preparsedSchemaName: SCHEMA_NAME, validateRequest: true }),
     });
     if (answer.type === 'failure') {
-      const attrs = this.withGrants(
+      const attrs = this.entities.withGrants(
         question,
         resource,
-        this.attrsOf(question)(entityKey(resource)),
+        this.entities.attrsOf(question)(entityKey(resource)),
       );
       const why =
         this.faults.of({ ...question, attrs }) ??
@@ -296,14 +314,6 @@ class CedarPolicy implements Policy {
     return JSON.stringify([principal.type, name, resource.type, shape]);
   }
 
-  private marksOf({ principal, action, resource }: PolicyQuery): ReadonlySet<string> {
-    const { groups } = this.ready.actions;
-    return marksOfRequest({ principal, action, resource }, (key) => [
-      ...(this.declared.get(key)?.ancestors ?? []),
-      ...(groups.get(key) ?? []),
-    ]);
-  }
-
   actionKey(action: string): string | undefined {
     return actionKeyOf(this.ready.actions, action);
   }
@@ -319,77 +329,5 @@ class CedarPolicy implements Policy {
 
   hasPosture(type: string): boolean {
     return this.ready.actions.postured.has(type) && this.ready.settings[POSTURE_FILE] !== undefined;
-  }
-
-  /**
-   * Whether the caller gives attributes to its own principal, as a resource that is the same. To
-   * leave them out instead would pass a forbid that looks at them.
-   */
-  private speaksOfPrincipal({ principal, resource, attrs }: PolicyQuery): boolean {
-    if (principal.type !== resource.type) return false;
-    const declared = this.declared.get(entityKey(principal))?.attrs ?? {};
-    return Object.keys(attrs).some((name) => !Object.hasOwn(declared, name));
-  }
-
-  /** What the type of the principal or of the resource demands, and nobody says. */
-  private missing(question: PolicyQuery): string | undefined {
-    for (const party of ['principal', 'resource'] as const) {
-      const demanded = this.ready.actions.demands.get(question[party].type) ?? [];
-      if (demanded.length === 0) continue;
-      const known = this.attrsOf(question)(entityKey(question[party]));
-      const name = demanded.find((one) => !Object.hasOwn(known, one));
-      if (name !== undefined) return `${party}.${name}`;
-    }
-    return undefined;
-  }
-
-  /** By `entityKey`: what is declared, and what is said of the resource beside that. */
-  private attrsOf({
-    principal,
-    resource,
-    attrs,
-    posture,
-  }: PolicyQuery): (key: string) => JsonObject {
-    const resourceKey = entityKey(resource);
-    return (key) => {
-      const declared = this.declared.get(key)?.attrs;
-      const known = key === resourceKey ? { ...attrs, ...declared } : (declared ?? {});
-      return posture !== undefined && key === entityKey(principal) ? { ...known, posture } : known;
-    };
-  }
-
-  /** Only the principal's are looked up; callers say nothing of anybody's. */
-  private withGrants(
-    { principal, grants = [] }: PolicyQuery,
-    uid: EntityUid,
-    attrs: JsonObject,
-  ): JsonObject {
-    if (!this.ready.actions.granted.has(uid.type)) return attrs;
-    const key = entityKey(uid);
-    const isPrincipal = key === entityKey(principal);
-    return withGrants(attrs, this.declared.get(key)?.attrs, isPrincipal ? grants : []);
-  }
-
-  /**
-   * Principal and resource, and what else the policies can get to. Of which nothing is known is
-   * left out: policies see no difference, and the engine takes a quarter less. But it has to see a
-   * principal or a resource that may be no member of its enumeration.
-   */
-  private entities(question: PolicyQuery, reach: Reach): EntityJson[] {
-    const { demands } = this.ready.actions;
-    const attrsOf = this.attrsOf(question);
-    const parties = [uidOf(question.principal), uidOf(question.resource)];
-    const from = [...parties, question.context, ...reach.named.map(uidOf)];
-    const entities: EntityJson[] = [];
-    for (const [key, { type, id }] of reachedFrom(from, reach, attrsOf)) {
-      const attrs = this.withGrants(question, { type, id }, attrsOf(key)) as EntityJson['attrs'];
-      const parents = (this.declared.get(key)?.ancestors ?? []).map(uidOf);
-      const isKnown = parents.length > 0 || Object.keys(attrs).length > 0;
-      const isParty = parties.some((one) => one.type === type && one.id === id);
-      if (isKnown || (isParty && !demands.has(type))) {
-        entities.push({ uid: { type, id }, attrs, parents });
-      }
-    }
-    return entities;
   }
 }

@@ -3,7 +3,7 @@
  * same commit as the change it records (`Changes.evidence`); its ref can be returned as soon as
  * that commit completes. Events are masked and size-limited here, before anything is stored.
  */
-import { createHmac, timingSafeEqual } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createHmac, timingSafeEqual } from 'node:crypto';
 import type { JsonObject } from '../audit-format/canonical-json.js';
 import { encodeEvent, type Party } from '../audit-format/event.js';
 import type { Keyring, SigningKey } from '../audit-format/keyring.js';
@@ -45,6 +45,10 @@ export interface EvidenceRecorder {
   hmac(label: string, text: string): string;
   /** Verifies a result of `hmac` with any key in the keyring, in constant time. */
   isHmac(label: string, text: string, hmac: string): boolean;
+  /** AES-256-GCM under a key that is derived for `label`, so any replica can decrypt it. */
+  encrypt(label: string, text: string): string;
+  /** Undefined if its signing key is no longer held. Throws if it was altered. */
+  decrypt(label: string, encrypted: string): string | undefined;
 }
 
 export function evidenceRecorder(options: {
@@ -87,5 +91,24 @@ export function evidenceRecorder(options: {
       const given = Buffer.from(hmac);
       return expected.length === given.length && timingSafeEqual(expected, given);
     },
+    encrypt: (label, text) => encrypt(keyring.current, label, text, random),
+    decrypt: (label, encrypted) => decrypt(keyring, label, encrypted),
   };
+}
+
+function encrypt(key: SigningKey, label: string, text: string, random: Random): string {
+  const nonce = Buffer.from(random.bytes(12));
+  const cipher = createCipheriv('aes-256-gcm', key.derive(label), nonce);
+  const data = Buffer.concat([cipher.update(text), cipher.final()]);
+  const parts = [nonce, cipher.getAuthTag(), data].map((part) => part.toString('base64url'));
+  return [key.id, ...parts].join('.');
+}
+
+function decrypt(keyring: Keyring, label: string, encrypted: string): string | undefined {
+  const [id = '', ...parts] = encrypted.split('.');
+  const [nonce, tag, data] = parts.map((part) => Buffer.from(part, 'base64url'));
+  const key = keyring.find(id);
+  if (!key || !nonce || !tag || !data) return undefined;
+  const decipher = createDecipheriv('aes-256-gcm', key.derive(label), nonce).setAuthTag(tag);
+  return Buffer.concat([decipher.update(data), decipher.final()]).toString();
 }

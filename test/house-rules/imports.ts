@@ -124,7 +124,8 @@ const importDirection: UnitRule = {
 
 /** The console runs in a browser. It may take the types of responses, and the meaning of roles. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
-  return target === 'src/credentials/roles.ts' || (isTypeOnly && target.endsWith('schemas.ts'));
+  const shared = ['src/credentials/roles.ts', 'src/runtime/text/invisible.ts'];
+  return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
 }
 
 function wrongWay(from: string, path: string, target: string): string | undefined {

@@ -101,6 +101,8 @@ const DECISIONS: Readonly<Record<KindsOf<typeof decisions, 'write'>, Evidence>> 
   approve: ['decision.approved'],
   deny: ['decision.denied'],
   withdraw: ['decision.withdrawn'],
+  reveal: ['decision.revealed'],
+  continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
   registerMandate: ['mandate.registered'],
   revokeMandate: ['mandate.revoked'],
   notePolicy: ['policy.accepted', 'policy.refused'],

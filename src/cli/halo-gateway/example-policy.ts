@@ -5,7 +5,7 @@ entity User;
 entity Agent in [User];
 entity Model;
 entity Mcp_Server;
-entity Tool;
+entity Tool in [Mcp_Server];
 entity Host;
 
 action "model:call" appliesTo { principal: [User, Agent], resource: [Model] };

@@ -40,6 +40,8 @@ export const STORED_NAMES: Readonly<
     'delivery-failure': 'as it is',
     'call-approval': 'as it is',
     'call-index': 'as it is',
+    'call-round': 'as it is',
+    'exact-request': 'as it is',
     'finished-run': 'as it is',
     intent: 'as it is',
     // Its audience is the chain ID, which an import preserves.

@@ -1,6 +1,8 @@
 /** The building blocks of a screen. */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { visibleJson } from '../../runtime/text/invisible.js';
 import { after } from '../clock.js';
 import { visible } from '../text/format.js';
 import { Icon, type IconName } from './icon.js';
@@ -183,5 +185,5 @@ export function Code({ label, text }: { readonly label: string; readonly text: s
 
 /** A value as indented JSON. */
 export function Json({ label, value }: { readonly label: string; readonly value: unknown }): VNode {
-  return <Code label={label} text={JSON.stringify(value, null, 2)} />;
+  return <Code label={label} text={visibleJson(value, 2)} />;
 }

@@ -10,7 +10,7 @@ import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';
 import { Authenticator, type Presented } from './authenticator.js';
 import { ControlPlane } from './control-plane.js';
-import { Decider, type Intent } from './decider.js';
+import { Decider, type Decision, type Intent } from './decider.js';
 import { GatewayApi } from './gateway-api.js';
 import { Pass } from './pass.js';
 import { PostureCheck } from './posture.js';
@@ -37,7 +37,7 @@ export class Admission {
   readonly controlPlane: ControlPlane;
   readonly kills: KillList;
   private readonly authenticator: Authenticator;
-  private readonly decider: Decider;
+  readonly decider: Decider;
   private readonly posture: PostureCheck | undefined;
   private readonly passes = new Set<Pass>();
   /** One timer for all passes costs less than several for each. */
@@ -82,9 +82,10 @@ export class Admission {
   }
 
   /** Resolves if the policy allows it and the pass has not ended meanwhile. Throws `Rejection`. */
-  async authorize(pass: Pass, intent: Intent): Promise<void> {
-    await this.decider.authorize(pass.caller, pass.presented, intent);
+  async authorize(pass: Pass, intent: Intent): Promise<Decision> {
+    const decision = await this.decider.authorize(pass.caller, pass.presented, intent);
     pass.throwIfEnded();
+    return decision;
   }
 
   /** Idempotent. */

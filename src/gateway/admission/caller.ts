@@ -13,14 +13,12 @@ export interface Caller {
   readonly expiresAtMs: number;
   /** A kill of any of these stops the caller. */
   readonly targets: readonly KillTarget[];
-}
-
-/** Equal for credentials of the same origin and delegation chain, such as a renewed token. */
-export function identityOf({ targets }: Caller): string {
-  return JSON.stringify(targets);
+  /** Equal for a renewed or narrowed token, but not for another replica of the same workload. */
+  readonly identity: string;
 }
 
 interface Origin {
+  readonly holder?: string;
   readonly type: string;
   readonly id: string;
 }
@@ -32,7 +30,8 @@ interface Claims {
     readonly root: Origin;
     readonly chain: readonly {
       readonly agent: string;
-      readonly actor?: { readonly root: Origin; readonly user?: string };
+      readonly jti: string;
+      readonly actor?: { readonly jti: string; readonly root: Origin; readonly user?: string };
     }[];
   };
 }
@@ -45,7 +44,9 @@ export function deviceCaller(body: Readonly<Record<string, unknown>>): Caller | 
     { kind: 'device', id },
     { kind: 'user', id: user },
   ];
-  return { user, device: id, agent: undefined, root: undefined, expiresAtMs: Infinity, targets };
+  const identity = JSON.stringify(targets);
+  const noToken = { agent: undefined, root: undefined, expiresAtMs: Infinity };
+  return { user, device: id, ...noToken, targets, identity };
 }
 
 /** The server has verified the token, so its claims are only decoded. */
@@ -59,11 +60,20 @@ export function agentCaller(
   const { exp, halo } = JSON.parse(payload) as Claims;
   const targets = [{ kind: halo.root.type, id: halo.root.id }];
   if (user !== undefined) targets.push({ kind: 'user', id: user });
-  for (const { agent, actor } of halo.chain) {
+  const replicas = replicaOf(halo.root, halo.chain[0]?.jti);
+  for (const [at, { agent, actor }] of halo.chain.entries()) {
+    if (at > 0 && actor === undefined) continue;
+    if (actor !== undefined) replicas.push(...replicaOf(actor.root, actor.jti));
     targets.push({ kind: 'agent', id: agent });
     if (actor !== undefined) targets.push({ kind: actor.root.type, id: actor.root.id });
     if (actor?.user !== undefined) targets.push({ kind: 'user', id: actor.user });
   }
   const device = halo.root.type === 'device' ? halo.root.id : undefined;
-  return { user, device, agent: name, root, expiresAtMs: exp * 1000, targets };
+  const identity = JSON.stringify([...targets, ...replicas]);
+  return { user, device, agent: name, root, expiresAtMs: exp * 1000, targets, identity };
+}
+
+/** A holder key outlasts the workload token that it renews. */
+function replicaOf({ type, holder }: Origin, jti = ''): string[] {
+  return type === 'workload' ? [holder ?? jti] : [];
 }

@@ -1,8 +1,7 @@
 /**
- * Authorization decisions. An allow is never cached. An unmodified agent cannot present an
- * approval, so the decider remembers the pending one and presents it with the agent's next attempt.
+ * Authorization decisions. Nothing is cached: the server finds the approval of an identical call,
+ * so a client can repeat it through any gateway.
  */
-import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { type Random, uuidV7 } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { type ErrorCode, Rejection, unavailable } from '../errors.js';
@@ -10,8 +9,6 @@ import type { Presented } from './authenticator.js';
 import type { Caller } from './caller.js';
 import type { GatewayApi } from './gateway-api.js';
 
-/** Forgetting one only creates another approval request. */
-const PENDING_MAX = 10_000;
 /** Carries the ref of an approval, in both directions. */
 export const APPROVAL_HEADER = 'x-halo-approval';
 
@@ -30,15 +27,20 @@ export interface Intent {
   /** The ref of an approval that the client presented. */
   readonly approval?: string | undefined;
   /** Of a tool call. `arguments` is the text of a JSON object. */
-  readonly call?: { readonly arguments: string; readonly mandate: string | undefined };
+  readonly call?: {
+    readonly arguments: string;
+    readonly mandate: string | undefined;
+    readonly round: string;
+  };
 }
 
-interface Decision {
+export interface Decision {
   readonly decision: string;
   readonly reasons: readonly string[];
   readonly ref: string;
   /** Of a tool call: the ref of its approval. */
   readonly approval?: string;
+  readonly mandate?: string;
 }
 
 /** What a decider is made of. */
@@ -50,52 +52,37 @@ export interface DeciderOptions {
 
 /** One per gateway. */
 export class Decider {
-  private readonly pending = new BoundedCache<string, string>(PENDING_MAX);
-
   constructor(private readonly options: DeciderOptions) {}
 
   /** Resolves if the agent, or else the user, is allowed. Throws `Rejection`. */
-  async authorize(caller: Caller, presented: Presented, intent: Intent): Promise<void> {
-    const { action, resource } = intent;
+  async authorize(caller: Caller, presented: Presented, intent: Intent): Promise<Decision> {
+    const { action, resource, approval, call } = intent;
     const { agent, user } = caller;
     const { credential, audience } = presented;
     const request =
       agent === undefined
         ? { principal: { type: 'User', id: user }, action, resource }
         : { principal: { type: 'Agent', id: agent }, action, resource, credential, audience };
-    if (intent.call !== undefined) return this.authorizeCall(request, intent, intent.call);
-    const key = JSON.stringify([agent, user, action, resource]);
-    const approval = intent.approval ?? this.pending.get(key);
-    let made = await this.decide(request, approval);
-    const isWaiting = made.reasons.includes('approval_pending');
-    if (approval !== undefined && isWaiting) throw pendingApproval(approval);
-    if (this.pending.get(key) === approval) this.pending.delete(key);
-    if (intent.approval === undefined && made.decision === 'deny' && made.reasons.some(isLapsed)) {
-      made = await this.decide(request, undefined);
-    }
-    if (made.decision === 'allow') return;
-    if (made.decision === 'needs_approval') {
-      this.pending.set(key, made.ref);
-      throw pendingApproval(made.ref);
-    }
-    throw denied(intent, made);
-  }
-
-  /** The server finds the approval of an identical call, so nothing is cached here. */
-  private async authorizeCall(request: object, intent: Intent, call: NonNullable<Intent['call']>) {
-    const { mandate } = call;
+    const { mandate, round, arguments: all = '{}' } = call ?? {};
     // Spliced in as text, so that the server validates the bytes that the tool will receive.
-    const start = JSON.stringify({ ...request, mandate }).slice(0, -1);
-    const made = await this.send(`${start},"arguments":${call.arguments}}`, mandate !== undefined);
-    if (made.decision === 'allow') return;
-    if (made.decision !== 'needs_approval') throw denied(intent, made);
+    const start = JSON.stringify({ ...request, approval, mandate, round }).slice(0, -1);
+    const isRedeeming = (approval ?? mandate) !== undefined;
+    const made = await this.send(`${start},"arguments":${all}}`, isRedeeming);
+    if (made.decision === 'allow') return made;
+    if (made.decision === 'deny' && !made.reasons.includes('approval_pending')) {
+      throw denied(intent, made);
+    }
     const unusable = made.reasons.find((reason) => reason.startsWith('mandate_'));
     const note = unusable === undefined ? '' : ` The mandate does not apply (${unusable}).`;
-    throw pendingApproval(made.approval ?? made.ref, ` Use the same arguments.${note}`);
+    throw pendingApproval(made.approval ?? made.ref, call && ` Use the same arguments.${note}`);
   }
 
-  private decide(request: object, approval: string | undefined): Promise<Decision> {
-    return this.send(JSON.stringify({ ...request, approval }), approval !== undefined);
+  /** If this fails, the follow-up only needs another approval. Never rejects. */
+  async awaitFollowUp({ ref }: Decision, round: string): Promise<void> {
+    const path = `/api/v1/decisions/${ref}/continue`;
+    const headers = ['content-type', 'application/json'];
+    const request = { method: 'POST', path, headers, body: JSON.stringify({ round }) } as const;
+    await this.options.api.request(request).catch(() => undefined);
   }
 
   private async send(body: string, isRedeeming: boolean): Promise<Decision> {
@@ -120,11 +107,6 @@ export class Decider {
     if (!Array.isArray(response.body['reasons'])) throw unavailable('authorization');
     return response.body as unknown as Decision;
   }
-}
-
-/** The approval is used up or expired, as opposed to denied by an approver. */
-function isLapsed(reason: string): boolean {
-  return reason.startsWith('approval_') && reason !== 'approval_denied';
 }
 
 function denied({ action, resource }: Intent, made: Decision): Rejection {

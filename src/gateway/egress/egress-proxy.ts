@@ -4,12 +4,12 @@ import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ListenAddress } from '../../command-line/option-values.js';
 import { canonicalHost } from '../../policy/request/egress.js';
+import { hostGroups } from '../../policy/request/resource-groups.js';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, delay } from '../../runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
 import type { Presented } from '../admission/authenticator.js';
-import { identityOf } from '../admission/caller.js';
 import type { Pass } from '../admission/pass.js';
 import type { EgressConfig } from '../config/config.js';
 import { quoted, Rejection } from '../errors.js';
@@ -135,8 +135,8 @@ export class EgressProxy {
     attempt.target = target;
     const pass = await admission.admit(presentedToProxy(request));
     attempt.pass = pass;
-    pass.throwIfEnded();
-    attempt.counted = identityOf(pass.caller);
+    pass.watch([target, ...hostGroups(target)].map((id) => ({ kind: 'host', id })));
+    attempt.counted = pass.caller.identity;
     if (this.count(attempt.counted, 1) > egress.tunnelsPerCaller) {
       const message = `A caller can have at most ${egress.tunnelsPerCaller} open tunnels.`;
       throw new Rejection('too_many_tunnels', message, { 'retry-after': '1' });

@@ -44,11 +44,11 @@ export class JsonObject {
   }
 
   /**
-   * The value of a lowercase key; undefined for null. Another spelling is rejected, because some
+   * The value of a key; undefined for null. Another spelling is rejected, because some
    * servers ignore case and others do not.
    */
   get(key: string): unknown {
-    const field = this.fields.get(key);
+    const field = this.fields.get(key.toLowerCase());
     if (field === undefined) return undefined;
     if (field.key !== key) throw invalid(`Write ${quoted(field.key)} as "${key}".`);
     return this.parsed[key] ?? undefined;
@@ -58,7 +58,7 @@ export class JsonObject {
   decoded(key: string): unknown {
     const value = this.get(key);
     if (value === undefined || (typeof value === 'string' && !NOT_PLAIN.test(value))) return value;
-    const { start, end } = this.fields.get(key) as Field;
+    const { start, end } = this.fields.get(key.toLowerCase()) as Field;
     return JSON.parse(this.bytes.toString('utf8', start, end));
   }
 

@@ -3,11 +3,13 @@ import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
+import { eventData, parsed } from '../http/event-data.js';
 import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
 import { type Allocation, type Buffers, joined } from '../http/request-body.js';
 import type { Limits } from '../limits.js';
+import { requestedRound } from './message.js';
 import { SESSION_HEADER, type Sessions } from './sessions.js';
 
 /** What a relay is made of. */
@@ -19,6 +21,8 @@ export interface McpRelayParts {
   readonly buffers: Buffers;
   readonly allocation: Allocation;
   readonly limits: Limits;
+  /** If set, a request for more input reaches the client only after this has resolved. */
+  readonly onInputRequired: ((round: string) => Promise<void>) | undefined;
   /** Called once. After a rejection, the owner ends the response. */
   readonly onEnd: (rejection: Rejection | undefined) => void;
 }
@@ -32,6 +36,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   private splitter: EventSplitter | undefined;
   private readonly chunks: Buffer[] = [];
   private bytes = 0;
+  /** Set from the first request for more input. Later output queues behind it. */
+  private reporting: Promise<void> | undefined;
 
   constructor(private readonly parts: McpRelayParts) {
     parts.pass.onEnd = (reason) => this.stop(reason);
@@ -82,7 +88,13 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     if (this.splitter !== undefined) {
       const events = this.splitter.push(chunk.toString('latin1'));
       if (this.splitter.rest.length > limits.eventBytes) return this.stop(tooMuch());
-      return events === '' || response.write(mask.text(events), 'latin1');
+      this.report(events, eventData);
+      if (this.reporting === undefined) {
+        return events === '' || response.write(mask.text(events), 'latin1');
+      }
+      this.bytes += events.length;
+      this.afterReport(() => response.write(mask.text(events), 'latin1'));
+      return this.bytes <= limits.eventBytes || this.stop(tooMuch());
     }
     this.bytes += chunk.length;
     if (this.bytes > limits.eventBytes) return this.stop(tooMuch());
@@ -96,9 +108,27 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
 
   onComplete(): void {
     if (this.isOver) return;
+    const rest = this.splitter?.rest ?? joined(this.chunks).toString('latin1');
+    this.report(rest, (text) => (this.splitter ? eventData(`${text}\n`) : [parsed(text)]));
+    this.afterReport(() => this.finish(rest));
+  }
+
+  private report(latin1: string, messagesIn: (text: string) => readonly unknown[]): void {
+    const { onInputRequired } = this.parts;
+    if (!onInputRequired || this.reporting || !latin1.includes('input_required')) return;
+    const messages = messagesIn(Buffer.from(latin1, 'latin1').toString());
+    const [round] = messages.flatMap((message) => requestedRound(message) ?? []);
+    if (round !== undefined) this.reporting = onInputRequired(round);
+  }
+
+  private afterReport(write: () => void): void {
+    if (this.reporting === undefined) write();
+    else void this.reporting.then(() => this.isOver || write());
+  }
+
+  private finish(rest: string): void {
     this.isOver = true;
     const { response, mask, onEnd } = this.parts;
-    const rest = this.splitter?.rest ?? joined(this.chunks).toString('latin1');
     if (this.splitter === undefined) {
       if (this.status !== 204) this.headers.push('content-length', String(rest.length));
       response.writeHead(this.status, this.headers);

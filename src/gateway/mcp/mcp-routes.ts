@@ -60,7 +60,7 @@ interface Call {
 /** One per gateway. */
 export class McpRoutes {
   private readonly all: readonly Route[];
-  /** The passes of GET streams. */
+  /** The passes of responses that only deliver notifications. */
   private readonly listening = new Set<Pass>();
   private listeningEndedBy: Rejection | undefined;
   private sessionKey: string | undefined;
@@ -141,11 +141,7 @@ export class McpRoutes {
     this.sessionKey ??= await this.options.token();
     const pass = await admission.admit(presentedBy(request, route.resource));
     call.pass = pass;
-    if (request.method === 'GET') {
-      if (this.listeningEndedBy !== undefined) throw this.listeningEndedBy;
-      this.listening.add(pass);
-    }
-    pass.throwIfEnded();
+    pass.watch([{ kind: 'mcp-server', id: route.server.name }]);
     const sessions = new Sessions(this.sessionKey, route.server.name, pass.caller);
     const session = sealed === undefined ? undefined : sessions.open(String(sealed));
     const body =
@@ -154,30 +150,43 @@ export class McpRoutes {
     if (body !== null) call.message = readMessage(body);
     checkHeaders(request.headers, call.message);
     checkQuery(request.url ?? '');
-    await admission.authorize(pass, intentOf(call));
+    const intent = intentOf(call);
+    if (intent.call !== undefined) pass.watch([{ kind: 'tool', id: intent.resource.id }]);
+    if (isListening(call)) {
+      if (this.listeningEndedBy !== undefined) throw this.listeningEndedBy;
+      this.listening.add(pass);
+      pass.silenceMs = Infinity;
+    }
+    const decision = await admission.authorize(pass, intent);
     pass.throwIfEnded();
+    const isVouched = (decision.approval ?? decision.mandate) !== undefined;
+    const onInputRequired = isVouched
+      ? (round: string) => admission.decider.awaitFollowUp(decision, round)
+      : undefined;
     if (response.destroyed) return;
     const { upstream, suffix: path } = route;
     const replaced = session === undefined ? undefined : ([SESSION_HEADER, session] as const);
     const { credential } = pass.presented;
     const rejection = await new Promise<Rejection | undefined>((onEnd) => {
-      const parts = { response, pass, sessions, buffers, limits, onEnd };
+      const parts = { response, pass, sessions, buffers, limits, onInputRequired, onEnd };
       const relay = new McpRelay({ ...parts, mask: upstream.mask, allocation: call });
       upstream.forward(request, { path, body, credential, replaced }, relay);
     });
     if (rejection !== undefined) throw rejection;
   }
 
-  private reject({ route, response, message }: Call, rejection: Rejection): void {
+  private reject(call: Call, rejection: Rejection): void {
+    const { route, response, message } = call;
     const { code, status, headers } = rejection;
     const id = message?.id;
     if (response.headersSent) {
       // What a slow client has not read yet must not be delivered after a kill.
       if (response.writableNeedDrain) response.destroy();
-      else if (id === undefined) response.end();
+      else if (id === undefined || (isListening(call) && status >= 500)) response.end();
       else response.end(`event: message\ndata: ${JSON.stringify(errorMessage(id, rejection))}\n\n`);
     } else if (message?.tool && (code === 'policy_denied' || code === 'approval_pending')) {
-      sendJson(response, 200, toolError(id, rejection), headers);
+      const error = message.tool.isTask ? errorMessage : toolError;
+      sendJson(response, 200, error(id, rejection), headers);
     } else {
       const metadata = `${this.options.mcp.publicUrl}${METADATA_PATH}${route.path}`;
       sendJson(response, status, errorMessage(id, rejection), {
@@ -211,6 +220,11 @@ export class McpRoutes {
   }
 }
 
+/** Such a response never finishes. If it ends without an error, the client opens a new one. */
+function isListening({ request, message }: Call): boolean {
+  return request.method === 'GET' || message?.method === 'subscriptions/listen';
+}
+
 function intentOf({ route: { server }, request, message }: Call): Intent {
   const tool = message?.tool;
   if (tool === undefined) {
@@ -221,5 +235,5 @@ function intentOf({ route: { server }, request, message }: Call): Intent {
     throw invalid(`${MANDATE_HEADER} must be the ID of a mandate.`);
   }
   const resource = { type: 'Tool', id: `${server.name}/${tool.name}` };
-  return { action: 'tool:call', resource, call: { arguments: tool.arguments, mandate } };
+  return { action: 'tool:call', resource, call: { ...tool, mandate } };
 }

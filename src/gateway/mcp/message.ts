@@ -1,5 +1,6 @@
 /** Reads one JSON-RPC message from a client, and builds the gateway's own. Pure. */
 
+import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';
 import { isRecord } from '../../runtime/is-record.js';
@@ -31,8 +32,17 @@ export interface Message {
   readonly method: string | undefined;
   /** What `Mcp-Name` mirrors. */
   readonly name: unknown;
-  /** Of a tool call. `arguments` is JSON text, exactly as the MCP server will receive it. */
-  readonly tool: { readonly name: string; readonly arguments: string } | undefined;
+  readonly tool: ToolCall | undefined;
+}
+
+export interface ToolCall {
+  readonly name: string;
+  /** JSON text, exactly as the MCP server will receive it. */
+  readonly arguments: string;
+  /** The client expects a task or an error, and cannot read a tool result. */
+  readonly isTask: boolean;
+  /** Empty, unless the call replies to a request for more input. */
+  readonly round: string;
 }
 
 /** Rejects whatever an MCP server might read differently than the gateway. Throws `Rejection`. */
@@ -104,7 +114,18 @@ function nameOf(method: string, params: JsonObject | undefined): unknown {
   return params.decoded(method.startsWith('resources/') ? 'uri' : 'name');
 }
 
-function toolOf(params: JsonObject | undefined): NonNullable<Message['tool']> {
+/** The `round` of the follow-up that a response asks for; undefined for any other message. */
+export function requestedRound(message: unknown): string | undefined {
+  const result = isRecord(message) ? message['result'] : undefined;
+  const asksForInput = isRecord(result) && result['resultType'] === 'input_required';
+  return asksForInput ? roundOf(result['requestState']) : undefined;
+}
+
+function roundOf(requestState: unknown): string {
+  return hash('sha256', JSON.stringify(requestState ?? null), 'base64url');
+}
+
+function toolOf(params: JsonObject | undefined): ToolCall {
   const name = params?.decoded('name');
   if (params === undefined || typeof name !== 'string' || !TOOL_NAME.test(name)) {
     throw invalid('"params.name" must be a tool name of up to 128 printable characters.');
@@ -113,5 +134,12 @@ function toolOf(params: JsonObject | undefined): NonNullable<Message['tool']> {
   if (bytes !== undefined && bytes.length > ARGUMENTS_BYTES_MAX) {
     throw new Rejection('body_too_large', `The arguments exceed ${ARGUMENTS_BYTES_MAX} bytes.`);
   }
-  return { name, arguments: bytes?.toString() ?? '{}' };
+  const state = params.decoded('requestState');
+  const isFollowUp = (state ?? params.get('inputResponses')) !== undefined;
+  return {
+    name,
+    arguments: bytes?.toString() ?? '{}',
+    isTask: params.get('task') !== undefined,
+    round: isFollowUp ? roundOf(state) : '',
+  };
 }

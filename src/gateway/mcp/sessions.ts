@@ -3,7 +3,7 @@
  * server's, followed by a MAC of that ID, the server's name and the caller. Pure.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { type Caller, identityOf } from '../admission/caller.js';
+import type { Caller } from '../admission/caller.js';
 import { Rejection } from '../errors.js';
 import { invalid } from '../http/json-object.js';
 
@@ -31,7 +31,7 @@ export class Sessions {
 
   /** The ID for the client. */
   seal(id: string): string {
-    const bound = JSON.stringify([SESSION_HEADER, this.server, identityOf(this.caller), id]);
+    const bound = JSON.stringify([SESSION_HEADER, this.server, this.caller.identity, id]);
     return `${id}.${createHmac('sha256', this.key).update(bound).digest('base64url')}`;
   }
 

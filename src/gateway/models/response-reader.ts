@@ -4,16 +4,14 @@
  * the few that matter. A quote inside a JSON string is escaped, so content cannot imitate a key.
  */
 
-import { createParser } from 'eventsource-parser';
 import { UsageReader } from '../../pricing/usage.js';
 import { isRecord } from '../../runtime/is-record.js';
 import type { Rejection } from '../errors.js';
+import { eventData, parsed } from '../http/event-data.js';
 import { eventAround } from '../http/event-splitter.js';
 import { closingQuote } from '../http/json-object.js';
 import { errorBody } from '../http/respond.js';
 import type { Endpoint } from './endpoints.js';
-
-type Json = Readonly<Record<string, unknown>>;
 
 /** Group 1 is the key of generated text. Any other match marks an event to parse. */
 function marks(generated: string, parsed: string): RegExp {
@@ -133,26 +131,6 @@ export class ResponseReader {
       if (this.finished.size < this.choices) this.finished.add(choice['index']);
     }
     return !(this.hidesUsage && isRecord(usage) && list.length === 0 && !error);
-  }
-}
-
-/** The data of each event that is a JSON object. */
-export function eventData(events: string): Json[] {
-  const found: Json[] = [];
-  const onEvent = ({ data }: { readonly data: string }): void => {
-    const value = parsed(data);
-    if (isRecord(value)) found.push(value);
-  };
-  // The parser waits for what follows a final CR.
-  createParser({ onEvent }).feed(`${events}\n`);
-  return found;
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 

@@ -5,8 +5,8 @@ import { isRecord } from '../../runtime/is-record.js';
 import { type Random, uuidV7 } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
+import { eventData } from '../http/event-data.js';
 import type { ModelRequest } from './model-request.js';
-import { eventData } from './response-reader.js';
 
 /** The largest job that `halo-shadow` accepts. */
 const JOB_BYTES_MAX = 4 * 1024 * 1024;

@@ -340,7 +340,9 @@ export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (!(error instanceof CodedError)) return { problem: httpProblems.internal_error, extras: {} };
   const problem = problemFor(error.code, catalog);
   const isDomainError = !Object.hasOwn(httpProblems, problem.code);
-  const detailed = isDomainError && error.message !== error.code;
+  // These describe the request without quoting it. Other lower-layer messages are internal.
+  const isRequestError = ['evidence_too_large', 'evidence_invalid'].includes(error.code);
+  const detailed = (isDomainError || isRequestError) && error.message !== error.code;
   return {
     problem,
     ...(error.about === undefined ? {} : { about: error.about }),

@@ -2,14 +2,20 @@
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type EntityUid, entityKey } from '../files/halos-file.js';
-import { declaresAgent } from '../request/agent-context.js';
+import { declaresAgent, resemblesAgent } from '../request/agent-context.js';
 import { declaredArguments } from '../request/arguments.js';
 import { declaresGrants, GRANTS } from '../request/grants.js';
 import { declaresPosture } from '../request/posture.js';
 import { type ServerName, serverNamesOf } from '../request/server-context.js';
 import { fileIssue, type PolicyIssue } from '../validation/issue.js';
 import type { EntityPaths } from './entity-paths.js';
-import { inNamespace, type SchemaType, SchemaTypes } from './schema-types.js';
+import {
+  ACTION_TYPE,
+  inNamespace,
+  NO_ATTRIBUTES,
+  type SchemaType,
+  SchemaTypes,
+} from './schema-types.js';
 
 /** Plain data. */
 export interface ActionFacts {
@@ -19,8 +25,10 @@ export interface ActionFacts {
   readonly serverNames: ReadonlyMap<string, readonly ServerName[]>;
   /** `entityKey` of actions whose `context.agent` the server supplies. */
   readonly agentContexts: ReadonlySet<string>;
-  /** The scalars in `context.arguments`, by the action's `entityKey`. */
-  readonly toolArguments: ReadonlyMap<string, readonly string[]>;
+  /** The type of `context.arguments`, by the action's `entityKey`. */
+  readonly toolArguments: ReadonlyMap<string, SchemaType>;
+  /** By entity type: the types that its entities can be in, directly or not. */
+  readonly ancestorTypes: ReadonlyMap<string, ReadonlySet<string>>;
   /**
    * `entityKey` of actions in whose context the engine reads what callers say alike with and
    * without the schema: texts, integers, booleans, and records and sets of these.
@@ -42,12 +50,6 @@ export interface ActionFacts {
   readonly groups: ReadonlyMap<string, readonly EntityUid[]>;
 }
 
-/** The type of all actions, behind its namespace. */
-export const ACTION_TYPE = 'Action';
-
-/** What has no attributes is a record without any. */
-export const NO_ATTRIBUTES: SchemaType = { type: 'Record' };
-
 /** Of a schema whose names are resolved; `file` is where it stands. */
 export function actionFacts(
   schema: SchemaJson<string>,
@@ -57,7 +59,7 @@ export function actionFacts(
   const schemaTypes = new SchemaTypes(schema);
   const serverNames = new Map<string, readonly ServerName[]>();
   const agentContexts = new Set<string>();
-  const toolArguments = new Map<string, readonly string[]>();
+  const toolArguments = new Map<string, SchemaType>();
   const plainContexts = new Set<string>();
   const inContexts = new Map<string, ReadonlyMap<string, EntityPaths>>();
   const types = new Map<string, string | undefined>();
@@ -77,15 +79,35 @@ export function actionFacts(
         issues.push({ ...fileIssue(file, `${name} declares ${message}`), code });
       }
       if (declaresAgent(schemaTypes, context)) agentContexts.add(key);
-      const scalars = declaredArguments(schemaTypes, context);
-      if (scalars !== undefined) toolArguments.set(key, scalars);
+      else if (resemblesAgent(schemaTypes, context)) {
+        const message = `Halos does not fill context.agent of ${name}: declare its built-in type`;
+        issues.push({ ...fileIssue(file, message), severity: 'warning', code: 'agent_shape' });
+      }
+      const record = declaredArguments(schemaTypes, context);
+      if (record !== undefined) toolArguments.set(key, record);
       const places = schemaTypes.entityPlacesWithin(context);
       if (places !== undefined) inContexts.set(key, places);
       if (schemaTypes.isPlain(context, declared)) plainContexts.add(key);
     }
   }
   const ofActions = { serverNames, agentContexts, plainContexts, inContexts, types, groups };
-  return { ...ofActions, toolArguments, ...entityTypesOf(schema, schemaTypes) };
+  const ancestorTypes = ancestorTypesOf(schema);
+  return { ...ofActions, toolArguments, ancestorTypes, ...entityTypesOf(schema, schemaTypes) };
+}
+
+function ancestorTypesOf(schema: SchemaJson<string>): Map<string, Set<string>> {
+  const all = new Map<string, Set<string>>();
+  for (const [namespace, { entityTypes }] of Object.entries(schema)) {
+    for (const [name, type] of Object.entries(entityTypes)) {
+      if ('enum' in type) continue;
+      all.set(inNamespace(namespace, name), new Set(type.memberOfTypes));
+    }
+  }
+  // Iteration also visits what is added during it.
+  for (const types of all.values()) {
+    for (const type of types) for (const next of all.get(type) ?? []) types.add(next);
+  }
+  return all;
 }
 
 function entityTypesOf(

@@ -12,6 +12,12 @@ export interface SchemaType {
   readonly attributes?: Readonly<Record<string, SchemaType>>;
 }
 
+/** The type of all actions, behind its namespace. */
+export const ACTION_TYPE = 'Action';
+
+/** What has no attributes is a record without any. */
+export const NO_ATTRIBUTES: SchemaType = { type: 'Record' };
+
 const PLAIN_TYPES: readonly string[] = ['String', 'Long', 'Bool', 'Boolean'];
 /** Before the names of built-in types, where a schema says so. */
 export const BUILT_IN = /^__cedar::/;
@@ -32,6 +38,19 @@ export class SchemaTypes {
   behind(type: SchemaType): SchemaType {
     const found = this.common.get(type.type ?? '');
     return found === undefined ? type : this.behind(found);
+  }
+
+  /** The type with every alias in it replaced, and built-in names without their prefix. */
+  expanded(type: SchemaType): SchemaType {
+    const { type: name = '', element, attributes, ...others } = this.behind(type);
+    const members = Object.entries(attributes ?? {}).map(([key, one]) => [key, this.expanded(one)]);
+    return {
+      ...others,
+      type: name.replace(BUILT_IN, ''),
+      required: type.required !== false,
+      ...(element && { element: this.expanded(element) }),
+      ...(attributes && { attributes: Object.fromEntries(members) }),
+    };
   }
 
   /** Whether that is a built-in type of that name. */

@@ -60,7 +60,16 @@ export class RequestClasses {
    * schema.
    */
   of(question: PolicyQuery): Json | undefined {
-    const { principal, action, resource, attrs, context, grants, posture = null } = question;
+    const {
+      principal,
+      action,
+      resource,
+      attrs,
+      context,
+      grants,
+      posture = null,
+      groups,
+    } = question;
     const [principalId, resourceId] = [this.idIfNamed(principal), this.idIfNamed(resource)];
     if (principalId === undefined || resourceId === undefined) return undefined;
     const shape = this.isPlain(question) ? shapeOf({ context, attrs }) : undefined;
@@ -69,6 +78,7 @@ export class RequestClasses {
       ...[principal.type, principalId],
       ...[action.type, action.id],
       ...[resource.type, resourceId],
+      ...[principal, resource].map((uid) => groups?.[entityKey(uid)]?.map(entityKey) ?? null),
     ];
     // Conditions can get to what has a name without a word of `resource`.
     const reachable = resourceId === null ? null : attrs;

@@ -3,6 +3,7 @@
  * only those that can apply to a request. The decision is the same.
  */
 
+import type { Guard } from '../analysis/guarded-arguments.js';
 import type { Observation } from '../analysis/observations.js';
 import { jointReach, type Reach } from '../analysis/reachability.js';
 import { applicablePolicies, type Scope } from '../analysis/scopes.js';
@@ -16,6 +17,7 @@ export interface ScopedPolicy {
   /** See `observationsOf`. */
   readonly observed: readonly Observation[];
   readonly reach: Reach;
+  readonly guards: readonly Guard[];
 }
 
 /** What the engine holds under a name. */

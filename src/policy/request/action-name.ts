@@ -1,5 +1,6 @@
 /** Resolves an action as requests name it: by its ID, or as `Namespace::Action::"id"`. */
-import { ACTION_TYPE, type ActionFacts } from '../analysis/action-facts.js';
+import type { ActionFacts } from '../analysis/action-facts.js';
+import { ACTION_TYPE } from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../files/halos-file.js';
 
 /** An action with its type, where several namespaces have one of that id. */

@@ -35,6 +35,14 @@ export function declaresAgent(types: SchemaTypes, context: SchemaType): boolean 
   return declared.sort().join(' ') === DECLARATION;
 }
 
+/** Whether a context declares `agent` with only members of `AgentContext`, so probably means it. */
+export function resemblesAgent(types: SchemaTypes, context: SchemaType): boolean {
+  const agent = types.behind(context).attributes?.['agent'] ?? {};
+  const names = Object.keys(types.behind(agent).attributes ?? {});
+  const builtIn: readonly string[] = DECLARATION.match(/\w+(?=\??:)/g) ?? [];
+  return names.length > 0 && names.every((name) => builtIn.includes(name));
+}
+
 /** The request with the caller's `context.agent` replaced, or removed. */
 export function withAgent(request: PolicyRequest, agent: AgentContext | undefined): PolicyRequest {
   const { agent: sent, ...others } = request.context ?? {};

@@ -3,10 +3,15 @@
 const EGRESS = /^(?:egress|(?:\w+::)*Action::"egress")$/;
 const HOST_TYPE = /(?:^|:)Host$/;
 const HOST_AND_PORT = /^(\[[\da-f:.]+\]|[^\s:/?#@[\]\\%]+)(?::(\d{1,5}))?$/i;
+const MAPPED_IPV4 = /^\[::ffff:([\da-f]{1,4}):([\da-f]{1,4})\]$/;
+
+export function isHostType(type: string): boolean {
+  return HOST_TYPE.test(type);
+}
 
 /** Whether the request is the action `egress` on a `Host`. */
 export function isEgress(action: string, resourceType: string): boolean {
-  return EGRESS.test(action) && HOST_TYPE.test(resourceType);
+  return EGRESS.test(action) && isHostType(resourceType);
 }
 
 /**
@@ -20,5 +25,12 @@ export function canonicalHost(text: string, defaultPort?: number): string | unde
   if (!URL.canParse(`https://${name}`)) return undefined;
   const host = new URL(`https://${name}`).hostname.replace(/\.$/, '');
   if (host.split('.').includes('')) return undefined;
-  return `${host}:${port}`;
+  return `${unmapped(host)}:${port}`;
+}
+
+/** An IPv4 address that is written as IPv6 reaches the same host. */
+function unmapped(host: string): string {
+  const halves = MAPPED_IPV4.exec(host)?.slice(1);
+  const bytes = halves?.map((half) => Number.parseInt(half, 16)).flatMap((n) => [n >> 8, n & 255]);
+  return bytes?.join('.') ?? host;
 }

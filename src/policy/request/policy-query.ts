@@ -24,6 +24,8 @@ export interface PolicyQuery {
   readonly grants?: readonly Granted[];
   /** The principal's posture; absent where the server does not supply it. */
   readonly posture?: string;
+  /** Memberships in addition to those in `halos.yaml`, by the member's `entityKey`. */
+  readonly groups?: Readonly<Record<string, readonly EntityUid[]>>;
 }
 
 const NOTHING: JsonObject = {};
@@ -42,12 +44,12 @@ export function normalizeRequest(
   const actionKey = entityKey(resolvedAction(actions, sent.action));
   const call = all ? withArguments(sent, all, actions.toolArguments.get(actionKey)) : sent;
   const request = actions.agentContexts.has(actionKey) ? withAgent(call, agent) : call;
-  const { principal, action, resource } = request;
+  const { resource } = request;
   const { type, id, attrs: said = NOTHING } = resource;
   const attrs = canonicalMembers(said, actions.inAttributes.get(type));
   const context = contextAsRead(actions, actionKey, request);
   if (attrs === resource.attrs && context === request.context) return request;
-  return { principal, action, resource: { type, id, attrs }, context };
+  return { ...request, resource: { type, id, attrs }, context };
 }
 
 function contextAsRead(

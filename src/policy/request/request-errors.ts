@@ -6,8 +6,14 @@
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { isRecord } from '../../runtime/is-record.js';
-import { ACTION_TYPE, NO_ATTRIBUTES } from '../analysis/action-facts.js';
-import { BUILT_IN, inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
+import {
+  ACTION_TYPE,
+  BUILT_IN,
+  inNamespace,
+  NO_ATTRIBUTES,
+  type SchemaType,
+  SchemaTypes,
+} from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../files/halos-file.js';
 
 /** The attributes of a question, with what is declared of the resource. */
@@ -109,7 +115,7 @@ export class RequestFaults {
     if (value === null) return `${at} must not be null: leave it out`;
     const type = this.types.behind(declared);
     const name = type.type?.replace(BUILT_IN, '') ?? '';
-    const form = name === 'Entity' ? entityForm(type.name ?? '') : (PLAIN[name] ?? extension(name));
+    const form = formOf(type);
     if (form?.isOf(value) === false) return `${at} must be ${form.as}`;
     if (name === 'Record') return this.inRecord(at, type, value as JsonObject);
     const { element } = type;
@@ -120,6 +126,12 @@ export class RequestFaults {
     }
     return undefined;
   }
+}
+
+/** The values that a type accepts. It must not be an alias. */
+export function formOf({ type = '', name: entityType = '' }: SchemaType): Form | undefined {
+  const name = type.replace(BUILT_IN, '');
+  return name === 'Entity' ? entityForm(entityType) : (PLAIN[name] ?? extension(name));
 }
 
 /** A day that a month does not have is one of the next month to `Date`. */

@@ -11,6 +11,16 @@ export interface PolicyRequest {
   readonly action: string;
   readonly resource: EntityUid & { readonly attrs?: JsonObject };
   readonly context?: JsonObject;
+  /** Set by `withArguments`. */
+  readonly misfits?: readonly Misfit[];
+}
+
+/** A tool argument that policies cannot see, because it does not have its declared type. */
+export interface Misfit {
+  /** Below `context.arguments`. */
+  readonly path: readonly string[];
+  /** Completes "must be". */
+  readonly expected: string;
 }
 
 declare const CANONICAL: unique symbol;
@@ -24,7 +34,7 @@ export interface CanonicalRequest extends PolicyRequest {
  * Values in attributes and context together. Cedar takes some 5 µs for each, and everybody else
  * waits meanwhile: more than this is no description of a call, but an attempt to be in the way.
  */
-const VALUES_MAX = 1_000;
+export const VALUES_MAX = 1_000;
 
 /**
  * The request with the canonical names of its principal and resource. What attributes and context
@@ -59,8 +69,13 @@ function countedValues(value: Json, before: number): number {
   }, before);
 }
 
-/** Throws `evidence_invalid` for an integer that JSON parsing may have rounded. */
-export function requireExactInteger(value: Json): void {
+/** Throws `evidence_invalid` if it contains an integer that JSON parsing may have rounded. */
+export function requireExactIntegers(value: Json): void {
+  if (typeof value !== 'object' || value === null) requireExactInteger(value);
+  else for (const member of Object.values(value)) requireExactIntegers(member);
+}
+
+function requireExactInteger(value: Json): void {
   if (!Number.isInteger(value) || Number.isSafeInteger(value)) return;
   const message = 'integers beyond 2^53 lose precision: send the value as a string';
   throw new CodedError('evidence_invalid', message);

@@ -8,8 +8,10 @@ import { createHash } from 'node:crypto';
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type ActionFacts, actionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';
+import { guardsOf } from '../analysis/guarded-arguments.js';
 import { observationsOf } from '../analysis/observations.js';
 import { reachOf } from '../analysis/reachability.js';
+import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
 import { type Cedar, CedarDied, callCedar, newCedar } from '../engine/cedar.js';
 import { loadPolicies, type ScopedPolicy, textOf } from '../engine/slices.js';
@@ -28,6 +30,7 @@ import {
 } from '../files/halos-file.js';
 import { packPolicy } from '../files/policy-archive.js';
 import { readSettings, type SettingsByFile, type SettingsFile } from '../files/settings-file.js';
+import { isHostType } from '../request/egress.js';
 import {
   checkAgainstSchema,
   POLICY_FILE,
@@ -37,6 +40,7 @@ import {
 } from './cedar-source.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './issue.js';
 import { needsApproval, securityIssues } from './security-checks.js';
+import { spellingIssues } from './spellings.js';
 import { vacuousIssues } from './vacuous.js';
 
 /** What became of the files; plain data. */
@@ -146,6 +150,7 @@ function readyPolicy(
     issues.push(fileIssue(schema.name, parsed.errors[0]?.message ?? 'the schema cannot be parsed'));
     return undefined;
   }
+  addHostGroups(parsed.json);
   const actions = actionFacts(parsed.json, schema.name, issues);
   const engineSchema = withOptionalAttributes(parsed.json);
   const entities = halos.entities.map((entity) => {
@@ -155,6 +160,7 @@ function readyPolicy(
   issues.push(...checkDeclared(cedar, engineSchema, entities));
   const named = new Set([...entitiesIn(entities)].map(entityKey));
   issues.push(...vacuousIssues(parsed.json, policies, named));
+  issues.push(...spellingIssues(actions, policies, entities));
   if (issues.some(isError)) return undefined;
   const scoped = scopedPolicies(cedar, policies);
   return {
@@ -182,7 +188,14 @@ function readyPolicy(
 function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): ScopedPolicy[] {
   const scoped = policies.map(({ id, text, json }) => {
     const observed = observationsOf(json);
-    return { id, text, scope: scopeOf(json), observed, reach: reachOf(json) };
+    return {
+      id,
+      text,
+      scope: scopeOf(json),
+      observed,
+      reach: reachOf(json),
+      guards: guardsOf(json),
+    };
   });
   callCedar(
     () => ({ file: '*.cedar', line: 1, column: 1 }),
@@ -192,6 +205,16 @@ function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): Scoped
     },
   );
   return scoped;
+}
+
+/** A host is in the patterns that match it, without the schema having to declare that. */
+function addHostGroups(schema: SchemaJson<string>): void {
+  for (const [namespace, { entityTypes }] of Object.entries(schema)) {
+    for (const [name, type] of Object.entries(entityTypes)) {
+      if (!isHostType(name) || 'enum' in type) continue;
+      type.memberOfTypes = [...(type.memberOfTypes ?? []), inNamespace(namespace, name)];
+    }
+  }
 }
 
 function isError({ severity }: PolicyIssue): boolean {

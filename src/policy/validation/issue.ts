@@ -42,6 +42,10 @@ export const POLICY_ISSUE_CODES = [
   'tags_unknown',
   /** It compares with an entity that neither `halos.yaml` nor a request can name. */
   'entity_unnamed',
+  /** A name or value is spelled in a way that no request has. */
+  'never_matches',
+  /** `context.agent` resembles its built-in type, but differs from it. */
+  'agent_shape',
   /** There is no permit: everything is denied. */
   'nothing_permitted',
 ] as const;

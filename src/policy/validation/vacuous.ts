@@ -6,6 +6,7 @@ import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { pathOf } from '../analysis/observations.js';
 import { inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
+import { serverTypeOf } from '../request/resource-groups.js';
 import { issueAt, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';
 
@@ -111,6 +112,10 @@ class Requests {
     if (writtenOut(expression).length > 0) return false;
     const [root, ...names] = pathOf(expression) ?? [];
     if (root !== 'principal' && root !== 'resource' && root !== 'context') return true;
+    const isTool = (one: SchemaType): boolean => serverTypeOf(one.name ?? '') === type;
+    if (root === 'resource' && names.length === 0 && this.partyTypes(policy, root).some(isTool)) {
+      return true;
+    }
     // Callers say nothing of principals.
     if (root === 'principal' && names.length > 0) return false;
     const values = names.reduce<readonly SchemaType[]>(

@@ -42,11 +42,13 @@ import {
   type Settle,
 } from './contract.js';
 import { type DecidingProcess, DecisionsDraft, decideRequests } from './decide.js';
+import { exactKey } from './exact-request.js';
 import { verifyMandate } from './mandates/jws.js';
 import { mandateProblems } from './mandates/problems.js';
 import { chainIdOf, listMandates, readMandate } from './mandates/reads.js';
 import { mandatesFile, type Signers } from './mandates/settings.js';
 import { mandateKey, type Standing } from './mandates/state.js';
+import { agentOf } from './owners.js';
 import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
 import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
 import type { PolicySource } from './policy-source.js';
@@ -214,7 +216,8 @@ function documentsOf({ kind, payload }: WriteAsk): DocumentKey[] {
   if (kind === 'notePolicy') return [POLICY_INDEX];
   if (kind !== 'decide') {
     const { ref } = payload as Partial<Settle>;
-    return ref === undefined ? [] : approvalKeys(ref);
+    if (ref === undefined || kind === 'continueCall') return [];
+    return kind === 'reveal' ? [...approvalKeys(ref), exactKey(ref)] : approvalKeys(ref);
   }
   const input = payload as Decide;
   const named = input.approval === undefined ? [] : [keyOf(input, input.approval)];

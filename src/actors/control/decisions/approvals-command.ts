@@ -4,8 +4,9 @@ import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';
 import { itemsOf, moreText } from '../../../command-line/pages.js';
-import type { Received } from '../../../command-line/read-response.js';
-import { pendingApproval } from './schemas.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { visibleJson } from '../../../runtime/text/invisible.js';
+import { exactRequest, pendingApproval } from './schemas.js';
 
 /** The most that one page of the API holds. */
 const PAGE_LIMIT_MAX = 100;
@@ -24,16 +25,28 @@ const COLUMNS: ReadonlyArray<Column<Waiting>> = [
 const ARGUMENTS: Column<Waiting> = {
   heading: 'ARGUMENTS',
   // Never shortened: the approval covers all of them.
-  value: (waiting) => (waiting.arguments ? JSON.stringify(waiting.arguments) : ''),
+  value: (waiting) => (hasArguments(waiting) ? visibleJson(waiting.arguments) : ''),
 };
+
+function hasArguments(waiting: Waiting): boolean {
+  return Object.keys(waiting.arguments ?? {}).length > 0;
+}
+
+export async function revealRequest(api: Api, ref: string): Promise<CommandOutput> {
+  const value = await api.post(`/api/v1/decisions/${ref}/reveal`, {});
+  return { value, text: `${visibleJson(readAs(exactRequest, value), 2)}\n` };
+}
 
 /** Up to `limit` decisions that wait for a person. */
 export async function listApprovals(api: Api, limit: number): Promise<CommandOutput> {
   const found = await itemsOf(api, '/api/v1/approvals', pendingApproval, { limit }, PAGE_LIMIT_MAX);
   const waiting = found.items;
-  const columns = waiting.some((one) => one.arguments) ? [...COLUMNS, ARGUMENTS] : COLUMNS;
+  const columns = waiting.some(hasArguments) ? [...COLUMNS, ARGUMENTS] : COLUMNS;
   const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);
-  return { value: found, text: text + moreText(found.more, limit) };
+  const hints = waiting
+    .filter(({ masked }) => masked)
+    .map(({ ref }) => `Partly hidden; before approving, run: halo approvals --reveal ${ref}\n`);
+  return { value: found, text: text + hints.join('') + moreText(found.more, limit) };
 }
 
 function partyText({ type, id }: Waiting['by']): string {

@@ -3,7 +3,6 @@
 import { canonicalJson } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
-import type { PolicyRequest } from '../../../policy/request/request.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
@@ -11,8 +10,9 @@ import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { backingGrants, cappedBy } from '../../identity/requests/grants.js';
 import type { AccessRequest } from '../../identity/requests/record.js';
-import type { AnswerApproval, Decide, Settle, Settled } from './contract.js';
-import { agentOf, requireLocked } from './decision-flow.js';
+import type { AnswerApproval, Asked, Decide, ExactRequest, Settle, Settled } from './contract.js';
+import { decryptRequest, encryptRequest, exactKey } from './exact-request.js';
+import { agentOf } from './owners.js';
 import { decisionProblems } from './problems.js';
 import {
   APPROVAL_KIND,
@@ -30,20 +30,15 @@ import {
 const REQUEST_LABEL = 'decision-request';
 const CALL_LABEL = 'decision-call';
 
-/** A call with its request as the active policy reads it; `sent` is the original. */
-export type Asked = Omit<Decide, 'request'> & {
-  readonly request: PolicyRequest;
-  readonly sent: PolicyRequest;
-};
-
 /** An approval with its ref. */
 export interface FoundApproval {
   readonly ref: string;
   readonly approval: Approval;
 }
 
-/** Methods that take an `Asked` may throw `DOCUMENT_NEEDED`; they have changed nothing then. */
 export class ApprovalsDraft {
+  private readonly hmacs = new WeakMap<Asked, string>();
+
   constructor(
     private readonly state: DecisionsState,
     private readonly unit: OpenUnitOfWork,
@@ -52,22 +47,21 @@ export class ApprovalsDraft {
 
   /** The approval under that ref, if it is of the request's kind and has not expired. */
   live(input: Asked, ref: string): Approval | undefined {
-    const key = keyOf(input, ref);
-    if (ref !== input.approval) requireLocked(input, key);
-    const approval = this.read(key);
+    const approval = this.read(keyOf(input, ref));
     return approval !== undefined && this.unit.nowMs < approval.expiresAtMs ? approval : undefined;
+  }
+
+  /** The documents that `ofCall` reads, as far as those that are locked already show. */
+  documentsOfCall(input: Asked): DocumentKey[] {
+    const ref = this.indexedRef(input);
+    return [this.indexKey(input), ...(ref === undefined ? [] : [keyOf(input, ref)])];
   }
 
   /** The newest approval of an identical tool call, in any status. */
   ofCall(input: Asked): FoundApproval | undefined {
-    const index = { kind: CALL_INDEX_KIND, id: this.hmacOf(input) };
-    requireLocked(input, index);
-    const body = this.unit.document(index);
-    if (body === undefined) return undefined;
-    const { ref } = JSON.parse(body) as { readonly ref: string };
-    requireLocked(input, keyOf(input, ref));
-    const approval = this.read(keyOf(input, ref));
-    return approval && { ref, approval };
+    const ref = this.indexedRef(input);
+    const approval = ref === undefined ? undefined : this.read(keyOf(input, ref));
+    return approval && { ref: ref as string, approval };
   }
 
   /** Why the approval does not allow this request; undefined if it does. */
@@ -91,21 +85,23 @@ export class ApprovalsDraft {
     return isOutdated ? 'approval_before_kill' : undefined;
   }
 
-  /** For a tool call, `ofCall` must have locked its index entry. */
+  /** For a tool call, its index entry must be locked. */
   open(
     ref: string,
     input: Asked,
-    owners: Pick<Approval, 'askers' | 'devices'>,
+    facts: Pick<Approval, 'askers' | 'devices' | 'isMasked'>,
     ttlMs: number,
   ): void {
     const requestHmac = this.hmacOf(input);
     const expiresAtMs = this.unit.nowMs + ttlMs;
     const caller = uidOf(input.caller);
-    this.put(keyOf(input, ref), { requestHmac, caller, ...owners, status: 'pending', expiresAtMs });
+    this.put(keyOf(input, ref), { requestHmac, caller, ...facts, status: 'pending', expiresAtMs });
+    if (facts.isMasked) {
+      this.unit.putDocument(exactKey(ref), encryptRequest(ref, input, this.recorder), expiresAtMs);
+    }
     if (input.arguments === undefined) return;
     // It outlives the approval, so that a last-minute rejection is still reported.
-    const index = { kind: CALL_INDEX_KIND, id: requestHmac };
-    this.unit.putDocument(index, JSON.stringify({ ref }), expiresAtMs + ttlMs);
+    this.unit.putDocument(this.indexKey(input), JSON.stringify({ ref }), expiresAtMs + ttlMs);
   }
 
   redeem(input: Asked, { ref, approval }: FoundApproval, redeemedBy: string): void {
@@ -128,9 +124,26 @@ export class ApprovalsDraft {
   withdraw(input: Settle): Settled {
     const { key, approval } = this.find(input.ref);
     if (this.unit.nowMs >= approval.expiresAtMs) throw refused(decisionProblems.approval_unknown);
-    const isOpen = approval.status === 'pending' || approval.status === 'approved';
-    if (!isOpen) return { isDone: false, approval: approvalView(approval) };
+    if (!isOpen(approval)) return { isDone: false, approval: approvalView(approval) };
     return this.record(key, input, approval, 'withdrawn');
+  }
+
+  reveal({ ref, by }: Pick<Settle, 'ref' | 'by'>): ExactRequest {
+    const { approval } = this.find(ref);
+    const body = this.unit.document(exactKey(ref));
+    // An older replica ends an approval without deleting that document.
+    const isKept = body !== undefined && isOpen(approval) && this.unit.nowMs < approval.expiresAtMs;
+    const exact = isKept ? decryptRequest(ref, body, this.recorder) : undefined;
+    if (exact === undefined) throw refused(decisionProblems.nothing_to_reveal);
+    this.unit.evidence.record({ kind: 'decision.revealed', by, data: { decision: ref } });
+    return exact;
+  }
+
+  /** Identifies the request on any replica, without storing it. */
+  hmacOf(input: Asked): string {
+    const hmac = this.hmacs.get(input) ?? this.recorder.hmac(labelOf(input), canonical(input));
+    this.hmacs.set(input, hmac);
+    return hmac;
   }
 
   /** An approval by a temporary approver ends with their role. */
@@ -176,8 +189,13 @@ export class ApprovalsDraft {
     throw refused(decisionProblems.approval_unknown);
   }
 
-  private hmacOf(input: Asked): string {
-    return this.recorder.hmac(labelOf(input), canonical(input));
+  private indexKey(input: Asked): DocumentKey {
+    return { kind: CALL_INDEX_KIND, id: this.hmacOf(input) };
+  }
+
+  private indexedRef(input: Asked): string | undefined {
+    const body = this.unit.document(this.indexKey(input));
+    return body === undefined ? undefined : (JSON.parse(body) as { readonly ref: string }).ref;
   }
 
   private read(key: DocumentKey): Approval | undefined {
@@ -187,7 +205,12 @@ export class ApprovalsDraft {
 
   private put(key: DocumentKey, approval: Approval): void {
     this.unit.putDocument(key, JSON.stringify(approval), keptUntilMs(approval));
+    if (approval.isMasked && !isOpen(approval)) this.unit.deleteDocument(exactKey(key.id));
   }
+}
+
+function isOpen({ status }: Approval): boolean {
+  return status === 'pending' || status === 'approved';
 }
 
 /** The document of the request's approval with that ref. */

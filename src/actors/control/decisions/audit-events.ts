@@ -16,7 +16,8 @@ export const decisionAuditEvents = {
       approval: 'ref of the approval that was redeemed, rejected or already pending, or null',
       expiresAt: 'deadline to approve and redeem it; null if it opens no approval',
       arguments:
-        'all arguments of a tool call that opens an approval or redeems a mandate, or null',
+        'all arguments of a tool call that opens an approval or redeems a mandate, or null; ' +
+        'above 128 KiB, only `omitted`, `bytes` and `hmac`',
       mandate: '`id` and `signer` of the mandate that allowed it, or null',
       posture: 'the value of `principal.posture` that the server supplied, or null',
     },
@@ -35,6 +36,11 @@ export const decisionAuditEvents = {
     when: 'An unredeemed approval or a pending approval request was withdrawn.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
+  },
+  'decision.revealed': {
+    when: 'An approver read the unmasked request of an approval.',
+    by: ['admin', 'user'],
+    data: { decision: 'decision ref' },
   },
   'policy.accepted': {
     when: 'A replica accepted a policy, at startup or after a change.',

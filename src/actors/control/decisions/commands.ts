@@ -29,7 +29,7 @@ import type { Ask } from '../../../runtime/actors/contract.js';
 import { isRecord } from '../../../runtime/is-record.js';
 import { adminParty } from '../../../writes/audit-event-kinds.js';
 import { settle } from './approval-flow.js';
-import { listApprovals } from './approvals-command.js';
+import { listApprovals, revealRequest } from './approvals-command.js';
 import type { Decide, DecisionCaller } from './contract.js';
 import { decide } from './decision-flow.js';
 import { mandateId } from './mandates/schemas.js';
@@ -101,13 +101,7 @@ function settleCommand(word: keyof typeof SETTLING, withDecisions: WithDecisions
       ...ONE_SHOT_OPTIONS,
     ],
     prepare: ({ words, given }) => {
-      const ref = words[0]?.trim() ?? '';
-      if (!REF_PATTERN.test(ref)) {
-        throw new UsageError(
-          `${ref} is not a valid ref (ev_ followed by a UUID); \`halo approvals\` lists the ` +
-            'pending ones',
-        );
-      }
+      const ref = refOf(words[0] ?? '');
       const place = oneShotLocation(given);
       const reason = named('--reason', reasonOf(given));
       if (place === undefined) {
@@ -138,8 +132,14 @@ function settleCommand(word: keyof typeof SETTLING, withDecisions: WithDecisions
 const APPROVALS: CommandSpec = {
   usage: 'approvals',
   description: 'List decisions that are waiting for approval',
-  options: [LIMIT],
+  options: [
+    LIMIT,
+    { name: 'reveal', value: 'REF', help: 'Show one request unmasked; recorded in the audit log' },
+  ],
   prepare: ({ given }) => {
+    const revealed = given.text('reveal');
+    const ref = revealed === undefined ? undefined : refOf(revealed);
+    if (ref !== undefined) return (api) => revealRequest(api, ref);
     const limit = limitOf(given);
     return (api) => listApprovals(api, limit);
   },
@@ -151,6 +151,14 @@ export function decisionCommands(withDecisions: WithDecisions): readonly Command
     settleCommand(word, withDecisions),
   );
   return [checkCommand(withDecisions), APPROVALS, ...settling];
+}
+
+function refOf(word: string): string {
+  const ref = word.trim();
+  if (REF_PATTERN.test(ref)) return ref;
+  throw new UsageError(
+    `${ref} is not a valid ref (ev_ followed by a UUID); \`halo approvals\` lists the pending ones`,
+  );
 }
 
 function readRequest(words: readonly string[], given: GivenOptions<string>): PolicyRequest {

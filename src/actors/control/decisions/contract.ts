@@ -3,7 +3,7 @@
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
-import type { CanonicalRequest } from '../../../policy/request/request.js';
+import type { CanonicalRequest, PolicyRequest } from '../../../policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '../../../policy/validation/issue.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { DocumentKey } from '../../../storage/store.js';
@@ -39,9 +39,42 @@ export interface Decide {
   readonly mandate?: string;
   /** All arguments of a tool call, as `checkedArguments` returned them. */
   readonly arguments?: JsonObject;
+  /** Of a call that may take several rounds: see `call-rounds.ts`. */
+  readonly round?: string;
   /** Documents that an earlier attempt turned out to need: see `decision-flow.ts`. */
   readonly locks?: readonly DocumentKey[];
   readonly idempotency?: Idempotency;
+}
+
+/** A call with its request as the active policy reads it; `sent` is the original. */
+export type Asked = Omit<Decide, 'request'> & {
+  readonly request: PolicyRequest;
+  readonly sent: PolicyRequest;
+  /** `arguments` as canonical JSON. */
+  readonly argumentsText?: string;
+};
+
+/** What a request must be sent again with. Nothing was decided or recorded. */
+export interface MissingInputs {
+  /** IDs of devices whose users are needed. */
+  readonly devices?: readonly string[];
+  /** Whose posture is needed. */
+  readonly posture?: string | undefined;
+  readonly locks?: readonly DocumentKey[];
+}
+
+/** The tool asked for more input in the round that this decision allowed. */
+export interface ContinueCall {
+  readonly ref: string;
+  /** The `round` that the follow-up will have. */
+  readonly round: string;
+}
+
+/** The parts of a request that the audit log may mask or omit. */
+export interface ExactRequest {
+  readonly arguments?: JsonObject;
+  readonly context: JsonObject;
+  readonly resourceAttributes: JsonObject;
 }
 
 export type DecisionOutcome = 'allow' | 'deny' | 'needs_approval';
@@ -58,6 +91,8 @@ export interface Decided {
   readonly approval?: string;
   /** The mandate that allowed it. */
   readonly mandate?: string;
+  /** It is a later round of a call that was allowed before. */
+  readonly isFollowUp?: true;
 }
 
 /** A person's word on a decision that needs approval: see `approval-flow.ts`. */
@@ -113,6 +148,7 @@ export interface ListWaiting {
 export interface WaitingApproval {
   readonly ref: string;
   readonly asked: RequestedDecision;
+  readonly masked: boolean;
   readonly expiresAtMs: number;
 }
 
@@ -165,7 +201,11 @@ export const decisions = actor(
     waiting: read<ListWaiting, WaitingPage>(),
     /** The files by their digest; null for a policy never accepted here, or forgotten. */
     policy: read<string, readonly PolicyFile[] | null>(),
-    decide: write<Decide, Decided>({ replaysItself: true }),
+    decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
+    /** Returns whether the follow-up needs no new approval. */
+    continueCall: write<ContinueCall, boolean>(),
+    /** Takes no `Idempotency-Key`, which would store the response. */
+    reveal: write<{ readonly ref: string; readonly by: Party }, ExactRequest>(),
     approve: write<AnswerApproval, Settled>(),
     deny: write<AnswerApproval, Settled>(),
     /** Takes back an approval that was given and not redeemed, or the question for one. */

@@ -1,29 +1,34 @@
 /** Logic for decisions, applied to a batch's draft. */
 
+import { canonicalJson } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
+import { httpProblems } from '../../../http/problems/problems.js';
 import type { Owners, Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
 import type { Granted } from '../../../policy/request/grants.js';
-import { isDeviceType, isUserType } from '../../../policy/request/user-name.js';
+import { requireExactIntegers } from '../../../policy/request/request.js';
+import { isUserType } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
-import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { type DocumentKey, documentName } from '../../../storage/store.js';
+import { actTime } from '../../../writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { Writes } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/state.js';
-import { ApprovalsDraft, type Asked, type FoundApproval, uidOf } from './approvals.js';
-import type { Decide, Decided, decisions } from './contract.js';
-import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './decision-flow.js';
-import { deprovisionedParty, killedParty } from './kill-history.js';
+import { ApprovalsDraft, type FoundApproval, keyOf, uidOf } from './approvals.js';
+import { allowedRoundKey, type CallRound, CallRounds } from './call-rounds.js';
+import type { Asked, Decide, Decided, decisions, MissingInputs } from './contract.js';
+import { isMasked, type RecordedData, recordedData } from './exact-request.js';
+import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
 import { MandatesDraft, type MandateUse } from './mandates/draft.js';
 import { mandateKey } from './mandates/state.js';
-import { archivePolicy } from './policy-history.js';
-import { principalPosture } from './posture.js';
+import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
+import { recordPolicy } from './policy-history.js';
+import { missingPosture, principalPosture } from './posture.js';
 import { decisionProblems } from './problems.js';
 import { type DecisionsState, type PolicyHolder, partiesOf, requestersOf } from './state.js';
 
-/** Faults of a policy that its evidence names; a policy with more is not read one by one. */
-const ISSUES_RECORDED_MAX = 20;
-const MESSAGE_RECORDED_MAX = 1_000;
+/** The share of the file backend's memory that large requests may fill while they wait. */
+const LARGE_FILL_MAX = 0.5;
 
 /** What a decision comes to before it is recorded. */
 interface Outcome extends PolicyVerdict {
@@ -32,6 +37,8 @@ interface Outcome extends PolicyVerdict {
   /** What it consumes. */
   readonly redeems?: FoundApproval;
   readonly use?: MandateUse;
+  /** The earlier round that it follows up. */
+  readonly follows?: { readonly key: DocumentKey; readonly round: CallRound };
 }
 
 /** A request that the policies permit only with approval. */
@@ -58,6 +65,7 @@ export class DecisionsDraft {
   noted: PolicyOutcome | undefined;
   readonly approvals: ApprovalsDraft;
   readonly mandates: MandatesDraft;
+  readonly rounds: CallRounds;
 
   constructor(
     private readonly state: DecisionsState,
@@ -66,20 +74,63 @@ export class DecisionsDraft {
   ) {
     const policy = process.holder.inForce;
     this.approvals = new ApprovalsDraft(state, unit, process.recorder);
+    this.rounds = new CallRounds(unit, process.recorder);
     this.mandates = new MandatesDraft({ state, policy, nowMs: unit.nowMs }, unit);
   }
 
-  decide(asked: Decide): Decided {
-    const sent = asked.request;
-    const request = this.process.holder.inForce?.asRead(sent, agentOf(asked), asked.arguments);
-    const input = { ...asked, request: request ?? sent, sent };
-    const { caller, gatewayToken } = input;
+  decide(asked: Decide): Decided | { readonly missing: MissingInputs } {
+    const policy = this.process.holder.inForce;
+    const { request: sent, arguments: all, caller, gatewayToken } = asked;
+    const request = policy?.asRead(sent, agentOf(asked), all) ?? sent;
+    const input = { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
     if (gatewayToken !== undefined) {
       requireLiveGateway(this.state, caller.id, gatewayToken, this.unit.nowMs);
     }
     this.requireOwn(input);
-    const holds = (before: Decided): boolean => this.stillHolds(before, input);
-    return this.unit.once(input.idempotency, () => this.decideOne(input), holds);
+    const facts = policy && this.missingFacts(input, policy);
+    if (facts !== undefined) return { missing: facts };
+    const verdict = this.verdict(input);
+    const locks = 'policy' in verdict ? this.missingLocks(input) : [];
+    if (locks.length > 0) return { missing: { locks } };
+    const outcome = (): Outcome => ('policy' in verdict ? this.resolved(verdict) : verdict);
+    // Only an allow grants access, so only an allow is rechecked before it is replayed.
+    const holds = (before: Decided): boolean =>
+      before.decision !== 'allow' ||
+      ('policy' in verdict ? this.isRepeated(verdict, before) : verdict.decision === 'allow');
+    return this.unit.once(input.idempotency, () => this.record(input, outcome()), holds);
+  }
+
+  private missingFacts(input: Asked, policy: Policy): MissingInputs | undefined {
+    const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
+    const devices = (usesOwners ? ownersOfChain(policy, input).devices : []).filter(
+      (id) => knownUserOf(input, id) === undefined,
+    );
+    const posture = missingPosture(policy, input);
+    return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
+  }
+
+  /** Of a request that needs approval. All others lock nothing. */
+  private missingLocks(input: Asked): DocumentKey[] {
+    if (input.arguments === undefined) return [];
+    // Two integers that round to the same number would share an approval.
+    requireExactIntegers(input.arguments);
+    const locked = new Set(input.locks?.map(documentName));
+    const replayed = this.unit.values.answered<Decided>(input.idempotency)?.approval;
+    const others = [this.followUpKey(input) ?? [], replayed ? keyOf(input, replayed) : []];
+    return [...this.approvals.documentsOfCall(input), ...others.flat()].filter(
+      (key) => !locked.has(documentName(key)),
+    );
+  }
+
+  private followUpKey(input: Asked): DocumentKey | undefined {
+    if (!input.round || input.arguments === undefined) return undefined;
+    return this.rounds.followUpKey(this.approvals.hmacOf(input), input.round);
+  }
+
+  /** Whether anyone is or was killed or deprovisioned. */
+  private get mayBlock(): boolean {
+    const { kills, directory, pastKills } = this.state;
+    return kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
   }
 
   private requireOwn(input: Asked): void {
@@ -92,13 +143,16 @@ export class DecisionsDraft {
     throw refused(decisionProblems.principal_not_own);
   }
 
-  private decideOne(input: Asked): Decided {
+  private record(input: Asked, outcome: Outcome): Decided {
     const { request, caller } = input;
     const policy = this.process.holder.inForce;
-    const outcome = this.outcome(input);
-    const { decision, reasons, redeems, use } = outcome;
+    const { decision, reasons, redeems, use, follows } = outcome;
     const opens = decision === 'needs_approval' && outcome.approval === undefined;
     const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
+    const data = recordedData(input, opens || use !== undefined, this.process.recorder);
+    if (opens && data.arguments !== (input.arguments ?? null) && this.unit.fill > LARGE_FILL_MAX) {
+      throw refused(httpProblems.overloaded, 'Too many large requests are waiting for approval.');
+    }
     const ref = this.unit.evidence.record({
       kind: 'decision.made',
       by: { type: caller.type, id: caller.id },
@@ -106,21 +160,31 @@ export class DecisionsDraft {
         principal: uidOf(request.principal),
         action: request.action,
         resource: { ...uidOf(request.resource), attrs: request.resource.attrs ?? {} },
-        context: request.context ?? {},
+        context: data.context,
         decision,
         reasons: [...reasons],
         policy: policy?.digest ?? null,
         approval: outcome.approval ?? (decision === 'deny' ? input.approval : undefined) ?? null,
         expiresAt: actTime(expiresAtMs),
-        // Only where a user vouches for the call: arguments can be large.
-        arguments: opens || use ? (input.arguments ?? null) : null,
+        arguments: data.arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,
       },
     });
-    if (opens && policy) this.openApproval(ref, input, policy);
+    if (opens && policy) this.openApproval(ref, input, policy, data);
     if (redeems !== undefined) this.approvals.redeem(input, redeems, ref);
-    if (use !== undefined) this.mandates.consume(use);
+    if (use !== undefined && follows === undefined) this.mandates.consume(use);
+    if (policy && input.round !== undefined && (redeems || use || follows)) {
+      const first = {
+        call: this.approvals.hmacOf(input),
+        approval: outcome.approval,
+        mandate: use?.mandate.id,
+        startedAtMs: this.unit.nowMs,
+        expiresAtMs: this.unit.nowMs + policy.approvalTtlMs,
+        count: 0,
+      };
+      this.rounds.allow(ref, follows?.round ?? first, follows?.key);
+    }
     const approval = input.arguments && (opens ? ref : outcome.approval);
     return {
       decision,
@@ -129,16 +193,12 @@ export class DecisionsDraft {
       pending: this.process.isDeferred,
       ...(approval && { approval }),
       ...(use && { mandate: use.mandate.id }),
+      ...(follows && { isFollowUp: true }),
     };
   }
 
-  /** Only an allow grants access, so only an allow is rechecked before it is replayed. */
-  private stillHolds(before: Decided, input: Asked): boolean {
-    return before.decision !== 'allow' || this.outcome(input, before).decision === 'allow';
-  }
-
-  /** With `repeats`, the earlier result of the same call, an allow consumes nothing new. */
-  private outcome(input: Asked, repeats?: Decided): Outcome {
+  /** Kills and policies. Changes nothing. */
+  private verdict(input: Asked): (PolicyVerdict & { decision: 'allow' | 'deny' }) | Held {
     const { request, caller, credential } = input;
     const policy = this.process.holder.inForce;
     if (policy === undefined) return { decision: 'deny', reasons: ['no_policy'] };
@@ -146,7 +206,7 @@ export class DecisionsDraft {
       return { decision: 'deny', reasons: [`credential:${credential.rejected}`] };
     }
     const agent = agentOf(input);
-    const parties = [request.principal, request.resource, ...partiesOf(caller)];
+    const parties = [request.principal, ...withGroups(request.resource), ...partiesOf(caller)];
     parties.push(...this.partiesBehind(input, policy));
     const killed = killedParty(this.state.kills, parties, this.unit.nowMs);
     if (killed !== undefined) return { decision: 'deny', reasons: [`killed:${killed}`] };
@@ -163,9 +223,16 @@ export class DecisionsDraft {
       grantsOf,
       principalPosture(policy, input),
     );
-    if (verdict.decision !== 'needs_approval') return verdict;
-    const held = { input, policy, reasons: verdict.reasons, parties };
-    if (repeats !== undefined) return this.repeated(held, repeats);
+    const { decision, reasons } = verdict;
+    return decision === 'needs_approval'
+      ? { input, policy, reasons, parties }
+      : { decision, reasons };
+  }
+
+  private resolved(held: Held): Outcome {
+    const { input } = held;
+    const followUp = this.byEarlierRound(held);
+    if (followUp !== undefined) return followUp;
     if (input.approval !== undefined) return this.byApproval(held, input.approval);
     const ofCall = input.arguments && this.byCall(held);
     if (ofCall && ofCall.decision !== 'needs_approval') return ofCall;
@@ -173,12 +240,24 @@ export class DecisionsDraft {
     return ofMandate.decision === 'allow' ? ofMandate : { ...ofCall, ...ofMandate };
   }
 
-  private repeated(held: Held, before: Decided): Outcome {
-    if (before.mandate !== undefined) return this.byMandate(held, true);
-    const { input, reasons } = held;
+  /** Whether `before`, the earlier result of the same call, has consumed what allows it. */
+  private isRepeated(held: Held, before: Decided): boolean {
+    if (before.mandate !== undefined) return this.byMandate(held, true).decision === 'allow';
+    const { input } = held;
     const ref = before.approval ?? input.approval;
-    const holds = ref !== undefined && this.approvals.live(input, ref)?.redeemedBy === before.ref;
-    return { decision: holds ? 'allow' : 'needs_approval', reasons };
+    const approval = ref === undefined ? undefined : this.approvals.live(input, ref);
+    return approval !== undefined && (before.isFollowUp ?? approval.redeemedBy === before.ref);
+  }
+
+  private byEarlierRound(held: Held): Outcome | undefined {
+    const { input, reasons, parties } = held;
+    const key = this.followUpKey(input);
+    const round = key && this.rounds.find(key);
+    if (!round || this.state.pastKills.hasAnySince(round.startedAtMs, parties)) return undefined;
+    const follows = { key, round };
+    if (round.approval) return { decision: 'allow', reasons, approval: round.approval, follows };
+    const outcome = round.mandate === input.mandate ? this.byMandate(held, true) : undefined;
+    return outcome?.decision === 'allow' ? { ...outcome, follows } : undefined;
   }
 
   private byApproval({ input, reasons, parties }: Held, ref: string): Outcome {
@@ -224,18 +303,14 @@ export class DecisionsDraft {
     return { decision: 'needs_approval', reasons: [...reasons, use] };
   }
 
-  /** Throws `DEVICE_USER_NEEDED` where it is not known whose a device is. */
   private grantsOf(input: Asked, { users, devices }: Owners): readonly Granted[] {
     if (this.state.grants.isEmpty) return [];
     return this.state.grantsOf([...users, ...usersOfDevices(input, devices)], this.unit.nowMs);
   }
 
-  /** The user and agents of the credential, and all their owners. Throws as `grantsOf`. */
+  /** The user and agents of the credential, and all their owners. */
   private partiesBehind(input: Asked, policy: Policy): readonly Party[] {
-    const { kills, directory, pastKills } = this.state;
-    const { principal } = input.request;
-    const mayBlock = kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
-    if (!mayBlock || isUserType(principal.type) || isDeviceType(principal.type)) return [];
+    if (!this.mayBlock || isUserType(input.request.principal.type)) return [];
     const { users, devices } = ownersOfChain(policy, input);
     const agent = agentOf(input);
     const allUsers = [...users, ...usersOfDevices(input, devices), ...usersOfAgent(agent)];
@@ -246,34 +321,18 @@ export class DecisionsDraft {
     ];
   }
 
-  private openApproval(ref: string, input: Asked, policy: Policy): void {
+  private openApproval(ref: string, input: Asked, policy: Policy, data: RecordedData): void {
     const { users, devices } = ownersOfChain(policy, input);
     const askers = requestersOf(input.caller, [...users, ...usersOfAgent(agentOf(input))]);
-    this.approvals.open(ref, input, { askers, devices }, policy.approvalTtlMs);
+    const facts = { askers, devices, isMasked: isMasked(input, data, this.process.recorder) };
+    this.approvals.open(ref, input, facts, policy.approvalTtlMs);
   }
 
   notePolicy(): true {
     const outcome = this.process.holder.unnoted;
     if (outcome === undefined || this.noted !== undefined) return true;
-    const { digest, policy, issues } = outcome;
-    if (policy === undefined) {
-      this.unit.evidence.record({
-        kind: 'policy.refused',
-        by: SERVER,
-        data: {
-          digest,
-          replica: this.process.replica,
-          inForce: this.process.holder.inForce?.digest ?? null,
-          issues: issues.slice(0, ISSUES_RECORDED_MAX).map(({ message, ...issue }) => {
-            return { ...issue, message: message.slice(0, MESSAGE_RECORDED_MAX) };
-          }),
-        },
-      });
-    } else {
-      const data = { digest, replica: this.process.replica, policies: policy.policies };
-      this.unit.evidence.record({ kind: 'policy.accepted', by: SERVER, data });
-      archivePolicy(this.unit, digest, policy.packed);
-    }
+    const { holder, replica } = this.process;
+    recordPolicy(this.unit, outcome, replica, holder.inForce?.digest ?? null);
     this.noted = outcome;
     return true;
   }
@@ -285,6 +344,11 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   approve: (draft, input) => draft.approvals.settle(input, 'approved'),
   deny: (draft, input) => draft.approvals.settle(input, 'denied'),
   withdraw: (draft, input) => draft.approvals.withdraw(input),
+  reveal: (draft, input) => draft.approvals.reveal(input),
+  continueCall: {
+    rows: ({ ref }) => [allowedRoundKey(ref)],
+    decide: (draft, input) => draft.rounds.awaitFollowUp(input),
+  },
   notePolicy: (draft) => draft.notePolicy(),
   registerMandate: {
     rows: ({ terms }) => [mandateKey(terms.id)],

@@ -1,53 +1,45 @@
 /**
- * A decision involves one actor, or two when policies use the grants of a device's user: another
- * actor knows the device's owner, which never changes. A tool call that needs approval is retried
- * with the documents that it turns out to need, so that all other calls lock nothing.
+ * Requests a decision, and supplies what the decisions actor cannot know itself: the users of
+ * devices, a posture, and the documents of a tool call's approval. Only the active policy tells
+ * which of these a request needs, so the actor lists them, and most decisions need none.
  */
-
-import type { Owners, Policy } from '../../../policy/policy.js';
-import type { AgentContext } from '../../../policy/request/agent-context.js';
-import type { PolicyRequest } from '../../../policy/request/request.js';
+import { httpProblems } from '../../../http/problems/problems.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { type DocumentKey, documentName } from '../../../storage/store.js';
+import { refused } from '../../../runtime/problem.js';
 import { devices } from '../../identity/devices/contract.js';
-import { type Decide, type Decided, decisions } from './contract.js';
-import { lookUpPosture, POSTURE_NEEDED } from './posture.js';
+import { type Decide, type Decided, decisions, type MissingInputs } from './contract.js';
+import { lookUpPosture } from './posture.js';
 
-/** What the decision is refused with; `about` names the device. Nobody else hears of it. */
-export const DEVICE_USER_NEEDED = 'device_user_needed';
-/** Likewise; `about` is the document's name. */
-export const DOCUMENT_NEEDED = 'document_needed';
+/** Facts, a call's index entry and its approval take three; the rest is for concurrent changes. */
+const ATTEMPTS_MAX = 8;
 
-/** Rejects with a `CodedError`: one of `problems.ts`, of the runtime or of the store. */
-export async function decide(ask: Ask, input: Decide): Promise<Decided> {
-  try {
-    return await ask(decisions).decide(input);
-  } catch (error) {
-    if (!(error instanceof CodedError) || error.about === undefined) throw error;
-    const { code, about } = error;
-    if (code === DOCUMENT_NEEDED) {
-      const [kind = '', id = ''] = about.split('/');
-      return decide(ask, { ...input, locks: [...(input.locks ?? []), { kind, id }] });
-    }
-    if (code === POSTURE_NEEDED) {
-      const value = await lookUpPosture(ask, about);
-      return decide(ask, { ...input, posture: { subject: about, value } });
-    }
-    if (code !== DEVICE_USER_NEEDED) throw error;
-    const user = await userOfDevice(ask, about);
-    // A principal belongs to few devices, and each is asked for once.
-    return decide(ask, { ...input, usersOf: { ...input.usersOf, [about]: user ?? null } });
+/** Rejects with a `CodedError`: one of `problems.ts`, of the runtime or of storage. */
+export async function decide(ask: Ask, first: Decide): Promise<Decided> {
+  let input = first;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const result = await ask(decisions).decide(input);
+    if (!('missing' in result)) return result;
+    input = await withInputs(ask, input, result.missing);
   }
+  throw refused(httpProblems.stale);
 }
 
-/** Throws `DOCUMENT_NEEDED` unless this attempt has locked the document. */
-export function requireLocked({ locks = [] }: Pick<Decide, 'locks'>, key: DocumentKey): void {
-  if (locks.some(({ kind, id }) => kind === key.kind && id === key.id)) return;
-  throw new CodedError(DOCUMENT_NEEDED, 'A document is not locked.', { about: documentName(key) });
+async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Promise<Decide> {
+  const { devices: ids = [], posture: subject, locks = [] } = missing;
+  const [users, value] = await Promise.all([
+    Promise.all(ids.map(async (id) => [id, (await userOfDevice(ask, id)) ?? null] as const)),
+    subject === undefined ? undefined : lookUpPosture(ask, subject),
+  ]);
+  return {
+    ...input,
+    usersOf: { ...input.usersOf, ...Object.fromEntries(users) },
+    ...(subject && value && { posture: { subject, value } }),
+    locks: [...(input.locks ?? []), ...locks],
+  };
 }
 
-/** A gateway may ask for any device, also for one that is not enrolled here. */
+/** Undefined for a device that is not enrolled here, which a gateway may still name. */
 export async function userOfDevice(ask: Ask, device: string): Promise<string | undefined> {
   try {
     return (await ask(devices).get(device)).user;
@@ -55,42 +47,4 @@ export async function userOfDevice(ask: Ask, device: string): Promise<string | u
     if (error instanceof CodedError && error.code === 'device_not_found') return undefined;
     throw error;
   }
-}
-
-/** The users of these devices. Throws `DEVICE_USER_NEEDED` for one that is not looked up yet. */
-export function usersOfDevices(
-  { caller, usersOf = {} }: Pick<Decide, 'caller' | 'usersOf'>,
-  ids: readonly string[],
-): readonly string[] {
-  return ids.flatMap((id) => {
-    if (caller.type === 'device' && caller.id === id) return caller.user;
-    const user = Object.hasOwn(usersOf, id) ? usersOf[id] : undefined;
-    if (user !== undefined) return user ?? [];
-    throw new CodedError(DEVICE_USER_NEEDED, 'The owner of a device is unknown.', { about: id });
-  });
-}
-
-/** The agent that the request's credential proves, if any. */
-export function agentOf({ credential }: Pick<Decide, 'credential'>): AgentContext | undefined {
-  return credential !== undefined && 'agent' in credential ? credential.agent : undefined;
-}
-
-/** The user whom the agent acts for, as a list. */
-export function usersOfAgent(agent: AgentContext | undefined): readonly string[] {
-  return agent?.user === undefined ? [] : [agent.user];
-}
-
-/** The owners of the principal and of the agents that delegated to it. */
-export function ownersOfChain(
-  policy: Policy,
-  input: Pick<Decide, 'credential'> & { readonly request: PolicyRequest },
-): Owners {
-  const { principal } = input.request;
-  const agent = agentOf(input);
-  if (agent === undefined) return policy.ownersOf(principal);
-  const all = agent.actors.map((id) => policy.ownersOf({ type: principal.type, id }));
-  return {
-    users: [...new Set(all.flatMap(({ users }) => users))],
-    devices: [...new Set(all.flatMap(({ devices }) => devices))],
-  };
 }

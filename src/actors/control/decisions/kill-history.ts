@@ -1,5 +1,6 @@
 /** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
 import type { Party } from '../../../audit-format/event.js';
+import { resourceGroups } from '../../../policy/request/resource-groups.js';
 import { type DirectoryState, userIn } from '../../identity/directory/state.js';
 import type { KillTarget } from '../kill-list/contract.js';
 import { isInForce, type KillListState, nameOf } from '../kill-list/state.js';
@@ -13,6 +14,11 @@ function targetsOf({ type, id }: Party): readonly KillTarget[] {
     .replaceAll('_', '-');
   // The kill list keeps ids without blanks around them: one more is no way past a kill.
   return [...new Set([id, id.trim()])].map((one) => ({ kind, id: one }));
+}
+
+/** A kill of an MCP server stops its tools, and a kill of a domain its hosts. */
+export function withGroups(resource: Party): Party[] {
+  return [resource, ...resourceGroups(resource)];
 }
 
 /** Which of the parties is killed, as `kind/id`; undefined: none of them. */

@@ -21,11 +21,11 @@ export async function waitingApprovals(
   for (let looked = 0; looked < DOCUMENTS_LOOKED_AT_MAX; looked += DOCUMENTS_AT_ONCE) {
     const documents = await approvalsAfter(store, last);
     for (const document of documents) {
-      const { status, expiresAtMs } = approvalOf(document.body);
+      const { status, expiresAtMs, isMasked: masked = false } = approvalOf(document.body);
       const asked = status === 'pending' ? await decisionOf(store, document.id) : undefined;
       if (asked !== undefined && items.length === limit) return { items, next: last };
       last = document.id;
-      if (asked !== undefined) items.push({ ref: document.id, asked, expiresAtMs });
+      if (asked !== undefined) items.push({ ref: document.id, asked, masked, expiresAtMs });
     }
     if (documents.length < DOCUMENTS_AT_ONCE) return { items };
   }

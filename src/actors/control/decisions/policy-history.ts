@@ -4,8 +4,10 @@
  */
 
 import { unpackPolicy } from '../../../policy/files/policy-archive.js';
+import type { PolicyOutcome } from '../../../policy/policy.js';
 import type { PolicyFile } from '../../../policy/validation/issue.js';
 import type { DocumentKey, Store } from '../../../storage/store.js';
+import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 const POLICY_KIND = 'policy';
@@ -14,6 +16,9 @@ export const POLICY_INDEX: DocumentKey = { kind: 'policy-index', id: 'all' };
 /** Years of daily changes to a policy of the usual size; it is in the memory of a file backend. */
 const CHARACTERS_MAX = 32 * 1024 * 1024;
 const POLICIES_MAX = 2_000;
+/** These keep the audit record of a rejected policy within its size limit. */
+const ISSUES_RECORDED_MAX = 20;
+const MESSAGE_RECORDED_MAX = 1_000;
 
 /** A line of the index. */
 export interface ArchivedPolicy {
@@ -36,6 +41,26 @@ export function keptWith(
   };
   const kept = new Set(others.filter(isKept));
   return { index: [newest, ...kept], forgotten: others.filter((one) => !kept.has(one)) };
+}
+
+/** Audits a new version of the policy directory. `inForce` is the digest of the active one. */
+export function recordPolicy(
+  unit: OpenUnitOfWork,
+  { digest, policy, issues: all }: PolicyOutcome,
+  replica: string,
+  inForce: string | null,
+): void {
+  if (policy !== undefined) {
+    const data = { digest, replica, policies: policy.policies };
+    unit.evidence.record({ kind: 'policy.accepted', by: SERVER, data });
+    archivePolicy(unit, digest, policy.packed);
+    return;
+  }
+  const issues = all
+    .slice(0, ISSUES_RECORDED_MAX)
+    .map((issue) => ({ ...issue, message: issue.message.slice(0, MESSAGE_RECORDED_MAX) }));
+  const data = { digest, replica, inForce, issues };
+  unit.evidence.record({ kind: 'policy.refused', by: SERVER, data });
 }
 
 /** Keeps an accepted policy: nothing but its time if it is kept already. */

@@ -1,7 +1,4 @@
-/**
- * Supplies `principal.posture`. The fleet actor evaluates it, so a decision that needs it fails
- * once with `POSTURE_NEEDED` and is retried with the value. Other decisions pay nothing.
- */
+/** Supplies `principal.posture`, which the fleet actor evaluates. See `decision-flow.ts`. */
 
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { Policy } from '../../../policy/policy.js';
@@ -14,12 +11,9 @@ import { deviceProblems } from '../../identity/devices/problems.js';
 import { fleet, type Posture } from '../../identity/fleet/contract.js';
 import type { Decide } from './contract.js';
 
-/** Never reaches a caller. `about` is `device/ID` or `user/NAME`. */
-export const POSTURE_NEEDED = 'posture_needed';
-
 type Input = Pick<Decide, 'credential' | 'posture'> & { readonly request: PolicyRequest };
 
-/** Whose posture the principal has; undefined if there is no device or user behind it. */
+/** `device/ID` or `user/NAME`; undefined if there is no device or user behind the principal. */
 function subjectOf(
   policy: Policy,
   { request: { principal }, credential }: Input,
@@ -33,14 +27,19 @@ function subjectOf(
   return users.length > 0 ? `user/${users[0]}` : undefined;
 }
 
-/** Undefined if the policy does not take it from the server. Throws `POSTURE_NEEDED`. */
-export function principalPosture(policy: Policy, input: Input): Posture | undefined {
+/** The subject whose posture must still be looked up, if any. */
+export function missingPosture(policy: Policy, input: Input): string | undefined {
   if (!policy.hasPosture(input.request.principal.type)) return undefined;
   const subject = subjectOf(policy, input);
-  if (subject === undefined) return 'unknown';
   // The policy, and with it the owner, may change between two attempts.
-  if (input.posture?.subject === subject) return input.posture.value;
-  throw new CodedError(POSTURE_NEEDED, 'The posture is not looked up yet.', { about: subject });
+  return input.posture?.subject === subject ? undefined : subject;
+}
+
+/** Undefined if the policy does not take it from the server. */
+export function principalPosture(policy: Policy, input: Input): Posture | undefined {
+  if (!policy.hasPosture(input.request.principal.type)) return undefined;
+  const { posture } = input;
+  return posture && posture.subject === subjectOf(policy, input) ? posture.value : 'unknown';
 }
 
 /** Rejects if the state cannot be read: a policy might treat `unknown` better than the truth. */

@@ -30,6 +30,15 @@ export const decisionProblems = problems({
       'agent that belongs to them or their device.',
     usualCause: 'The same token is used both to request and to approve.',
   },
+  nothing_to_reveal: {
+    status: 404,
+    title: 'No exact request is stored',
+    detail: 'Nothing of this request is masked, or its approval has ended.',
+    meaning:
+      'The exact request is kept only if the audit log hides part of it, and only until its ' +
+      'approval is used, denied, withdrawn or expired.',
+    usualCause: 'The list of approvals already shows the whole request.',
+  },
   decision_unknown: {
     status: 404,
     title: 'Decision not found',

@@ -2,7 +2,7 @@
 
 import { array, optional } from 'superstruct';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
-import { REF_PATTERN } from '../../../audit-format/format.js';
+import { EVENT_BYTES_MAX, REF_PATTERN } from '../../../audit-format/format.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { type CursorFormat, paging } from '../../../http/routes/paging.js';
@@ -13,7 +13,15 @@ import {
   type Route,
   temporaryRoles,
 } from '../../../http/routes/route.js';
-import { fields, jsonObject, name, opaque, timeText } from '../../../http/schema/schema.js';
+import {
+  fields,
+  jsonObject,
+  name,
+  opaque,
+  textLike,
+  timeText,
+  yesOrNo,
+} from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import { ARGUMENTS_BYTES_MAX, checkedArguments } from '../../../policy/request/arguments.js';
 import { canonicalRequest } from '../../../policy/request/request.js';
@@ -26,7 +34,13 @@ import { credentialOf, resourceIdOf } from './credential.js';
 import { decide } from './decision-flow.js';
 import { mandateId } from './mandates/schemas.js';
 import { decisionProblems } from './problems.js';
-import { approvalStatus, DECISIONS, madeDecision, pendingApproval } from './schemas.js';
+import {
+  approvalStatus,
+  DECISIONS,
+  exactRequest,
+  madeDecision,
+  pendingApproval,
+} from './schemas.js';
 
 /** The evidence of each is read for it. */
 const PAGE_SIZES = { standard: 50, most: 100 };
@@ -36,8 +50,8 @@ const BY_REF: CursorFormat<string> = {
   write: (ref) => ref,
   read: (text) => (REF_PATTERN.test(text) ? text : undefined),
 };
-/** Attributes and context together stay below what evidence can hold. */
-const DECISION_BYTES_MAX = 256 * 1024;
+/** Arguments, and as much other data as an audit event can hold. */
+const DECISION_BYTES_MAX = ARGUMENTS_BYTES_MAX + EVENT_BYTES_MAX;
 
 const byRef = fields({ ref: name('The decision’s ref.') });
 
@@ -58,9 +72,17 @@ const requestShape = fields({
   mandate: optional(mandateId),
   arguments: optional(
     jsonObject(
-      `All arguments of a tool call, up to ${ARGUMENTS_BYTES_MAX} bytes. Policies see the ` +
-        'scalars that the schema declares in `context.arguments`. An approval is bound to all ' +
+      `All arguments of a tool call, up to ${ARGUMENTS_BYTES_MAX} bytes. Policies see ` +
+        'those that the schema declares in `context.arguments`. An approval is bound to all ' +
         'of them, and the identical call redeems it without `approval`.',
+    ),
+  ),
+  round: optional(
+    textLike(
+      /^[\w-]{0,64}$/,
+      'up to 64 letters, digits, hyphens and underscores',
+      'For a tool call that may ask for more input: empty in its first round, and then the value ' +
+        'that was sent to `/continue`.',
     ),
   ),
 });
@@ -100,7 +122,7 @@ const makeDecision = defineRoute({
   handle: async (call, services) => {
     const { ask } = services;
     const { principal, action, resource, context, approval, credential, audience } = call.body;
-    const { mandate, arguments: all } = call.body;
+    const { mandate, round, arguments: all } = call.body;
     if (approval !== undefined && mandate !== undefined) {
       throw fieldProblem('body', '/mandate', 'must be omitted when approval is sent');
     }
@@ -124,6 +146,7 @@ const makeDecision = defineRoute({
       ...(gatewayToken === undefined ? {} : { gatewayToken }),
       ...(approval === undefined ? {} : { approval }),
       ...(mandate === undefined ? {} : { mandate }),
+      ...(round === undefined ? {} : { round }),
       ...(all === undefined ? {} : { arguments: checkedArguments(all as JsonObject) }),
       ...(idempotency === undefined ? {} : { idempotency }),
     });
@@ -199,6 +222,46 @@ function settleRoute(word: keyof typeof SETTLING): Route {
   });
 }
 
+const revealRequest = defineRoute({
+  operationId: 'revealDecision',
+  summary: 'Get the unmasked request of an open approval; this is recorded in the audit log',
+  method: 'POST',
+  path: '/api/v1/decisions/{ref}/reveal',
+  callers: ['approver'],
+  pathParameters: byRef,
+  answers: [{ status: 200, description: 'The request as it was sent.', body: exactRequest }],
+  problems: [decisionProblems.approval_unknown, decisionProblems.nothing_to_reveal],
+  handle: async (call, { ask }) => {
+    const { ref } = call.path;
+    return { status: 200, body: await ask(decisions).reveal({ ref, by: asAdmin(call).by }), ref };
+  },
+});
+
+const continueCall = defineRoute({
+  operationId: 'continueToolCall',
+  summary:
+    'Report that an allowed tool call asked for more input, so its approval covers the reply',
+  method: 'POST',
+  path: '/api/v1/decisions/{ref}/continue',
+  callers: ['gateway'],
+  pathParameters: byRef,
+  body: {
+    struct: fields({ round: name('The `round` that the follow-up will have.') }),
+    example: { round: 'kO3v2uYxJ0' },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The result.',
+      body: fields({ covered: yesOrNo('Whether the follow-up needs no new approval.') }),
+    },
+  ],
+  handle: async ({ path, body }, { ask }) => ({
+    status: 200,
+    body: { covered: await ask(decisions).continueCall({ ...path, ...body }) },
+  }),
+});
+
 const pages = paging('Approvals', BY_REF, PAGE_SIZES);
 
 const listWaiting = defineRoute({
@@ -225,13 +288,14 @@ const listWaiting = defineRoute({
     return {
       status: 200,
       body: {
-        items: items.map(({ ref, asked, expiresAtMs }) => {
+        items: items.map(({ ref, asked, masked, expiresAtMs }) => {
           const { principal, action, resource, reasons, by, at } = asked;
           const expiresAt = timeText(expiresAtMs);
           const details = {
             resourceAttributes: asked.resourceAttributes,
             context: asked.context,
             arguments: asked.arguments,
+            masked,
           };
           return { ref, principal, action, resource, ...details, reasons, by, at, expiresAt };
         }),
@@ -257,5 +321,7 @@ export const decisionRoutes: readonly Route[] = [
   settleRoute('approve'),
   settleRoute('deny'),
   settleRoute('withdraw'),
+  revealRequest,
+  continueCall,
   listWaiting,
 ];

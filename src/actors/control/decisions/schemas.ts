@@ -1,7 +1,7 @@
 /** Response schemas of decisions, approvals and policies. */
 
 import { array, boolean, enums, optional, string } from 'superstruct';
-import { fields, jsonObject, name, time } from '../../../http/schema/schema.js';
+import { fields, jsonObject, name, time, yesOrNo } from '../../../http/schema/schema.js';
 
 export const DECISIONS = enums(['allow', 'deny', 'needs_approval']);
 
@@ -30,6 +30,12 @@ export const policyFiles = fields({
   files: array(fields({ name: name('The file name.'), text: string() })),
 });
 
+export const exactRequest = fields({
+  arguments: optional(jsonObject('All arguments of a tool call.')),
+  context: jsonObject('The request’s context.'),
+  resourceAttributes: jsonObject('The resource’s attributes.'),
+});
+
 export const pendingApproval = fields({
   ref: name('Identifies the decision and its audit record.'),
   principal: party,
@@ -38,6 +44,7 @@ export const pendingApproval = fields({
   resourceAttributes: jsonObject('The resource’s attributes, masked as in the audit log.'),
   context: jsonObject('The request’s context, masked as in the audit log.'),
   arguments: optional(jsonObject('All arguments of a tool call, masked as in the audit log.')),
+  masked: optional(yesOrNo('Whether part of the request is hidden until it is revealed.')),
   reasons: array(string()),
   by: fields({
     type: name('`gateway`, `device`, `admin` or `user`.'),

@@ -48,6 +48,8 @@ export interface Approval {
   readonly askers: readonly string[];
   /** Ids of devices whose users may not settle it either. */
   readonly devices?: readonly string[];
+  /** The audit record hides part of the request: see `exact-request.ts`. */
+  readonly isMasked?: boolean;
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed';
   readonly by?: string;
   readonly atMs?: number;

@@ -1,6 +1,7 @@
 /** Logic for kills and lifts, applied to a batch's draft of the list. */
 
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { refused } from '../../../runtime/problem.js';
 import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
@@ -155,7 +156,7 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
 }
 
 function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
-  const entry = draft.entries.get(nameOf({ kind, id })) ?? withBlanks(draft, { kind, id });
+  const entry = draft.entries.get(nameOf({ kind, id })) ?? inOtherSpelling(draft, { kind, id });
   if (entry) {
     const data = liftedData(draft, entry, draft.version + 1);
     draft.unit.evidence.record({ kind: 'kill-list.lifted', by, data });
@@ -164,9 +165,13 @@ function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
   return { ...draft.at(), lifted: entry !== undefined };
 }
 
-/** Older versions kept blanks around an id, which nobody can ask for any more. */
-function withBlanks({ entries }: KillListDraft, { kind, id }: KillTarget): KillEntry | undefined {
-  return [...entries.values()].find((entry) => entry.kind === kind && entry.id.trim() === id);
+/** Older releases kept spaces around an ID, and a host may be lifted as it was typed. */
+function inOtherSpelling(
+  { entries }: KillListDraft,
+  { kind, id }: KillTarget,
+): KillEntry | undefined {
+  const ids = [id, kind === 'host' ? canonicalHostPattern(id) : id];
+  return [...entries.values()].find((one) => one.kind === kind && ids.includes(one.id.trim()));
 }
 
 /** Judged under the lock, so that of replicas that notice together one does it. */

@@ -6,6 +6,7 @@ import { type Api, ApiError } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
 import { isUnknownUser, unknownUserText } from '../../../command-line/unknown-user.js';
+import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 
 /** What servers and policies know; people have kinds of their own beside them. */
 const KINDS = [
@@ -15,6 +16,9 @@ const KINDS = [
   'workload',
   'model',
   'provider',
+  'mcp-server',
+  'tool',
+  'host',
   'skill',
   'experiment',
   'rollout',
@@ -56,6 +60,10 @@ async function doubtAbout(api: Api, { kind, id }: Target): Promise<string | unde
   }
   if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
+  }
+  if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
+  if (kind === 'host' && canonicalHostPattern(id) === undefined) {
+    return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
   }
   if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
   return undefined;

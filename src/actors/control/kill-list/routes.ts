@@ -5,7 +5,8 @@ import { asAdmin, defineRoute, type Route } from '../../../http/routes/route.js'
 import { fields, instant, name, userName } from '../../../http/schema/schema.js';
 import { validated } from '../../../http/schema/validation.js';
 import { viewOf } from '../../../http/schema/view.js';
-import { killList } from './contract.js';
+import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
+import { type KillTarget, killList } from './contract.js';
 import { killListProblems } from './problems.js';
 import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
@@ -57,7 +58,11 @@ const kill = defineRoute({
   ],
   problems: [killListProblems.kill_list_full, killListProblems.kill_already_expired],
   handle: async (call, { ask }) => {
-    const asked = { ...canonical(call.path), ...viewOf(killBody)(call.body), ...asAdmin(call) };
+    const asked = {
+      ...killable(canonical(call.path)),
+      ...viewOf(killBody)(call.body),
+      ...asAdmin(call),
+    };
     return { status: 200, view: await ask(killList).kill(asked) };
   },
 });
@@ -85,6 +90,11 @@ const lift = defineRoute({
 /** Killing `Alice` kills `alice`: the one place where a user's name comes in as an id. */
 function canonical({ kind, id }: { kind: string; id: string }): { kind: string; id: string } {
   return { kind, id: kind === USER ? validated('path', { id }, userById).id : id };
+}
+
+/** A host in another spelling would block nothing. */
+function killable({ kind, id }: KillTarget): KillTarget {
+  return { kind, id: kind === 'host' ? (canonicalHostPattern(id) ?? id) : id };
 }
 
 export const killListRoutes: readonly Route[] = [getKillList, kill, lift];

@@ -154,6 +154,8 @@ const NO_AUDIT_LOG: EvidenceRecorder = {
   maskData: () => ({}),
   hmac: () => throwNoAuditLog(),
   isHmac: () => false,
+  encrypt: () => refuse(),
+  decrypt: () => undefined,
 };
 
 function throwNoAuditLog(): never {

@@ -1,11 +1,14 @@
 /** Agent actions that a policy holds until a user approves them. */
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { useState } from 'preact/hooks';
+import { visibleJson } from '../../../runtime/text/invisible.js';
+import { asApiError, mutate, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AuditRecord, Entity, PendingDecision } from '../../api/types.js';
+import { randomKey } from '../../clock.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
-import { Badge, Empty, Json, Named } from '../../components/layout.js';
+import { Badge, Empty, Json, Named, Notice } from '../../components/layout.js';
 import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
@@ -14,15 +17,49 @@ import { recordHref } from '../audit/activity.js';
 const CURSOR = 'decisions-cursor';
 const DONE = { approve: 'Approved', deny: 'Denied', withdraw: 'Withdrew the approval of' } as const;
 
-type Asked = Pick<
-  PendingDecision,
-  'ref' | 'principal' | 'action' | 'resource' | 'context' | 'resourceAttributes' | 'arguments'
->;
+type Details = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
+type Asked = Details &
+  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
 
+function Preview({ asked }: { readonly asked: Asked }): VNode {
+  const [exact, setExact] = useState<Details>();
+  const [problem, setProblem] = useState('');
+  const reveal = (): void => {
+    mutate<Details>(
+      { method: 'POST', url: path`/decisions/${asked.ref}/reveal` },
+      randomKey(),
+    ).then(
+      ({ data }) => setExact(data),
+      (error: unknown) => setProblem(asApiError(error).message),
+    );
+  };
+  const { arguments: all, context, resourceAttributes } = exact ?? asked;
+  return (
+    <>
+      {asked.masked && exact === undefined && (
+        <Notice tone="warning" title="Part of this request is hidden">
+          <p>
+            {problem ||
+              'A hidden value can contain a command. Revealing it is saved in the audit log.'}
+          </p>
+          <button type="button" onClick={reveal}>
+            Reveal
+          </button>
+        </Notice>
+      )}
+      {!isEmpty(all) && <Json label="Arguments" value={all} />}
+      {!isEmpty(context) && <Json label="Context" value={context} />}
+      {!isEmpty(resourceAttributes) && (
+        <Json label="Resource attributes" value={resourceAttributes} />
+      )}
+    </>
+  );
+}
+
 function settle(asked: Asked, route: keyof typeof DONE): Action {
-  const { ref, principal, action, resource, context, resourceAttributes } = asked;
+  const { ref, principal, action, resource } = asked;
   const verb = sentenceCase(route);
   return {
     title: `${verb} this action`,
@@ -31,15 +68,7 @@ function settle(asked: Asked, route: keyof typeof DONE): Action {
     target: [`${action} on ${resource.id}`, `Requested for ${principal.type} ${principal.id}`],
     effect: route === 'approve' && 'The agent can perform exactly this action, once.',
     fields: [REASON],
-    preview: () => (
-      <>
-        {asked.arguments && <Json label="Arguments" value={asked.arguments} />}
-        {!isEmpty(context) && <Json label="Context" value={context} />}
-        {!isEmpty(resourceAttributes) && (
-          <Json label="Resource attributes" value={resourceAttributes} />
-        )}
-      </>
-    ),
+    preview: () => <Preview asked={asked} />,
     request: (body) => ({ method: 'POST', url: path`/decisions/${ref}/${route}`, body }),
     done: `${DONE[route]} ${action} for ${principal.id}`,
     result: () =>
@@ -68,7 +97,7 @@ function Request({ decision }: { readonly decision: PendingDecision }): VNode {
     ([name]) => !decision.arguments || name !== 'arguments',
   );
   const details = [...Object.entries(decision.arguments ?? {}), ...shown].map(
-    ([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`,
+    ([name, value]) => `${name}: ${visibleJson(value).replace(/^"(.*)"$/, '$1')}`,
   );
   return (
     <Named sub={details.length > 0 && <span class="clamped">{details.join(' · ')}</span>}>
@@ -110,7 +139,8 @@ export function ApprovalStatus({ record }: { readonly record: AuditRecord }): VN
   const data = record.data as unknown as Asked & {
     resource: Entity & { attrs?: Asked['context'] };
   };
-  const asked = { ...data, ref: record.ref, resourceAttributes: data.resource.attrs ?? {} };
+  const masked = /\[hmac|"omitted":true/.test(JSON.stringify(data));
+  const asked = { ...data, ref: record.ref, masked, resourceAttributes: data.resource.attrs ?? {} };
   return (
     <div class="row">
       <Badge tone={approval.status === 'pending' ? 'warning' : 'neutral'}>

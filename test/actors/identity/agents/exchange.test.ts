@@ -1,12 +1,15 @@
 /** Exchange, delegation and revocation on both backends, without HTTP. */
+import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import fc from 'fast-check';
 import root from 'tap';
 import { agents } from '../../../../src/actors/identity/agents/contract.js';
 import { newTokenKeyPem } from '../../../../src/actors/identity/agents/options.js';
 import { AgentTokens } from '../../../../src/actors/identity/agents/tokens/agent-tokens.js';
+import { SigningKeys } from '../../../../src/actors/identity/agents/tokens/signing-keys.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import {
@@ -53,6 +56,7 @@ const policy = {
       workloadEntry('planner'),
       workloadEntry('coder', { audiences: [TOOLS] }),
       workloadEntry('coder', { name: 'second', agent: 'other', jwksFile: 'second.json' }),
+      workloadEntry('reader', { scope: ['read'], audiences: [MODELS], ttl: '1m' }),
       workloadEntry('twice'),
       workloadEntry('twice', { name: 'again' }),
       workloadEntry('large', { scope: MANY_SCOPES }),
@@ -216,14 +220,21 @@ onEachBackend('an actor token proves identity and nothing else', wanted, async (
   const { issue, outcome, status } = front(one);
   const parent = await issue(exchangeForm(await cluster.token('planner')));
   const own = await issue(exchangeForm(await cluster.token('coder')));
-  const actor = await issue(delegationForm(own, undefined, { audience: 'halo:actor' }));
+  const asActor = { audience: 'halo:actor' };
+  t.match(await outcome(delegationForm(own, undefined, asActor)), /^invalid_target.*own workload/);
+  const actor = await issue(exchangeForm(await cluster.token('coder'), asActor));
   t.match(await outcome(delegationForm(parent, own)), /only the audience halo:actor/);
   t.match(await outcome(delegationForm(actor)), /only as actor_token/);
   const child = await issue(delegationForm(parent, actor));
   t.strictSame(claimsOf(child).act, { sub: 'agent:coder', act: { sub: 'agent:planner' } });
-  const delegated = await issue(delegationForm(child, undefined, { audience: 'halo:actor' }));
-  t.match(await outcome(delegationForm(parent, delegated)), /undelegated/);
-  await one.ask(agents).revoke({ jti: claimsOf(own).jti, reason: 'Leaked.', by: BY });
+  const { halo, ...claims } = claimsOf(actor);
+  const keys = new SigningKeys({ issuer: ISSUER, keys: [KEY] });
+  const derived = { ...claims, halo: { ...halo, chain: [...halo.chain, ...halo.chain] } };
+  t.match(await outcome(delegationForm(parent, await keys.sign(derived))), /underived/);
+  const fromOlderRelease = claimsOf(child);
+  fromOlderRelease.halo.chain[1].actor.via = [claimsOf(own).jti];
+  t.equal(await status(await keys.sign(fromOlderRelease)), 'agent_token_revoked');
+  await one.ask(agents).revoke({ jti: claimsOf(actor).jti, reason: 'Leaked.', by: BY });
   t.strictSame([await status(parent), await status(child)], ['active', 'agent_token_revoked']);
 });
 
@@ -260,6 +271,73 @@ onEachBackend('random chains never gain privileges', wanted, async (one, _two, t
   t.strictSame([...codes].sort(), ['exchange_rejected', 'invalid_scope', 'invalid_target']);
   t.equal(Math.max(...pool.map((token) => claimsOf(token).halo.chain.length)), 8);
 });
+
+const ENTRIES = {
+  planner: { scope: ['read', 'write'], aud: [TOOLS, MODELS], seconds: 900 },
+  coder: { scope: ['read', 'write'], aud: [TOOLS], seconds: 900 },
+  reader: { scope: ['read'], aud: [MODELS], seconds: 60 },
+};
+type Agent = keyof typeof ENTRIES;
+const anyAgent = fc.constantFrom<Agent>('planner', 'coder', 'reader');
+const anyExchange = fc.record({
+  by: anyAgent,
+  // An index into the tokens that the agent holds, or its own workload token.
+  subject: fc.option(fc.nat(), { nil: undefined, freq: 4 }),
+  actor: fc.oneof(fc.nat(), fc.constantFrom(undefined, 'own' as const)),
+  audience: fc.constantFrom('', TOOLS, MODELS, 'halo:actor'),
+  scope: fc.constantFrom('', 'read', 'write'),
+  recipient: anyAgent,
+});
+
+onEachBackend('nobody gains authority from a received token', wanted, async (one, _two, t) => {
+  const { issue } = front(one);
+  let delegations = 0;
+  const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
+    const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
+    for (const { by, subject, actor, recipient, ...asked } of steps) {
+      const pick = (at: unknown) => held[by][Number(at) % held[by].length];
+      const [parent, own] = [pick(subject), await cluster.token(by)];
+      const form = parent
+        ? delegationForm(parent, actor === 'own' ? own : pick(actor), asked)
+        : exchangeForm(own, asked);
+      const token = await issue(form).catch((error) => {
+        assert.match(error.code, /^(exchange_rejected|invalid_scope|invalid_target)$/);
+      });
+      if (token === undefined) continue;
+      const { client_id: agent, aud, scope, exp, iat, sub } = claimsOf(token);
+      const isProof = aud[0] === 'halo:actor';
+      // An agent passes its tokens to the services that it calls, and keeps its actor proofs.
+      for (const holder of isProof ? [by] : [by, recipient]) held[holder].push(token);
+      const before = parent && claimsOf(parent);
+      const limits = [ENTRIES[agent as Agent], ...(before ? [before] : [])];
+      assert(agent === by || (agent === before?.client_id && !isProof), `${by} became ${agent}`);
+      assert(isProof || limits.every((one) => aud.every((it: string) => one.aud.includes(it))));
+      assert(
+        limits.every((one) =>
+          scope.split(' ').every((it: string) => !it || one.scope.includes(it)),
+        ),
+      );
+      assert(exp - iat <= ENTRIES[agent as Agent].seconds && exp <= (before?.exp ?? exp));
+      assert.equal(sub, before?.sub ?? `agent:${by}`);
+      if (form['actor_token']) delegations += 1;
+    }
+  });
+  await fc.assert(property, { numRuns: 4, endOnFailure: true });
+  t.ok(delegations > 0, `${delegations} delegations`);
+});
+
+onEachBackend(
+  'replicas with equal SPIFFE claims get one token each',
+  wanted,
+  async (one, two, t) => {
+    const claims = claimsOf(await spire.token(SPIFFE_ID, { jti: undefined }));
+    const tokens = [await spire.sign(claims), await spire.sign(claims)];
+    for (const token of tokens) t.equal(await front(one).outcome(exchangeForm(token)), 'issued');
+    for (const token of [...tokens, ...tokens.map(withFlippedSignature)]) {
+      t.match(await front(two).outcome(exchangeForm(token)), /already used/);
+    }
+  },
+);
 
 onEachBackend('signing keys rotate without a rejection', wanted, async (one, two, t) => {
   const next = newTokenKeyPem();

@@ -6,6 +6,7 @@ import { canonicalJson, type JsonObject } from '../../../../audit-format/canonic
 import type { Party } from '../../../../audit-format/event.js';
 import { parseJsonBody } from '../../../../http/request/json-body.js';
 import { name } from '../../../../http/schema/schema.js';
+import { canonicalHost, isHostType } from '../../../../policy/request/egress.js';
 import { entityNamed } from '../../../../policy/request/entity-name.js';
 import { canonicalEntity, canonicalUser } from '../../../../policy/request/user-name.js';
 import type { CodedError } from '../../../../runtime/failure.js';
@@ -111,7 +112,8 @@ function entityOf(claim: string, text: string): Party {
   if (entity === undefined || ![entity.type, entity.id].every((part) => ENTITY_PART.is(part))) {
     throw invalid(`${claim} must have the form Type::id.`);
   }
-  return canonicalEntity(entity);
+  if (!isHostType(entity.type)) return canonicalEntity(entity);
+  return { ...entity, id: canonicalHost(entity.id) ?? entity.id };
 }
 
 function invalid(detail: string): CodedError {

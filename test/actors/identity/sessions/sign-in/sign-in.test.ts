@@ -57,13 +57,16 @@ t.test('two tabs that begin at once both come in', async (t) => {
 });
 
 t.test('a callback that comes again leads on, and makes no second session', async (t) => {
-  const { browser, userOf } = await startSignIn(t);
+  const { browser, userOf, provider } = await startSignIn(t);
   const ann = browser();
   const { url } = await ann.open(`${LOGIN}?return=/healthz`, { until: CALLBACK });
   const [first, second] = await Promise.all([ann.open(url), ann.open(url)]);
   t.same([first.url, second.url], [`${HOME}/healthz`, `${HOME}/healthz`], 'a double click');
   const secret = ann.cookie(SESSION_COOKIE);
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the way back');
+  provider.responses.set('/token', [400, { error: 'unauthorized_client' }]);
+  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'another error for a used code');
+  provider.responses.clear();
   t.equal(ann.cookie(SESSION_COOKIE), secret);
   t.equal(await userOf(ann), 'ann@example.com');
   await ann.open(`${HOME}/auth/logout`, { ...SAME_ORIGIN, until: HOME });

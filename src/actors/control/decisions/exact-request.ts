@@ -1,0 +1,82 @@
+/**
+ * What the audit log holds of a request, and what it hides. Masking can hide a command inside a
+ * value that looks like a secret, so the exact request is kept encrypted while its approval lasts.
+ */
+import { canonicalJson, type JsonObject } from '../../../audit-format/canonical-json.js';
+import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
+import type { DocumentKey } from '../../../storage/store.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
+import type { Asked, ExactRequest } from './contract.js';
+
+const EXACT_KIND = 'exact-request';
+/** As canonical JSON. Half of an audit event, which leaves room for the rest of the request. */
+const RECORDED_BYTES_MAX = EVENT_BYTES_MAX / 2;
+/** Above this, the arguments are not recorded a second time in the context. */
+const REPEATED_BYTES_MAX = 16 * 1024;
+
+/** The fields of an audit event that hold a request's data. */
+export interface RecordedData {
+  readonly context: JsonObject;
+  readonly arguments: JsonObject | null;
+}
+
+export function exactKey(ref: string): DocumentKey {
+  return { kind: EXACT_KIND, id: ref };
+}
+
+export function exactRequestOf({ request, arguments: all }: Asked): ExactRequest {
+  const resourceAttributes = request.resource.attrs ?? {};
+  const { context = {} } = request;
+  if (all === undefined) return { context, resourceAttributes };
+  const { arguments: _declared, ...others } = context;
+  return { arguments: all, context: others, resourceAttributes };
+}
+
+/** `isVouched`: a user approves the call or has signed a mandate, so all arguments matter. */
+export function recordedData(
+  input: Asked,
+  isVouched: boolean,
+  recorder: EvidenceRecorder,
+): RecordedData {
+  const { arguments: all, argumentsText: text = '' } = input;
+  const { context = {} } = input.request;
+  const bytes = Buffer.byteLength(text);
+  const whole = { context, arguments: isVouched ? (all ?? null) : null };
+  if (bytes <= REPEATED_BYTES_MAX && !isVouched) return whole;
+  const others = exactRequestOf(input).context;
+  // A masked secret is longer than most secrets.
+  const isTooLarge = (): boolean => {
+    const masked = canonicalJson(recorder.maskData({ arguments: all ?? null }));
+    return Buffer.byteLength(masked) > RECORDED_BYTES_MAX * 1.5;
+  };
+  if (bytes > RECORDED_BYTES_MAX || isTooLarge()) {
+    const hmac = recorder.hmac('call-arguments', text);
+    return { context: others, arguments: { omitted: true, bytes, hmac } };
+  }
+  return isVouched && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
+}
+
+/** Whether the audit record shows anything other than the request. */
+export function isMasked(
+  input: Asked,
+  recorded: RecordedData,
+  recorder: EvidenceRecorder,
+): boolean {
+  if (recorded.arguments !== (input.arguments ?? null)) return true;
+  const data = { ...recorded, resource: { attrs: input.request.resource.attrs ?? {} } };
+  return canonicalJson(recorder.maskData(data)) !== canonicalJson(data);
+}
+
+/** The label includes the ref, so that one approval's document cannot pass for another's. */
+export function encryptRequest(ref: string, input: Asked, recorder: EvidenceRecorder): string {
+  return recorder.encrypt(`${EXACT_KIND} ${ref}`, JSON.stringify(exactRequestOf(input)));
+}
+
+export function decryptRequest(
+  ref: string,
+  body: string,
+  recorder: EvidenceRecorder,
+): ExactRequest | undefined {
+  const text = recorder.decrypt(`${EXACT_KIND} ${ref}`, body);
+  return text === undefined ? undefined : (JSON.parse(text) as ExactRequest);
+}

@@ -1,0 +1,26 @@
+/** Parses the JSON in server-sent events. */
+import { createParser } from 'eventsource-parser';
+import { isRecord } from '../../runtime/is-record.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** The data of each event that is a JSON object. */
+export function eventData(events: string): Json[] {
+  const found: Json[] = [];
+  const onEvent = ({ data }: { readonly data: string }): void => {
+    const value = parsed(data);
+    if (isRecord(value)) found.push(value);
+  };
+  // The parser waits for what follows a final CR.
+  createParser({ onEvent }).feed(`${events}\n`);
+  return found;
+}
+
+/** Undefined if the text is not JSON. */
+export function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,112 @@
+/** The attributes and groups of a request's entities, from `halos.yaml` and from the request. */
+import type { EntityJson } from '@cedar-policy/cedar-wasm/nodejs';
+import type { JsonObject } from '../../audit-format/canonical-json.js';
+import { type Reach, reachedFrom } from '../analysis/reachability.js';
+import { marksOfRequest } from '../analysis/scopes.js';
+import type { DeclaredTexts } from '../files/declared-entities.js';
+import { type EntityUid, entityKey } from '../files/halos-file.js';
+import type { ReadyPolicy } from '../validation/check-policy.js';
+import { withGrants } from './grants.js';
+import { type PolicyQuery, uidOf } from './policy-query.js';
+import { resourceGroups } from './resource-groups.js';
+
+export class RequestEntities {
+  constructor(
+    private readonly ready: ReadyPolicy,
+    private readonly declared: DeclaredTexts,
+  ) {}
+
+  /** Groups that nothing names are left out, so that such requests share a cached result. */
+  withGroups(query: PolicyQuery): PolicyQuery {
+    const { mentioned, actions } = this.ready;
+    const { resource } = query;
+    const allowed = actions.ancestorTypes.get(resource.type);
+    const named = (allowed?.size ? resourceGroups(resource) : []).filter(
+      (group) => allowed?.has(group.type) && mentioned.has(entityKey(group)),
+    );
+    return named.length === 0 ? query : { ...query, groups: { [entityKey(resource)]: named } };
+  }
+
+  marksOf(query: PolicyQuery): ReadonlySet<string> {
+    const { groups } = this.ready.actions;
+    return marksOfRequest(query, (key) => [
+      ...this.ancestorsOf(query, key),
+      ...(groups.get(key) ?? []),
+    ]);
+  }
+
+  /**
+   * Whether the caller gives attributes to its own principal, as a resource that is the same. To
+   * leave them out instead would pass a forbid that looks at them.
+   */
+  speaksOfPrincipal({ principal, resource, attrs }: PolicyQuery): boolean {
+    if (principal.type !== resource.type) return false;
+    const declared = this.declared.get(entityKey(principal))?.attrs ?? {};
+    return Object.keys(attrs).some((name) => !Object.hasOwn(declared, name));
+  }
+
+  /** What the type of the principal or of the resource demands, and nobody says. */
+  missing(question: PolicyQuery): string | undefined {
+    for (const party of ['principal', 'resource'] as const) {
+      const demanded = this.ready.actions.demands.get(question[party].type) ?? [];
+      if (demanded.length === 0) continue;
+      const known = this.attrsOf(question)(entityKey(question[party]));
+      const name = demanded.find((one) => !Object.hasOwn(known, one));
+      if (name !== undefined) return `${party}.${name}`;
+    }
+    return undefined;
+  }
+
+  /** By `entityKey`: what is declared, and what is said of the resource beside that. */
+  attrsOf({ principal, resource, attrs, posture }: PolicyQuery): (key: string) => JsonObject {
+    const resourceKey = entityKey(resource);
+    return (key) => {
+      const declared = this.declared.get(key)?.attrs;
+      const known = key === resourceKey ? { ...attrs, ...declared } : (declared ?? {});
+      return posture !== undefined && key === entityKey(principal) ? { ...known, posture } : known;
+    };
+  }
+
+  /** Only the principal's are looked up; callers say nothing of anybody's. */
+  withGrants(
+    { principal, grants = [] }: PolicyQuery,
+    uid: EntityUid,
+    attrs: JsonObject,
+  ): JsonObject {
+    if (!this.ready.actions.granted.has(uid.type)) return attrs;
+    const key = entityKey(uid);
+    const isPrincipal = key === entityKey(principal);
+    return withGrants(attrs, this.declared.get(key)?.attrs, isPrincipal ? grants : []);
+  }
+
+  /**
+   * Principal and resource, and what else the policies can get to. Of which nothing is known is
+   * left out: policies see no difference, and the engine takes a quarter less. But it has to see a
+   * principal or a resource that may be no member of its enumeration.
+   */
+  forEngine(question: PolicyQuery, reach: Reach): EntityJson[] {
+    const { demands } = this.ready.actions;
+    const attrsOf = this.attrsOf(question);
+    const parties = [uidOf(question.principal), uidOf(question.resource)];
+    const from = [...parties, question.context, ...reach.named.map(uidOf)];
+    const entities: EntityJson[] = [];
+    for (const [key, { type, id }] of reachedFrom(from, reach, attrsOf)) {
+      const attrs = this.withGrants(question, { type, id }, attrsOf(key)) as EntityJson['attrs'];
+      const parents = this.ancestorsOf(question, key).map(uidOf);
+      const isKnown = parents.length > 0 || Object.keys(attrs).length > 0;
+      const isParty = parties.some((one) => one.type === type && one.id === id);
+      if (isKnown || (isParty && !demands.has(type))) {
+        entities.push({ uid: { type, id }, attrs, parents });
+      }
+    }
+    return entities;
+  }
+
+  /** Everything that the entity with that `entityKey` is in, directly or not. */
+  private ancestorsOf({ groups }: PolicyQuery, key: string): readonly EntityUid[] {
+    const declared = (one: string): readonly EntityUid[] => this.declared.get(one)?.ancestors ?? [];
+    const added = groups?.[key]?.flatMap((group) => [group, ...declared(entityKey(group))]);
+    if (added === undefined) return declared(key);
+    return [...declared(key), ...added.filter((group) => entityKey(group) !== key)];
+  }
+}
