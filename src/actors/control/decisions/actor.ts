@@ -48,7 +48,6 @@ import { mandateProblems } from './mandates/problems.js';
 import { chainIdOf, listMandates, readMandate } from './mandates/reads.js';
 import { mandatesFile, type Signers } from './mandates/settings.js';
 import { mandateKey, type Standing } from './mandates/state.js';
-import { agentOf } from './owners.js';
 import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
 import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
 import type { PolicySource } from './policy-source.js';

@@ -154,7 +154,7 @@ const NO_AUDIT_LOG: EvidenceRecorder = {
   maskData: () => ({}),
   hmac: () => throwNoAuditLog(),
   isHmac: () => false,
-  encrypt: () => refuse(),
+  encrypt: () => throwNoAuditLog(),
   decrypt: () => undefined,
 };
 
