@@ -35,12 +35,13 @@ function send(front: Front, route: Route, sent: Sent = {}): Promise<Received> {
 
 /** A problem that the route documents, with nothing of a secret in it. */
 function isDocumented(t: Test, route: Route, answer: Received, code: string): void {
-  t.equal(answer.json?.code, code, `${route.operationId}: ${answer.text.slice(0, 200)}`);
   const documented = problemsOf(route).find((problem) => problem.code === code);
-  t.equal(answer.status, documented?.status, `${route.operationId} documents ${code}`);
-  t.equal(answer.headers['content-type'], 'application/problem+json');
-  t.equal(answer.headers['x-request-id'], answer.json?.requestId);
-  t.same(secretsIn(answer.text), [], 'no secret comes back');
+  const { status, headers, json, text } = answer;
+  t.strictSame(
+    [json?.code, status, headers['content-type'], headers['x-request-id'], secretsIn(text)],
+    [code, documented?.status, 'application/problem+json', json?.requestId, []],
+    `${route.operationId} documents ${code}: ${text.slice(0, 200)}`,
+  );
 }
 
 t.test('a method that a path does not have is 405 and names those it has', async (t) => {

@@ -38,23 +38,32 @@ const SCHEMA_KEYWORDS = new Set([
   'description',
 ]);
 
-/** A JSON Schema of the kinds that this document uses. */
-function checkSchema(t: Test, schema: Json, where: string): void {
-  for (const keyword of Object.keys(schema)) {
-    t.ok(SCHEMA_KEYWORDS.has(keyword), `${where}: ${keyword} is a known keyword`);
-  }
+const SCHEMA_TYPES = /^(null|object|array|string|integer|number|boolean)$/;
+
+/** Where a value is not a JSON Schema of the kinds that this document uses. */
+function schemaFaults(schema: Json, where: string): string[] {
+  const faults = Object.keys(schema)
+    .filter((keyword) => !SCHEMA_KEYWORDS.has(keyword))
+    .map((keyword) => `${where}: unknown keyword ${keyword}`);
   if (schema.$ref !== undefined) {
-    t.equal(schema.$ref, '#/components/schemas/Problem', where);
-    return;
+    if (schema.$ref !== '#/components/schemas/Problem') faults.push(`${where}: ${schema.$ref}`);
+    return faults;
   }
   for (const type of [schema.type].flat())
-    t.match(type, /^(null|object|array|string|integer|number|boolean)$/, where);
-  for (const key of schema.required ?? []) t.ok(key in schema.properties, `${where}: ${key}`);
-  for (const [key, property] of Object.entries(schema.properties ?? {})) {
-    checkSchema(t, property, `${where}/${key}`);
-  }
-  if (schema.type === 'array') checkSchema(t, schema.items, `${where}/items`);
-  if (schema.pattern !== undefined) t.doesNotThrow(() => new RegExp(schema.pattern, 'u'), where);
+    if (!SCHEMA_TYPES.test(type)) faults.push(`${where}: unknown type ${type}`);
+  for (const key of schema.required ?? [])
+    if (!(key in schema.properties)) faults.push(`${where}: ${key} is required but not declared`);
+  for (const [key, property] of Object.entries(schema.properties ?? {}))
+    faults.push(...schemaFaults(property, `${where}/${key}`));
+  if (schema.type === 'array') faults.push(...schemaFaults(schema.items, `${where}/items`));
+  // An invalid pattern throws, which fails the test.
+  if (schema.pattern !== undefined) RegExp(schema.pattern, 'u');
+  return faults;
+}
+
+/** One assertion per schema: one per keyword would be 20,000 and take seconds. */
+function checkSchema(t: Test, schema: Json, where: string): void {
+  t.same(schemaFaults(schema, where), [], where);
 }
 
 /** Whether a value fits a schema, as far as the document's keywords go. */
