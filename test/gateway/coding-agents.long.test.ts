@@ -94,7 +94,9 @@ t.test('the guide has a Codex configuration that uses the gateway', async (t) =>
 for (const [name, agent] of Object.entries(AGENTS)) {
   if (agent.program === undefined) {
     // No suite installs these programs, so this is the one skip that CI accepts.
-    t.pass(`${name}: its program is not set`, { skip: true, failSkip: false });
+    t.test(`${name} is optional`, { failSkip: false }, async (t) => {
+      t.pass(name, { skip: 'its program is not set' });
+    });
   } else {
     t.test(`${name} completes a call, reports a kill, and never retries a full budget`, (t) =>
       testAgent(t, agent),

@@ -23,6 +23,7 @@ function manualClock(): Clock & { advance(ms: number): void } {
 
 registerStorageContract({
   name: 'model',
+  isRestorable: true,
   open: async () => {
     const clock = manualClock();
     const database = new ModelDatabase(clock, seededRandom(1));

@@ -20,6 +20,8 @@ import { registerUnitOfWork } from './contract/unit-of-work.js';
 export interface ContractBackend {
   /** Begins the name of every test. */
   readonly name: string;
+  /** Whether it can be restored while open. Its stores then have `rememberForRestore`. */
+  readonly isRestorable?: boolean;
   /**
    * A store on data of its own: no test sees what another wrote. Evidence is made with the keys of
    * `fixtures/audit/contract-evidence.ts`.

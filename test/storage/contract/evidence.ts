@@ -434,19 +434,16 @@ function registerReading(backend: ContractBackend): void {
 
 function registerRestored(backend: ContractBackend): void {
   const { name } = backend;
+  if (backend.isRestorable !== true) return;
 
   t.test(`${name}: a restore takes evidence back with everything else`, async (t) => {
     const opened = await open(t, backend);
-    if (opened.rememberForRestore === undefined) {
-      t.pass('restore', { skip: `${name} cannot be restored while it is open` });
-      return;
-    }
     const { store } = opened;
     await record(store, 'chained');
     await settle(store);
     const [waiting = ''] = await record(store, 'waits');
     const head = await store.evidence.head();
-    const restore = await opened.rememberForRestore();
+    const restore = await opened.rememberForRestore!();
     await settle(store);
     const [lost = ''] = await record(store, 'lost');
     await settle(store);

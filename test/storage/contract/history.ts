@@ -119,19 +119,16 @@ function registerPositions(backend: ContractBackend): void {
 
 function registerRestore(backend: ContractBackend): void {
   const { name } = backend;
+  if (backend.isRestorable !== true) return;
 
   t.test(`${name}: a restore is noticed even when others wrote past the cursor`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    if (opened.rememberForRestore === undefined) {
-      t.pass('restore', { skip: `${name} cannot be restored while it is open` });
-      return;
-    }
     const two = await View.replay(await opened.another(), ['a']);
     const one = await View.replay(opened.store, ['a']);
     await one.append(unkeyed('a', 'kept'));
     await two.catchUp();
-    const restore = await opened.rememberForRestore();
+    const restore = await opened.rememberForRestore!();
     await one.append(unkeyed('a', 'lost'));
     const lost = one.position;
     await restore();
