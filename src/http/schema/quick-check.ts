@@ -1,6 +1,7 @@
 /**
  * A fast check for values that are already valid and canonical. Superstruct explains errors and
- * normalizes values, but takes ten times as long for a value that needs neither.
+ * normalizes values, but is much slower for a value that needs neither. Without this check, a batch
+ * of 100 usage records takes about twice the server CPU time (`npm run load -- usage`).
  */
 
 import { is, type Struct } from 'superstruct';
