@@ -14,7 +14,6 @@ const CACHE_RATES = {
   cacheWrite1h: 'cache_write_1h_mtok',
 };
 
-/** What is published about a model. */
 export interface PublishedPrice {
   readonly entry: PriceEntry;
   readonly contextWindow: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * Reads token usage from provider responses: OpenAI chat completions, responses and embeddings,
- * and Anthropic messages, each as a whole body or as a series of stream events.
+ * Reads token usage from provider responses: OpenAI chat completions, responses and embeddings, and
+ * Anthropic messages, each as a whole body or as the events of a streamed response.
  */
 
 /** The API format that a provider uses. */
@@ -70,7 +70,7 @@ export class UsageReader {
 
   constructor(private readonly dialect: Dialect) {}
 
-  /** Takes a parsed response body or the parsed data of one stream event. */
+  /** Takes a parsed response body, or the parsed data of one event of a streamed response. */
   take(value: unknown): void {
     if (this.dialect === 'anthropic') this.takeAnthropic(asObject(value));
     else this.takeOpenAi(asObject(value));
@@ -122,7 +122,7 @@ export class UsageReader {
     if (choice['finish_reason']) this.hasFinished = true;
     if (typeof body['service_tier'] === 'string') this.tier = body['service_tier'];
     if (Array.isArray(body['output'])) this.tools = toolCallsIn(body['output']);
-    // Two compatible providers report a stream's usage in places of their own.
+    // Two compatible providers put a streamed response's usage in nonstandard fields.
     const usage = body['usage'] ?? choice['usage'] ?? asObject(body['x_groq'])['usage'];
     if (usage === undefined || usage === null || !this.takeOpenAiCounts(asObject(usage))) return;
     // Some providers report running counts in every chunk.

@@ -58,19 +58,19 @@ import { settle } from './settle.js';
 import { AuditState } from './state.js';
 import { VerifiedPrefix } from './verified-prefix.js';
 
-/** The writes that are statements of the chain about itself. */
+/** The writes that append a statement: a checkpoint, a key rotation or an accepted restore. */
 type StatementName = Exclude<KindsOf<typeof auditChainer, 'write'>, 'noteTokens'>;
 
-/** What others have enqueued waits so long at most. */
+/** Bounds how long events that other processes enqueued wait to be chained. */
 const TICK_MS = 2_000;
 /**
- * How often it is looked whether this process has enqueued anything. 20 to 50 ms are wanted, and
- * the fewer drains there are, the less each event costs.
+ * How often to check for events that this process enqueued. The latency target is 20 to 50 ms, and
+ * fewer drains cost less per event.
  */
 const WAKE_MS = 50;
-/** A last drain when the process ends: the rest is another replica's, or the next start's. */
+/** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
 const LAST_DRAIN_MAX_MS = 2_000;
-/** Statements are rare; reads each are a query or a few. */
+/** Statements are rare, and each read takes one or a few queries. */
 const BOUNDS = {
   readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
   writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
@@ -78,7 +78,6 @@ const BOUNDS = {
   backgroundPeriodMs: TICK_MS,
 } satisfies ActorDefinition['bounds'];
 
-/** The audit chainer for a host; see the head of this file. */
 export function auditChainerActor(environment: AuditChainerEnvironment): ActorDefinition {
   const { recorder, replica } = environment.chaining;
   const auditor = new ReplicaAuditor(environment.store, recorder, replica);
@@ -99,7 +98,7 @@ class AuditChainer implements ActorHandlers {
   private draining: Promise<void> | undefined;
   private lastCheckpoint: { readonly seq: number; readonly atMs: number } | undefined;
   private readonly known = new AuditState();
-  /** The hash of the newest record after which the current key was seen to be held. */
+  /** The head hash at which this replica was last confirmed to have the current signing key. */
   private keyKnownAt: string | undefined;
   private isRecording = false;
   private closed = false;
@@ -122,7 +121,7 @@ class AuditChainer implements ActorHandlers {
     await this.startRecording().catch((error: unknown) => {
       if (!(error instanceof CodedError) || error.code !== auditProblems.chain_rewound.code)
         throw error;
-      // Whoever accepts what is lost has to ask this actor.
+      // Start anyway, because `acceptRestore` is a call to this actor.
       this.failed(error);
     });
     if (await isAnotherChain(this.chain, chaining.published)) {
@@ -131,11 +130,11 @@ class AuditChainer implements ActorHandlers {
         'The published checkpoints belong to other audit logs; this log is new to this replica.',
       );
     }
-    await this.lookAtQueue();
+    await this.refreshBacklog();
     this.wake = repeat(clock, WAKE_MS, () => this.drainIfEnqueued());
   }
 
-  /** Each read queries the store itself. */
+  /** No state is cached: this only ends the sharing of results between identical reads. */
   refresh(): void {
     this.reads = new SameRequests();
   }
@@ -162,27 +161,29 @@ class AuditChainer implements ActorHandlers {
   }
 
   async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
-    const answers: unknown[] = [];
+    const results: unknown[] = [];
     const checkpoints = new SameRequests();
     for (const { kind, payload } of batch) {
       const state = (): Promise<unknown> =>
         this.state(kind as StatementName, payload as AuditStatement);
       const work = kind === 'noteTokens' ? () => this.note(payload) : state;
-      const answer = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
-      answers.push(
-        await answer.catch((error: unknown) => {
+      const result = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
+      results.push(
+        await result.catch((error: unknown) => {
           if (error instanceof CodedError) return toFailure(error);
           throw error;
         }),
       );
     }
-    return answers;
+    return results;
   }
 
-  /** The tick. What goes wrong here is a fact and a line in the log, but a key that is missing. */
+  /**
+   * Runs the tick. Errors are logged and reported, except a missing key, which reopens the actor.
+   */
   async background(): Promise<void> {
     try {
-      await this.tick().finally(() => this.lookAtQueue());
+      await this.tick().finally(() => this.refreshBacklog());
       await this.indexing.goOn(() => this.closed);
     } catch (error) {
       if (error instanceof CodedError && error.code === 'signing_key_missing') {
@@ -197,25 +198,25 @@ class AuditChainer implements ActorHandlers {
     const head = await this.chain.head();
     if (head.hash !== this.keyKnownAt) await this.requireKey();
     if (!this.isRecording) await this.startRecording();
-    // The newest checkpoint may be gone, and another one due.
+    // After a restore, the newest checkpoint may be gone and another one due.
     if (await this.auditor.noticeRestore()) this.lastCheckpoint = undefined;
     await this.drain();
     this.known.stopped = '';
   }
 
-  /** On files all that is recorded is chained at once, which it may not be behind a lost range. */
+  /** The file backend chains events on commit, so it must not record while records are lost. */
   private async startRecording(): Promise<void> {
     if (this.chain.mode === 'direct') await this.requirePublished();
     this.environment.chaining.allow(true);
-    // What fails here is tried again with the next tick.
+    // A failure here is retried on the next tick.
     await this.auditor.started();
     await this.auditor.noticeRestore();
     this.isRecording = true;
     this.known.stopped = '';
   }
 
-  /** However the tick ended: a queue that grows is how people see that nobody chains. */
-  private async lookAtQueue(): Promise<void> {
+  /** Runs even after a failed tick, because a growing backlog reveals that chaining has stopped. */
+  private async refreshBacklog(): Promise<void> {
     try {
       this.known.lagRecords = await this.chain.pending();
     } catch (error) {
@@ -233,8 +234,8 @@ class AuditChainer implements ActorHandlers {
     try {
       const stopped = await this.auditor.stopped();
       await this.requirePublished();
-      // Until the last word has its place: another replica at the outbox may be ending as well, and
-      // have read it before that was there.
+      // Wait until the stop event is chained. The replica that holds the outbox lock may be
+      // stopping too, and may have read the outbox before the event was written.
       const settled = settle(this.chain, [stopped], this.environment.clock);
       await Promise.race([settled, this.timeout(LAST_DRAIN_MAX_MS)]);
     } catch (error) {
@@ -258,7 +259,7 @@ class AuditChainer implements ActorHandlers {
     await this.drain().catch((error: unknown) => this.failed(error));
   }
 
-  /** Until the outbox is empty, or another replica is at it. One at a time. */
+  /** Drains until the outbox is empty or another replica has its lock. Never runs concurrently. */
   private drain(): Promise<void> {
     if (this.chain.mode === 'direct') return this.checkpointIfDue();
     this.draining ??= this.drainAll().finally(() => {
@@ -292,17 +293,17 @@ class AuditChainer implements ActorHandlers {
     if (isDue(this.lastCheckpoint)) await this.state('checkpoint', { by: SERVER });
   }
 
-  /** Or the beginning. Another replica may have stated one meanwhile. */
+  /** Reads storage, since another replica may have added one. Falls back to the oldest record. */
   private async newestCheckpoint(head: StoredHead): Promise<{ seq: number; atMs: number }> {
     const search = { filter: { kind: KIND_CHECKPOINT }, isBack: true, limit: 1 };
     for (let from: number | undefined = head.seq + 1; from !== undefined; ) {
       const page: EvidencePage = await this.chain.search({ ...search, from });
       const [found] = page.records;
-      if (found !== undefined) return placeOf(found);
+      if (found !== undefined) return seqAndTime(found);
       from = page.next;
     }
     const [oldest] = await this.chain.page(-1, 1);
-    return oldest === undefined ? { seq: 0, atMs: 0 } : placeOf(oldest);
+    return oldest === undefined ? { seq: 0, atMs: 0 } : seqAndTime(oldest);
   }
 
   private async state(kind: StatementName, input: AuditStatement): Promise<ChainedRecord> {
@@ -336,7 +337,7 @@ class AuditChainer implements ActorHandlers {
     return record;
   }
 
-  /** Without the chain's current key nothing can be chained, and nothing should be enqueued. */
+  /** Throws without the current signing key, since this replica could then chain nothing. */
   private async requireKey(): Promise<void> {
     const head = await requireKey(this.chain, this.environment.chaining.keyring);
     this.known.head = head;
@@ -364,7 +365,7 @@ class AuditChainer implements ActorHandlers {
   }
 }
 
-function placeOf({ seq, text }: ChainedRecord): { seq: number; atMs: number } {
+function seqAndTime({ seq, text }: ChainedRecord): { seq: number; atMs: number } {
   return { seq, atMs: Date.parse((JSON.parse(text) as { at: string }).at) };
 }
 

@@ -38,7 +38,9 @@ import { statementRecord } from './schemas.js';
 import { type AuditSource, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
 
-/** Opens the chain where no server is asked. The program gives it, as it does `WithDecisions`. */
+/**
+ * Opens the audit log directly, without a server. Injected by the program, like `WithDecisions`.
+ */
 export type WithChain = (
   where: DataLocation,
   key: AuditKey | undefined,
@@ -46,11 +48,11 @@ export type WithChain = (
   work: (source: AuditSource) => Promise<CommandOutput | undefined>,
 ) => Promise<CommandOutput | undefined>;
 
-/** The server gives so many at once. */
+/** Up to the server's maximum page size. */
 const TAIL_BOUNDS = { min: 1, max: 500 };
 const TAIL_DEFAULT = '10';
 const DECISIONS = ['allow', 'deny', 'needs_approval'];
-/** A day: whoever follows for longer does so until they stop it. */
+/** Up to a day. To follow for longer, omit `--for`. */
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
 
 const tailCommand = (withChain: WithChain): CommandSpec => ({
@@ -169,7 +171,7 @@ const CHECKPOINT: CommandSpec = {
   prepare: ({ words: [path] }) => {
     const checked = path === undefined ? undefined : parsePath('FILE', path);
     return async (api) => {
-      const shown = await state(api, 'checkpoint', {});
+      const shown = await requestStatement(api, 'checkpoint', {});
       if (checked !== undefined) await keepRecord(checked, shown.value.record);
       return shown;
     };
@@ -184,14 +186,14 @@ const ROTATE_KEY: CommandSpec = {
   ],
   prepare: ({ given }) => {
     const to = given.text('to');
-    return (api) => state(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
+    return (api) => requestStatement(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
   },
 };
 
 const ACCEPT_RESTORE: CommandSpec = {
   usage: 'accept-restore',
   description: 'Accept that a restore lost published records, and record the loss in the audit log',
-  prepare: () => (api) => state(api, 'accept-restore', undefined),
+  prepare: () => (api) => requestStatement(api, 'accept-restore', undefined),
 };
 
 const ROTATE: CommandSpec = {
@@ -209,7 +211,7 @@ const ROTATE: CommandSpec = {
   },
 };
 
-/** In the order of the help; `verify` is added where the program is built. */
+/** In help order. The program adds `verify`. */
 export function auditCommands(withChain: WithChain): readonly CommandSpec[] {
   return [
     tailCommand(withChain),
@@ -223,8 +225,8 @@ export function auditCommands(withChain: WithChain): readonly CommandSpec[] {
   ];
 }
 
-/** Asks for a statement of the chain about itself, and tells of its record. */
-async function state(
+/** Requests a statement, such as a checkpoint, and formats its record. */
+async function requestStatement(
   api: Api,
   name: string,
   body: Readonly<Record<string, unknown>> | undefined,
@@ -246,7 +248,7 @@ async function state(
   return { value, text: factsText(facts) };
 }
 
-/** The fields of a checkpoint come in canonical order, so that this is the record as it is. */
+/** A checkpoint's fields arrive in canonical order, so this reproduces the stored text. */
 async function keepRecord(path: string, record: unknown): Promise<void> {
   const sink = await fileSink(path);
   try {

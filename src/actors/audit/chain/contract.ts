@@ -6,85 +6,81 @@ import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '../../../storage/evidence-store.js';
 import type { PartyFilter } from './party-filter.js';
 
-/** A page of the chain. */
 export interface AuditPage {
   readonly records: readonly ChainedRecord[];
-  /** Where the next page begins: after this number. Absent at the end. */
+  /** The next page's `afterSeq`. Absent on the last page. */
   readonly nextAfterSeq?: number;
-  /** Of a tail where the next, older page begins: before this number. Absent at the beginning. */
+  /** For a tail, the next older page's `beforeSeq`. Absent on the oldest page. */
   readonly nextBeforeSeq?: number;
   readonly head: StoredHead;
-  /** The newest number up to which this replica has verified the chain itself; -1 for none. */
+  /** The highest sequence number that this replica has verified; -1 for none. */
   readonly verifiedUpTo: number;
 }
 
-/** Reading in the order of the chain what the filter wants. */
+/** Matching records, oldest first. */
 export interface ReadAudit extends EvidenceFilter, PartyFilter {
   readonly afterSeq: number;
   readonly limit: number;
 }
 
-/** Records as they are, for an export: nothing is verified for it, nor asked beside it. */
+/** Raw records for an export, without filters, verification or a head query. */
 export type ReadRecords = Pick<ReadAudit, 'afterSeq' | 'limit'>;
 
-/** The newest records that the filter wants, newest first. */
+/** The newest matching records, newest first. */
 export interface TailAudit extends EvidenceFilter, PartyFilter {
   readonly limit: number;
-  /** Only older ones than this number; absent: from the head on. */
+  /** Only records before this sequence number. By default, starts at the head. */
   readonly beforeSeq?: number;
 }
 
-/** A statement that an operator asks for. */
+/** A request for a checkpoint, a key rotation or the acceptance of a restore. */
 export interface AuditStatement {
   readonly by: Party;
 }
 
-/** To the key with that id; absent: to the one that is held beside the current one. */
+/** Without `nextKeyId`, rotates to the only other key in the key file. */
 export interface RotateKey extends AuditStatement {
   readonly nextKeyId?: string;
 }
 
-/**
- * A replica has other admin tokens than before, as it says by itself: names alone. `replaced` have
- * another token than they had.
- */
+/** The names of the admin tokens that changed when a replica reloaded them. */
 export interface TokensChange {
   readonly added: readonly string[];
   readonly replaced: readonly string[];
   readonly removed: readonly string[];
 }
 
-/** A number of a record, or a ref. */
+/** Identifies a record by sequence number or by ref. */
 export type EvidenceName = { readonly seq: number } | { readonly ref: string };
 
-/** What the status page and the metrics say of the chain. */
+/** The audit log's state, for the status page and metrics. */
 export interface AuditFacts {
   readonly mode: 'direct' | 'deferred';
-  /** How many events wait for their place: `chain_lag_records`; null: the store did not say. */
+  /** Events waiting to be chained (`chain_lag_records`). Null if storage did not respond. */
   readonly lagRecords: number | null;
   readonly headSeq: number;
   readonly verifiedUpTo: number;
-  /** Batches that this replica has chained, and the records in them. */
+  /** The batches that this replica chained, and the records in them. */
   readonly drains: number;
   readonly drained: number;
   /** Drains that failed. */
   readonly errors: number;
-  /** Why nothing is chained here: a code and what is wrong; '' while all is well. */
+  /** Why chaining has stopped on this replica, as `code: message`; otherwise ''. */
   readonly stopped: string;
 }
 
-/** The calls of the audit chainer; a statement answers with the record that was appended. */
+/** Each statement call returns the record that it appended. */
 export const auditChainer = actor(
   'audit-chainer',
   { place: 4 },
   {
-    /** A record or a waiting event; null for a name that leads to nothing. */
+    /** A chained record or a pending event; null if there is neither. */
     find: read<EvidenceName, FoundEvidence | null>(),
     page: read<ReadAudit, AuditPage>(),
-    /** The records after a number, in their order: for whoever reads all of them. */
+    /** The records after a sequence number, oldest first, for exports. */
     records: read<ReadRecords, readonly ChainedRecord[]>(),
     tail: read<TailAudit, AuditPage>(),
-    /** A checkpoint over everything that is chained now; what leaves with it binds this replica. */
+    /** Appends a checkpoint and publishes it. This replica then requires the log to contain it. */
     checkpoint: write<AuditStatement, ChainedRecord>(),
     rotateKey: write<RotateKey, ChainedRecord>(),
     acceptRestore: write<AuditStatement, ChainedRecord>(),

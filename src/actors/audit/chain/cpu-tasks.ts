@@ -3,23 +3,23 @@ import { parseKeyring } from '../../../audit-format/keyring.js';
 
 export { firstBadSignature } from '../../../verify/signatures.js';
 
-/** A batch of hashes (hexadecimal) to be signed by one key of a file. */
+/** Hexadecimal hashes to sign with one key of a key file. */
 export interface SignBatch {
-  /** The text of the key file: the pool's threads read no files. */
+  /** The key file's content, because pool threads read no files. */
   readonly pem: string;
   readonly keyId: string;
   readonly hashes: readonly string[];
 }
 
-/** Of Ed25519. */
+/** The length of an Ed25519 signature. */
 export const SIGNATURE_BYTES = 64;
 
-/** Reading a key costs as much as signing a few hashes with it. */
+/** Cached, because parsing a key costs as much as several signatures. */
 let parsed: { pem: string; keyring: ReturnType<typeof parseKeyring> } | undefined;
 
 /**
- * The signatures of all hashes behind each other, in their order: one array is handed over sooner
- * than many. Throws `CodedError` `signing_key_missing`.
+ * Returns the signatures concatenated in order, because one array crosses threads faster than many.
+ * Throws `CodedError` `signing_key_missing`.
  */
 export function signHashes({ pem, keyId, hashes }: SignBatch): Uint8Array {
   if (parsed?.pem !== pem) parsed = { pem, keyring: parseKeyring(pem) };

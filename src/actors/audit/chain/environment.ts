@@ -7,22 +7,21 @@ import type { PublishedCheckpoints } from '../../../storage/published-checkpoint
 import type { Store } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 
-/** What a process has for its evidence, shared by its threads. */
+/** The process's audit log resources, shared by its threads. */
 export interface ChainingEnvironment {
   readonly recorder: EvidenceRecorder;
   readonly keyring: Keyring;
   readonly published: PublishedCheckpoints;
   /** Checks signatures (`src/verify/signatures.ts`). */
   readonly pool: CpuPool;
-  /** How many batches this process has put into the outbox: a change wakes the chainer. */
+  /** The number of batches that this process has enqueued. A change wakes the chainer. */
   readonly enqueued: () => number;
-  /** Whether this process may enqueue: not without the chain's current key. */
+  /** Sets whether this process may enqueue events, which requires the current signing key. */
   readonly allow: (allowed: boolean) => void;
-  /** What the starts and stops of this replica are recorded with. */
+  /** Identifies this replica in its start and stop events. */
   readonly replica: { readonly id: string; readonly version: string };
 }
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface AuditChainerEnvironment {
   readonly store: Store;
   readonly clock: Clock;

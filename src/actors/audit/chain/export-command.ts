@@ -10,15 +10,15 @@ import { isRecord } from '../../../runtime/is-record.js';
 import { type AtomicFile, replaceFile } from '../../../storage/file/directory/atomic-file.js';
 import type { AuditSource } from './source.js';
 
-/** What stands for the standard output. */
+/** Paths that mean standard output. */
 const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
 const LINE_END = 0x0a;
-/** Whoever has no key can read the chain and not vouch for its end: an auditor is told so. */
+/** An export without the signing key cannot attest to its own end. */
 const NO_CHECKPOINT =
   'halo: without a signing key the export has no final checkpoint, so truncation cannot be ' +
   'detected and halo-verify reports it as incomplete\n';
 
-/** Reads the chain into `path`; resolves only when it is whole. */
+/** Writes the audit log to `path`. Resolves only if the export is complete. */
 export async function exportAudit(
   source: AuditSource,
   path: string,
@@ -44,10 +44,10 @@ export async function exportAudit(
     bar?.clear();
   }
   if (!lines.endsInCheckpoint) output.err(NO_CHECKPOINT);
-  return isFile ? shownExport(path, lines) : undefined;
+  return isFile ? exportOutput(path, lines) : undefined;
 }
 
-function shownExport(
+function exportOutput(
   path: string,
   { count, head, endsInCheckpoint }: ExportedLines,
 ): CommandOutput {
@@ -61,7 +61,7 @@ function shownExport(
   };
 }
 
-/** Counts lines and keeps the first and the last of them, however long the chain. */
+/** Counts lines and keeps only the first and the last, so memory stays bounded. */
 class ExportedLines {
   count = 0;
   head = { seq: -1, hash: '' };
@@ -80,8 +80,9 @@ class ExportedLines {
   }
 
   /**
-   * Throws `ApiError` when what came is cut, or is no export: it ends in a checkpoint, or where no
-   * key was at hand to make one, in the record `headSeq`. Older segments may have been archived.
+   * Throws `ApiError` unless the export is complete. It must end with a checkpoint or, without a
+   * signing key, with the record `headSeq`. It need not start at 0, because older segments may have
+   * been archived.
    */
   checkWhole(headSeq: number | undefined): void {
     const { seq: firstSeq } = parsed(this.first.subarray(0, this.first.indexOf(LINE_END)));
@@ -97,7 +98,7 @@ class ExportedLines {
   }
 }
 
-/** The last line with its end, or what has come of it; no record is longer than this keeps. */
+/** The last line, complete or partial, capped at the maximum record size. */
 function lastLine(bytes: Buffer): Buffer {
   const before = bytes.lastIndexOf(LINE_END, bytes.length - 2);
   return Buffer.from(bytes.subarray(before + 1)).subarray(-RECORD_BYTES_MAX - 1);
@@ -120,7 +121,7 @@ const WHY_UNWRITABLE: Readonly<Record<string, string>> = {
   EROFS: 'the disk is read-only',
 };
 
-/** Readable by its owner only, as evidence is. Throws `ApiError`, and so does writing. */
+/** Only the owner can read the file. Opening and writing throw `ApiError`. */
 export async function fileSink(path: string): Promise<AtomicFile> {
   const failed = ({ code = 'unknown' }: NodeJS.ErrnoException): never => {
     throw new ApiError(

@@ -7,10 +7,10 @@ import type { Log } from '../../../runtime/log/log.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { EvidenceStore } from '../../../storage/evidence-store.js';
 
-/** A quarter of a tick at most. */
+/** At most a quarter of a tick. */
 const INDEXING_MAX_MS = 500;
 
-/** One for each incarnation of the audit chainer. */
+/** One per incarnation of the audit chainer. */
 export class Indexing {
   private failure = '';
 
@@ -20,7 +20,7 @@ export class Indexing {
     private readonly log: Log,
   ) {}
 
-  /** Never rejects: searches take longer without an index, and find the same. */
+  /** Never rejects: without an index, searches are slower but still correct. */
   async goOn(isClosed: () => boolean): Promise<void> {
     const untilMs = this.clock.monotonicMs() + INDEXING_MAX_MS;
     try {

@@ -5,7 +5,7 @@ import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type AuditFacts, auditChainer } from './contract.js';
 import { auditProblems } from './problems.js';
 
-/** The chain's facts, while its actor's thread answers. */
+/** Undefined while the chainer's thread does not respond. */
 export function auditFacts(
   actors: readonly { readonly name: string; readonly facts: unknown }[],
 ): AuditFacts | undefined {
@@ -14,7 +14,7 @@ export function auditFacts(
   return facts !== undefined && 'lagRecords' in facts ? facts : undefined;
 }
 
-/** On files nothing can be recorded behind a lost range: a server would refuse all that changes. */
+/** With lost records, the file backend cannot record events and so rejects every write. */
 export function evidenceProblems(actors: readonly ActorSnapshot[]): string[] {
   const facts = auditFacts(actors);
   const isRewound =
@@ -22,7 +22,7 @@ export function evidenceProblems(actors: readonly ActorSnapshot[]): string[] {
   return isRewound ? [facts.stopped] : [];
 }
 
-/** None while the audit chainer's thread does not answer. */
+/** Empty while the chainer's thread does not respond. */
 export function evidenceFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = auditFacts(actors);
   if (facts === undefined) return [];

@@ -8,28 +8,27 @@ import type {
 } from '../../../storage/published-checkpoints.js';
 import { auditProblems } from './problems.js';
 
-/** What is looked at of a chain. */
 export type ReadableChain = Pick<EvidenceStore, 'head' | 'page'>;
 
-/** What a restore is known to have lost: see `LostRange`. */
+/** The records that a restore is known to have lost. */
 export interface Rewound {
   readonly range: LostRange;
-  /** The published checkpoints among it. */
+  /** The published checkpoints in that range. */
   readonly checkpoints: readonly PublishedCheckpoint[];
 }
 
-/** What is lost when the chain lacks a checkpoint that was published; else undefined. */
+/** The lost range if the log lacks a published checkpoint; otherwise undefined. */
 export async function rewound(
   store: ReadableChain,
   published: PublishedCheckpoints,
 ): Promise<Rewound | undefined> {
   const all = await published.read();
-  // The last one is this chain's, unless others share the file.
+  // The fast path: the last checkpoint is this log's, unless other logs share the file.
   if (all.length === 0 || (await has(store, all.at(-1)))) return undefined;
-  const own = await binding(store, all);
+  const own = await applicableCheckpoints(store, all);
   const newest = own.at(-1);
   if (newest === undefined || (await has(store, newest))) return undefined;
-  // What has a number beyond the head is lost, and whatever followed on a record that is.
+  // Everything beyond the head is lost, as is everything from a replaced checkpoint onward.
   const head = await store.head();
   let fromSeq = Math.min(newest.seq, Math.max(head.seq, 0) + 1);
   for (const checkpoint of own) {
@@ -41,7 +40,7 @@ export async function rewound(
   };
 }
 
-/** Throws `chain_rewound`: what an operator has to accept before anything is chained again. */
+/** Throws `chain_rewound` until an operator restores the records or accepts their loss. */
 export async function requirePublished(
   store: ReadableChain,
   published: PublishedCheckpoints,
@@ -55,28 +54,28 @@ export async function requirePublished(
   throw refused(auditProblems.chain_rewound, message);
 }
 
-/** Whether checkpoints were published here before, and all of them of other chains. */
+/** Whether there are published checkpoints and all of them belong to other logs. */
 export async function isAnotherChain(
   store: ReadableChain,
   published: PublishedCheckpoints,
 ): Promise<boolean> {
   const all = await published.read();
-  return all.length > 0 && (await binding(store, all)).length === 0;
+  return all.length > 0 && (await applicableCheckpoints(store, all)).length === 0;
 }
 
-/** A checkpoint record as it is remembered. */
+/** Converts a checkpoint record to its entry in the checkpoint file. */
 export function publishedAs({ seq, hash, text }: ChainedRecord): Required<PublishedCheckpoint> {
   const { data } = JSON.parse(text) as { data: { chain: string } };
   return { chain: data.chain, seq, hash };
 }
 
-/** Those of this chain, and those that name none. */
-async function binding(
+/** The checkpoints of this log, plus those that name no log. */
+async function applicableCheckpoints(
   store: ReadableChain,
   all: readonly PublishedCheckpoint[],
 ): Promise<readonly PublishedCheckpoint[]> {
   const [first] = await store.page(-1, 1);
-  // Where the beginning was archived it cannot be told whose they are.
+  // If the first record was archived, the log's ID is unknown, so all checkpoints apply.
   if (first !== undefined && first.seq > 0) return all;
   return all.filter(({ chain }) => chain === undefined || chain === first?.hash);
 }
@@ -88,7 +87,7 @@ async function has(
   return checkpoint !== undefined && (await hashAt(store, checkpoint.seq)) === checkpoint.hash;
 }
 
-/** One that is not there may have been archived. */
+/** A missing record does not count as replaced, because it may have been archived. */
 async function isReplaced(
   store: ReadableChain,
   { seq, hash }: PublishedCheckpoint,

@@ -17,7 +17,7 @@ const SCAN_MAX = 10_000;
 const SCAN_BYTES_MAX = 32 * 1024 * 1024;
 const SCAN_PAGE = 500;
 
-/** By number or ref; null for what is neither chained nor waiting. */
+/** Finds by sequence number or ref. Null if the event is neither chained nor pending. */
 export async function find(
   store: EvidenceStore,
   name: EvidenceName,
@@ -27,7 +27,7 @@ export async function find(
   return record?.seq === name.seq ? { pending: false, record } : null;
 }
 
-/** The records after a number, in their order. */
+/** The records after a sequence number, oldest first. */
 export async function readPage(
   store: EvidenceStore,
   { afterSeq: from, limit, ...filter }: ReadAudit,

@@ -19,15 +19,15 @@ export const REDO: CommandSpec = {
     const checked = parsePath('FILE', path);
     const isDry = given.on('dry-run');
     return async (api, output) => {
-      const acts = await actsIn(checked);
-      const lost = acts.slice(await firstLost(api, acts));
+      const events = await readEvents(checked);
+      const lost = events.slice(await firstLost(api, events));
       return redoAll(api, redosOf(lost, systemClock.wallMs()), isDry, output);
     };
   },
 };
 
-async function actsIn(path: string): Promise<readonly Fields[]> {
-  const acts: Fields[] = [];
+async function readEvents(path: string): Promise<readonly Fields[]> {
+  const events: Fields[] = [];
   let number = 0;
   for await (const line of textLines(path)) {
     number += 1;
@@ -38,9 +38,9 @@ async function actsIn(path: string): Promise<readonly Fields[]> {
         `line ${number} of ${path} is not an audit record: is the file an audit log export?`,
       );
     }
-    if (record !== undefined && isRedoable(record)) acts.push(record);
+    if (record !== undefined && isRedoable(record)) events.push(record);
   }
-  return acts;
+  return events;
 }
 
 function parsed(text: string): Fields | undefined {
@@ -52,12 +52,12 @@ function parsed(text: string): Fields | undefined {
   }
 }
 
-/** The chain has all acts up to the restore and none after it: a few questions find the place. */
-async function firstLost(api: Api, acts: readonly Fields[]): Promise<number> {
-  let [known, lost] = [0, acts.length];
+/** Binary search: the log has every event up to the restore point and none after it. */
+async function firstLost(api: Api, events: readonly Fields[]): Promise<number> {
+  let [known, lost] = [0, events.length];
   while (known < lost) {
     const middle = Math.floor((known + lost) / 2);
-    if (await isKnown(api, acts[middle])) known = middle + 1;
+    if (await isKnown(api, events[middle])) known = middle + 1;
     else lost = middle;
   }
   return known;
@@ -82,7 +82,8 @@ async function redoAll(
 ): Promise<CommandOutput | undefined> {
   const done: { what: string; outcome: string }[] = [];
   for (const { what, call, advice = '' } of redos) {
-    const outcome = call === undefined ? advice : isDry ? 'would be done' : await doneBy(api, call);
+    const outcome =
+      call === undefined ? advice : isDry ? 'would be done' : await perform(api, call);
     done.push({ what, outcome });
     if (!output.isJson) await output.write(`${printable(what)}: ${printable(outcome)}\n`);
   }
@@ -92,14 +93,14 @@ async function redoAll(
   return { value: done, text, hasFailed };
 }
 
-/** What cannot be done is told, and the rest is done all the same. */
-async function doneBy(api: Api, { method, path, body }: RedoCall): Promise<string> {
+/** Returns an API error as the outcome, so that the remaining changes still run. */
+async function perform(api: Api, { method, path, body }: RedoCall): Promise<string> {
   try {
     await (method === 'delete' ? api.delete(path) : api[method](path, body));
     return 'done';
   } catch (error) {
     if (!(error instanceof ApiError) || error.problem.status === undefined) throw error;
-    // It came after the backup, and went with it.
+    // The target was created after the backup, so the restore removed it.
     if (error.problem.status === 404) return 'is not there any more';
     return `failed: ${error.message}`;
   }

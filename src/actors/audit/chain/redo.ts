@@ -8,31 +8,31 @@ import { isRecord } from '../../../runtime/is-record.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Fields } from './source.js';
 
-/** A call that does an act again. */
+/** An API call that reapplies a change. */
 export interface RedoCall {
   readonly method: 'post' | 'put' | 'delete';
   readonly path: string;
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** What became of one thing, for people, and how to make it so again. */
+/** A lost change: its description, and how to reapply it. */
 export interface Redo {
   readonly what: string;
-  /** Absent: nobody but its owner can mend it. */
+  /** Absent if only the target's owner can repair it. */
   readonly call?: RedoCall;
-  /** What its owner has to do. */
+  /** What the owner must do. */
   readonly advice?: string;
 }
 
 type Data = Readonly<Record<string, unknown>>;
-/** Acts with one name are about one thing. */
-type Attribution = Redo & { readonly name: string };
+/** `name` identifies the target, so that a later event replaces an earlier one. */
+type TargetedRedo = Redo & { readonly name: string };
 
 const idOf = (data: Data, field: string): string => textOf(data[field]) ?? '';
 const pathOf = (...segments: readonly string[]): string =>
   `/api/v1/${segments.map(encodeURIComponent).join('/')}`;
 
-const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => Attribution>> = {
+const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => TargetedRedo>> = {
   'kill-list.killed': (data, nowMs) => {
     const { target, reason, expiresAt } = data;
     const { name, path } = targetOf(target);
@@ -52,8 +52,8 @@ const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => Attribution>
   'device.enrolled': enrollAgain,
   'device.rotated': enrollAgain,
   'device.reissued': enrollAgain,
-  'user.deprovisioned': (data) => userAttribution('deprovision', data),
-  'user.reinstated': (data) => userAttribution('reinstate', data),
+  'user.deprovisioned': (data) => userRedo('deprovision', data),
+  'user.reinstated': (data) => userRedo('reinstate', data),
   'user.signed-out': (data) => {
     const user = idOf(data, 'user');
     const call = { method: 'post', path: pathOf('sessions', 'revoke'), body: { user } } as const;
@@ -88,37 +88,37 @@ function targetOf(target: unknown): { readonly name: string; readonly path: stri
   return { name: words.join('/'), path: pathOf('kill-list', ...words) };
 }
 
-function lifted({ target }: Data): Attribution {
+function lifted({ target }: Data): TargetedRedo {
   const { name, path } = targetOf(target);
   return { name, what: `lift ${name}`, call: { method: 'delete', path, body: {} } };
 }
 
-function userAttribution(word: 'deprovision' | 'reinstate', data: Data): Attribution {
+function userRedo(word: 'deprovision' | 'reinstate', data: Data): TargetedRedo {
   const user = idOf(data, 'user');
   const body = { reason: idOf(data, 'reason') };
   const path = pathOf('users', user, word);
   return { name: `user/${user}`, what: `${word} ${user}`, call: { method: 'post', path, body } };
 }
 
-function enrollAgain(data: Data): Attribution {
+function enrollAgain(data: Data): TargetedRedo {
   const id = idOf(data, 'device');
   return { name: id, what: `${id} of ${idOf(data, 'user')}`, advice: 'has to enrol again' };
 }
 
-function newToken(data: Data): Attribution {
+function newToken(data: Data): TargetedRedo {
   const id = idOf(data, 'gateway');
   return { name: id, what: `gateway ${id}`, advice: 'needs a new token: halo gateway rotate' };
 }
 
-/** Whether a record tells of something that can be done again. */
+/** Whether the record describes a change that can be reapplied. */
 export function isRedoable({ kind, by }: Fields): boolean {
-  // What ended by itself does so again.
-  const isOfServer = isRecord(by) && by['type'] === SERVER.type;
-  if (kind === 'access-request.ended' && isOfServer) return false;
+  // The server will end the request again on its own.
+  const isByServer = isRecord(by) && by['type'] === SERVER.type;
+  if (kind === 'access-request.ended' && isByServer) return false;
   return typeof kind === 'string' && Object.hasOwn(KINDS, kind);
 }
 
-/** What is to be done, in the order of the acts. `records`: those that the restore has lost. */
+/** The changes to reapply, in event order. `records` are those that the restore lost. */
 export function redosOf(records: readonly Fields[], nowMs: number): readonly Redo[] {
   const last = new Map<string, Redo>();
   for (const { kind, data } of records) {

@@ -7,10 +7,10 @@ import type { Store } from '../../../storage/store.js';
 import type { AuditEvent, AuditEventData } from '../../../writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 
-/** See the head of this file. All methods reject with a `StoreError`. */
+/** All methods may reject with a `StoreError`. */
 export class ReplicaAuditor {
   private hasStarted = false;
-  /** The newest history that this replica knows of; '' before it has asked. */
+  /** The last epoch seen; '' before the first check. */
   private epoch = '';
 
   constructor(
@@ -19,19 +19,19 @@ export class ReplicaAuditor {
     private readonly replica: { readonly id: string; readonly version: string },
   ) {}
 
-  /** Nothing after the first time. */
+  /** Records only the first call. */
   async started(): Promise<void> {
     if (this.hasStarted) return;
     await this.record(this.serving('server.started'));
     this.hasStarted = true;
   }
 
-  /** The record's ref. */
+  /** Returns the audit record's ref. */
   stopped(): Promise<string> {
     return this.record(this.serving('server.stopped'));
   }
 
-  /** By the names of the tokens: neither a token nor a digest of one. */
+  /** Records token names only, never tokens or their digests. */
   async tokensChanged({
     added,
     replaced,
@@ -41,17 +41,17 @@ export class ReplicaAuditor {
     await this.record({ kind: 'admin-tokens.changed', by: this.by, data });
   }
 
-  /** Whether the store has another history than when this was last asked; if so, it is recorded. */
+  /** Returns whether the epoch changed since the last call, and if so records a restore. */
   async noticeRestore(): Promise<boolean> {
     const { epoch } = await this.store.position();
     const before = this.epoch;
-    const isOther = before !== '' && before !== epoch;
-    if (isOther) {
+    const hasChanged = before !== '' && before !== epoch;
+    if (hasChanged) {
       const data = { replica: this.replica.id, before, epoch };
       await this.record({ kind: 'store.restored', by: this.by, data });
     }
     this.epoch = epoch;
-    return isOther;
+    return hasChanged;
   }
 
   private get by(): Party {

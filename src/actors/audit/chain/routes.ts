@@ -30,11 +30,11 @@ import { auditPage, recordShape, statementRecord } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
-/** Of an answer with records: one may have 256 KiB, and five hundred of them 128 MiB. */
+/** Caps a response: a record can have 256 KiB, so 500 of them could reach 128 MiB. */
 const PAGE_BYTES_MAX = 1024 * 1024;
-/** Each reads the whole chain: two at once on a thread leave it time for everybody else. */
+/** Concurrent exports per thread. Each reads the whole log, so more would starve requests. */
 const EXPORTS_MAX = 2;
-/** A number of a record, written as digits and nothing else. */
+/** Distinguishes a sequence number from a ref. */
 const ALL_DIGITS = /^\d{1,16}$/;
 
 function byRef(path: string, operationId: string): Route {
@@ -86,7 +86,7 @@ function foundBody(found: FoundEvidence): object {
   return Buffer.from(`${facts.slice(0, -1)},"record":${recordText(found.record)}}`);
 }
 
-/** As it stands in the chain, byte for byte; of what is no JSON any more, that it is damaged. */
+/** The record's exact stored text, or a `damaged` placeholder if it is not valid JSON. */
 function recordText({ seq, ref, text }: ChainedRecord): string {
   try {
     JSON.parse(text);
@@ -96,7 +96,6 @@ function recordText({ seq, ref, text }: ChainedRecord): string {
   }
 }
 
-/** What `filterOf` takes of the query. */
 type AuditQuery = {
   readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
 };
@@ -166,7 +165,7 @@ const readAudit = defineRoute({
   },
 });
 
-/** Without the names that are not given: a filter of nothing is none. */
+/** Omits absent fields, because an empty filter selects the unfiltered read path. */
 function filterOf({ kind, principal, decision, since, until }: AuditQuery): EvidenceFilter {
   if ((kind?.length ?? 0) > KIND_CHARACTERS_MAX) throw wrongQuery('kind', 'a shorter kind');
   const entity = principal === undefined ? undefined : entityNamed(principal);
@@ -197,7 +196,7 @@ function pageBody(page: AuditPage, nextSeq: number | undefined): Buffer {
   return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts.slice(1)}`);
 }
 
-/** As many as an answer may hold, and at least one. */
+/** The records that fit in a response, and at least one. */
 function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
   let bytes = 0;
   const end = records.findIndex(({ text }, index) => {
@@ -207,7 +206,7 @@ function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
   return end === -1 ? records : records.slice(0, end);
 }
 
-/** Exports that are under way on this thread, whoever asked. */
+/** The exports running on this thread. */
 const exporting = { count: 0 };
 
 const exportAudit = defineRoute({
@@ -240,7 +239,7 @@ const exportAudit = defineRoute({
   }),
 });
 
-/** From the beginning to a checkpoint that is made for it: a head that does not move meanwhile. */
+/** Streams from the first record to a new checkpoint, which gives the export a fixed end. */
 async function* exportLines(audit: Client<typeof auditChainer>, by: Party): AsyncGenerator<Buffer> {
   if (exporting.count >= EXPORTS_MAX) {
     const detail = `${EXPORTS_MAX} exports are already running on this thread.`;
@@ -272,7 +271,7 @@ const checkpoint = defineRoute({
   asks: 'read',
   problems: statementProblems(),
   handle: async ({ caller }, { ask }) =>
-    stated(await ask(auditChainer).checkpoint({ by: administrator(caller) })),
+    statementResponse(await ask(auditChainer).checkpoint({ by: administrator(caller) })),
 });
 
 const rotateKey = defineRoute({
@@ -305,7 +304,9 @@ const rotateKey = defineRoute({
   problems: [...statementProblems(), httpProblems.evidence_invalid],
   handle: async ({ caller, body: { nextKeyId } }, { ask }) => {
     const next = nextKeyId === undefined ? {} : { nextKeyId };
-    return stated(await ask(auditChainer).rotateKey({ by: administrator(caller), ...next }));
+    return statementResponse(
+      await ask(auditChainer).rotateKey({ by: administrator(caller), ...next }),
+    );
   },
 });
 
@@ -322,7 +323,7 @@ const acceptRestore = defineRoute({
   asks: 'read',
   problems: [...statementProblems(), auditProblems.chain_not_rewound],
   handle: async ({ caller }, { ask }) =>
-    stated(await ask(auditChainer).acceptRestore({ by: administrator(caller) })),
+    statementResponse(await ask(auditChainer).acceptRestore({ by: administrator(caller) })),
 });
 
 function statementProblems(): readonly Problem[] {
@@ -333,7 +334,7 @@ function statementProblems(): readonly Problem[] {
   ];
 }
 
-function stated({ seq, ref, hash, text }: ChainedRecord): Answer {
+function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
   const record = JSON.parse(text) as { readonly at: string };
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
 }

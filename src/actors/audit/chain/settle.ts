@@ -5,13 +5,13 @@
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '../../../storage/evidence-store.js';
 
-/** How long it is waited for a server that is at the outbox; its tick is shorter. */
+/** How long to wait for a server that holds the outbox lock. Longer than a server's tick. */
 const SETTLE_MAX_MS = 10_000;
-const AGAIN_MS = 50;
+const RETRY_MS = 50;
 
 /**
- * Drains until each of the refs is chained: true; false when that takes longer than
- * `SETTLE_MAX_MS`, which is no loss: what waits is durable. Rejects as a drain does.
+ * Drains until all refs are chained. Returns false after `SETTLE_MAX_MS`, which loses nothing,
+ * because pending events are durable. Rejects if a drain does.
  */
 export async function settle(
   store: EvidenceStore,
@@ -21,16 +21,16 @@ export async function settle(
   const untilMs = clock.monotonicMs() + SETTLE_MAX_MS;
   let waiting = refs;
   for (;;) {
-    // A busy lock is a server's or another command's: what is waiting here may be chained by it.
+    // If another process holds the lock, it may chain these events for us.
     const result = await store.drain(DRAIN_BATCH_MAX);
     waiting = await stillWaiting(store, waiting);
     if (waiting.length === 0) return true;
     if (clock.monotonicMs() > untilMs) return false;
-    if (result.kind === 'busy' || result.events === 0) await delay(clock, AGAIN_MS);
+    if (result.kind === 'busy' || result.events === 0) await delay(clock, RETRY_MS);
   }
 }
 
-/** Drains until nothing waits, or a server is at it. Rejects as a drain does. */
+/** Drains until the outbox is empty or another process has its lock. Rejects if a drain does. */
 export async function drainWaiting(store: EvidenceStore): Promise<void> {
   for (;;) {
     const result = await store.drain(DRAIN_BATCH_MAX);

@@ -7,42 +7,41 @@ import type { Api } from '../../../command-line/api.js';
 import { readAs } from '../../../command-line/read-response.js';
 import { auditPage } from './schemas.js';
 
-/** What a record says, as far as it is one. */
+/** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * What the filter wants: after a number in its order, or so many of the newest, the newest first,
- * and older ones than a number.
+ * Matching records after a sequence number, oldest first; or the `tail` newest ones, newest first,
+ * optionally before a sequence number.
  */
 export type PageQuery = { readonly filter: EvidenceFilter } & (
   | { readonly after: number }
   | { readonly tail: number; readonly before?: number }
 );
 
-/** Part of the chain. */
 export interface Page {
   readonly items: readonly Fields[];
-  /** What `after` of the next page is, or `before` of a tail; absent at the end. */
+  /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
   readonly next?: number;
   readonly headSeq: number;
 }
 
-/** The chain as JSON lines. */
+/** The audit log as JSON Lines. */
 export interface ExportedChain {
-  /** Where a server makes the export it may end behind that: more is chained by then. */
+  /** The head when the export began. An export from a server may extend beyond it. */
   readonly headSeq: number;
   readonly pieces: AsyncIterable<Buffer>;
-  /** Whether a checkpoint is made to end it; else it ends in whatever the head is. */
+  /** Whether the export ends with a new checkpoint. Otherwise it ends at the head. */
   readonly isSigned: boolean;
 }
 
-/** One way to the chain. */
+/** Access to the audit log, through a server or directly from storage. */
 export interface AuditSource {
   page(query: PageQuery): Promise<Page>;
   exported(): Promise<ExportedChain>;
 }
 
-/** As many as the server gives at once. */
+/** The server's maximum page size. */
 export const PAGE_LIMIT = 500;
 
 /** Rejects with `ApiError`. */

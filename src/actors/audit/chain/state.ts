@@ -2,19 +2,19 @@
 import type { StoredHead } from '../../../storage/evidence-store.js';
 import type { AuditFacts } from './contract.js';
 
-/** Forgotten at a crash: the store has what matters. */
+/** Lost in a crash. Everything durable is in storage. */
 export class AuditState {
-  /** The newest record as this replica saw it last. */
+  /** The head as this replica last saw it. */
   head: StoredHead = { seq: -1, hash: '' };
-  /** null: the store did not say. */
+  /** Null if storage did not respond. */
   lagRecords: number | null = null;
-  /** Why nothing is chained here: a code and what is wrong; '' while all is well. */
+  /** Why chaining has stopped on this replica, as `code: message`; otherwise ''. */
   stopped = '';
   private drains = 0;
   private drained = 0;
   private errors = 0;
 
-  /** A transaction took so many events to their places. */
+  /** Counts a transaction that chained this many events. */
   chained(events: number): void {
     if (events === 0) return;
     this.drains += 1;

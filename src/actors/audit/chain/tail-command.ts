@@ -10,18 +10,17 @@ import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';
 
-/** What to show. */
 export interface TailRequest {
   readonly lines: number;
   readonly filter: EvidenceFilter;
-  /** Go on for so long; absent: not at all. */
+  /** How long to follow new records. If absent, does not follow. */
   readonly followMs?: number;
 }
 
-/** People read along; a record is chained within two seconds at the latest. */
+/** Fast enough to read along. Chaining itself takes up to two seconds. */
 const FOLLOW_PERIOD_MS = 1_000;
 
-/** Rejects as the source does; while it follows, only with what no waiting can mend. */
+/** Rejects if the source does. While following, transient errors are retried instead. */
 export async function tailAudit(
   source: AuditSource,
   { lines, filter, followMs }: TailRequest,
@@ -32,19 +31,19 @@ export async function tailAudit(
   await showAll([...newest.items].reverse(), output);
   if (followMs === undefined) return undefined;
   const endMs = clock.monotonicMs() + followMs;
-  const letGo = keepProcessAlive();
+  const release = keepProcessAlive();
   try {
-    for (let after = placeAfter(newest, -1); clock.monotonicMs() < endMs; ) {
+    for (let after = nextAfter(newest, -1); clock.monotonicMs() < endMs; ) {
       await delay(clock, Math.min(FOLLOW_PERIOD_MS, Math.max(0, endMs - clock.monotonicMs())));
       after = await showNew(source, { after, filter }, output);
     }
   } finally {
-    letGo();
+    release();
   }
   return undefined;
 }
 
-/** Page by page, until there are enough of them, or no more: what is rare may be far back. */
+/** Pages backward until it has enough records, since rare matches may be far back. */
 async function readNewest(
   source: AuditSource,
   lines: number,
@@ -60,7 +59,7 @@ async function readNewest(
   return { items, headSeq: newest.headSeq };
 }
 
-/** Where to go on: a server that is away for a moment changes nothing about that. */
+/** Prints new records and returns the next `after`, which a transient error preserves. */
 async function showNew(
   source: AuditSource,
   query: PageQuery & { readonly after: number },
@@ -71,24 +70,24 @@ async function showNew(
     for (;;) {
       const page = await source.page({ ...query, after });
       await showAll(page.items, output);
-      after = page.next ?? placeAfter(page, after);
+      after = page.next ?? nextAfter(page, after);
       if (page.next === undefined) return after;
     }
   } catch (error) {
-    if (!(error instanceof Error && isPassing(error))) throw error;
+    if (!(error instanceof Error && isTransient(error))) throw error;
     output.err(`halo: ${printable(error.message)}; retrying\n`);
     return after;
   }
 }
 
-function isPassing(error: Error): boolean {
+function isTransient(error: Error): boolean {
   if (error instanceof CodedError) return error.code === 'store_unavailable';
   if (!(error instanceof ApiError)) return false;
   return error.problem.retryable === true || error.problem.status === undefined;
 }
 
-/** A record that was chained since the head was read may be among the items already. */
-function placeAfter({ items, headSeq }: Page, before: number): number {
+/** The items may include records chained after the head was read. */
+function nextAfter({ items, headSeq }: Page, before: number): number {
   const seqs = items.map(({ seq }) => (typeof seq === 'number' ? seq : -1));
   return Math.max(before, headSeq, ...seqs);
 }

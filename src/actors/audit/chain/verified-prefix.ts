@@ -10,7 +10,7 @@ import { ChainVerifier, type Pins, type SignatureClaim } from '../../../verify/c
 import { isFault, readRecordLine } from '../../../verify/record-line.js';
 import { CLAIM_BYTES, type SignatureBatch } from '../../../verify/signatures.js';
 
-/** Some 5 ms of one core: so long whoever shares the thread waits for a look at the chain. */
+/** About 5 ms of CPU time, which bounds how long one step delays other work. */
 const STEP_RECORDS = 64;
 
 interface Taken {
@@ -18,15 +18,15 @@ interface Taken {
   readonly last: ChainedRecord;
 }
 
-/** Verifies from the oldest record on, one step after the other, never two at once. */
+/** Verifies from the oldest record onward, one step at a time. */
 export class VerifiedPrefix {
-  /** The newest number that is verified; -1 before the first. */
+  /** The highest verified sequence number; -1 before the first. */
   upTo = -1;
   private hash = '';
   private verifier: ChainVerifier | undefined;
-  /** What the verifier has taken, and whose signatures are not checked yet. */
+  /** Records that passed the chain checks and still await their signature check. */
   private taken: Taken | undefined;
-  /** Nothing is verified behind what was found wrong, or cannot be checked. */
+  /** Set at an invalid or unverifiable record. Nothing after it is verified. */
   private isBroken = false;
   private running: Promise<void> | undefined;
   private stepping: Promise<number> | undefined;
@@ -39,12 +39,12 @@ export class VerifiedPrefix {
     private readonly log: Log,
   ) {}
 
-  /** Checks that what was verified is still there, and goes on towards the head by itself. */
+  /** Confirms that the verified prefix is intact, and keeps verifying in the background. */
   async look(): Promise<number> {
-    // A step that is under way has read the chain before this look.
+    // A step in progress read the log before this call, so it does not count.
     await this.stepping;
     await this.step();
-    this.goOn();
+    this.continueInBackground();
     return this.upTo;
   }
 
@@ -52,20 +52,20 @@ export class VerifiedPrefix {
     this.closed = true;
   }
 
-  private goOn(): void {
+  private continueInBackground(): void {
     if (this.running !== undefined) return;
-    this.running = this.toTheHead()
+    this.running = this.verifyToHead()
       .catch(() => undefined)
       .finally(() => {
         this.running = undefined;
       });
   }
 
-  private async toTheHead(): Promise<void> {
+  private async verifyToHead(): Promise<void> {
     while (!this.closed && (await this.step()) > 0);
   }
 
-  /** How many records were verified. */
+  /** Returns the number of records verified. */
   private step(): Promise<number> {
     this.stepping ??= this.verifyNext().finally(() => {
       this.stepping = undefined;
@@ -73,7 +73,7 @@ export class VerifiedPrefix {
     return this.stepping;
   }
 
-  /** Begins with the record that was verified last: one reading says that it is still there. */
+  /** Rereads the last verified record along with the next ones, to detect a changed log. */
   private async verifyNext(): Promise<number> {
     const { upTo } = this;
     if (upTo < 0) return this.verify(await this.store.page(-1, STEP_RECORDS));
@@ -96,7 +96,7 @@ export class VerifiedPrefix {
   }
 
   private async verify(records: readonly ChainedRecord[]): Promise<number> {
-    // The verifier takes each record once, also where the pool could not check it at once.
+    // The verifier accepts each record only once, so reuse its output after a pool failure.
     const taken = this.taken ?? this.take(records);
     if (taken === undefined) return 0;
     this.taken = taken;
@@ -104,7 +104,7 @@ export class VerifiedPrefix {
     const bad = await this.firstBad(claims);
     this.taken = undefined;
     if (bad !== undefined) {
-      this.found(bad, 'signature');
+      this.reportFailure(bad, 'signature');
       return 0;
     }
     this.upTo = last.seq;
@@ -120,15 +120,15 @@ export class VerifiedPrefix {
       this.verifier ??= new ChainVerifier(this.pinsFor(text));
       const step = this.verifier.accept(text);
       if (step === undefined) return this.unknownKey();
-      if ('status' in step) return this.found(step.seq, step.check);
+      if ('status' in step) return this.reportFailure(step.seq, step.check);
       claims.push(step);
     }
     return { claims, last };
   }
 
   /**
-   * The genesis names the first key. Where it was archived, a key that is held here can still say
-   * who signed what is left.
+   * The genesis record names the first key. If it was archived, a key from the local keyring can
+   * still verify the remaining records.
    */
   private pinsFor(firstLine: string): Pins {
     const read = readRecordLine(firstLine);
@@ -146,15 +146,15 @@ export class VerifiedPrefix {
     return undefined;
   }
 
-  private found(seq: number, check: string): undefined {
+  private reportFailure(seq: number, check: string): undefined {
     this.isBroken = true;
     this.log.error({ seq, check }, 'Audit log verification failed. Run halo-verify.');
     return undefined;
   }
 
-  /** The least number whose signature is wrong. */
+  /** The lowest sequence number with an invalid signature. */
   private async firstBad(claims: readonly SignatureClaim[]): Promise<number | undefined> {
-    for (const batch of sameKey(claims)) {
+    for (const batch of groupByKey(claims)) {
       const index = await this.pool.run<number>('firstBadSignature', signatureBatch(batch));
       if (index >= 0) return batch[index]?.seq;
     }
@@ -162,7 +162,7 @@ export class VerifiedPrefix {
   }
 }
 
-function sameKey(claims: readonly SignatureClaim[]): SignatureClaim[][] {
+function groupByKey(claims: readonly SignatureClaim[]): SignatureClaim[][] {
   const batches: SignatureClaim[][] = [];
   for (const claim of claims) {
     const last = batches.at(-1);

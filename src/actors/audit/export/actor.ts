@@ -26,7 +26,6 @@ import { Forwarder } from './forwarder.js';
 import type { Sink } from './sink.js';
 import { sinkLags, sinkStatuses } from './status.js';
 
-/** What the actor is given: its thread's store and terms, and the sinks of the process. */
 export interface AuditExportEnvironment {
   readonly store: Store;
   readonly clock: Clock;
@@ -36,7 +35,7 @@ export interface AuditExportEnvironment {
   readonly sinks: readonly Sink[];
 }
 
-/** Often enough for an alert; two small queries. */
+/** Frequent enough for alerting, at the cost of two small queries. */
 const LAG_PERIOD_MS = 5_000;
 /** Requests are rare, so batches are small. */
 const BOUNDS = {
@@ -47,7 +46,6 @@ const BOUNDS = {
   backgroundPeriodMs: LAG_PERIOD_MS,
 } satisfies ActorDefinition['bounds'];
 
-/** The audit export for a host; see the head of this file. */
 export function auditExportActor(environment: AuditExportEnvironment): ActorDefinition {
   const forwarding = new Forwarding(environment);
   return {
@@ -58,17 +56,17 @@ export function auditExportActor(environment: AuditExportEnvironment): ActorDefi
   };
 }
 
-/** The forwarders of a thread, which outlive an incarnation of the actor. */
+/** The thread's forwarders, which survive an actor restart. */
 class Forwarding {
   readonly forwarders: readonly Forwarder[];
-  private ends: readonly (() => Promise<void>)[] = [];
+  private unfollows: readonly (() => Promise<void>)[] = [];
 
   constructor(private readonly environment: AuditExportEnvironment) {
     this.forwarders = environment.sinks.map((sink) => new Forwarder(sink, environment));
   }
 
   begin(): void {
-    this.ends = this.forwarders.map((forwarder) =>
+    this.unfollows = this.forwarders.map((forwarder) =>
       this.environment.terms.follow(auditExportLease(forwarder.sink.name), (term) =>
         forwarder.work(term),
       ),
@@ -76,9 +74,9 @@ class Forwarding {
   }
 
   async end(): Promise<void> {
-    const { ends } = this;
-    this.ends = [];
-    await Promise.all(ends.map((end) => end()));
+    const { unfollows } = this;
+    this.unfollows = [];
+    await Promise.all(unfollows.map((end) => end()));
   }
 }
 
@@ -95,7 +93,7 @@ class AuditExport implements ActorHandlers {
   }
 
   refresh(): void {
-    // Nothing is answered from memory.
+    // No state is cached.
   }
 
   read(kind: string): unknown {
@@ -111,7 +109,7 @@ class AuditExport implements ActorHandlers {
   async background(): Promise<void> {
     const { store, sinks } = this.environment;
     if (sinks.length === 0) return;
-    // While the store cannot be asked the last known lag stays; the store's own metrics tell.
+    // Keep the last known lag during a storage outage, which the storage metrics report.
     this.lags = await sinkLags(store, sinks).catch(() => this.lags);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Learns how large a batch a receiver accepts. Receivers reject large bodies in many ways (413,
- * 400, a reset, a timeout), so every failure halves the size. It grows back at once after an
- * outage, but ever more rarely if the larger batches are what fails.
+ * 400, a reset, a timeout), so every failure halves the size. It recovers quickly after an outage,
+ * but probes less and less often if larger batches keep failing.
  */
 
 /** The largest batch, except for a single record, which may have 257 KiB. */

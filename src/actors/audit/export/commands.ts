@@ -19,7 +19,7 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'MORE', value: moreText },
 ];
 
-/** Ends with 1 where a sink takes nothing at the moment: for scripts that watch. */
+/** Exits with code 1 if a sink is failing, for monitoring scripts. */
 export const SINKS_COMMAND: CommandSpec = {
   usage: 'sinks',
   description: 'Show audit export sinks and their progress; exits with code 1 if a sink is failing',
@@ -40,12 +40,12 @@ function lagText({ lagRecords, lagSeconds }: Row): string {
 }
 
 function moreText({ lastError, restored }: Row): string {
-  const told: string[] = [];
+  const notes: string[] = [];
   if (lastError !== null) {
-    told.push(`${lastError.code}: ${lastError.message} (attempt ${lastError.attempts})`);
+    notes.push(`${lastError.code}: ${lastError.message} (attempt ${lastError.attempts})`);
   }
   if (restored !== null) {
-    told.push(`restored ${restored.at}: resent all records after ${restored.resumedAfterSeq}`);
+    notes.push(`restored ${restored.at}: resent all records after ${restored.resumedAfterSeq}`);
   }
-  return told.join('; ');
+  return notes.join('; ');
 }

@@ -3,14 +3,13 @@ import type { View } from '../../../http/schema/view.js';
 import { actor, read } from '../../../runtime/actors/contract.js';
 import type { sink } from './schemas.js';
 
-/** One sink, the same on whatever replica is asked. */
 export type SinkStatus = View<typeof sink>;
-/** What went wrong at the last attempt; never the text of a record, nor a secret. */
+/** The last attempt's error. Never contains record text or secrets. */
 export type SinkFailure = NonNullable<SinkStatus['lastError']>;
-/** The chain was another one than the cursor was written for; the newest time that it was. */
+/** The most recent time that the log turned out to differ from the cursor's history. */
 export type SinkRestored = NonNullable<SinkStatus['restored']>;
 
-/** What metrics say of a sink: the counts are of this process, the lag is the sink's. */
+/** Metrics of one sink. The counters are per process; the lag is cluster-wide. */
 export interface SinkFacts {
   readonly name: string;
   readonly lagRecords: number;
@@ -18,17 +17,17 @@ export interface SinkFacts {
   readonly errors: number;
 }
 
-/** Facts of the actor. */
+/** The result of the actor's `inspect`. */
 export interface AuditExportFacts {
   readonly sinks: readonly SinkFacts[];
 }
 
-/** The calls of the audit export. It has no writes: what it writes belongs to terms. */
+/** There are no write calls: only the forwarders write, under their leases. */
 export const auditExport = actor(
   'audit-export',
   { place: 7 },
   {
-    /** The sinks of this process's `--audit-sinks-file`, in its order. */
+    /** The sinks in this process's `--audit-sinks-file`, in file order. */
     sinks: read<void, readonly SinkStatus[]>(),
   },
 );

@@ -23,7 +23,6 @@ import { nextRecords } from './reading.js';
 import type { Sink } from './sink.js';
 import { advanced, cursorKey, cursorOf, fallenBack, type SinkCursor } from './state.js';
 
-/** What a forwarder is given. */
 export interface ForwarderEnvironment {
   readonly store: Store;
   readonly clock: Clock;
@@ -31,33 +30,33 @@ export interface ForwarderEnvironment {
   readonly log: Log;
 }
 
-/** A record is with its sink about a second after it was chained; one small query a second. */
-const LOOK_EVERY_MS = 1_000;
-/** A receiver that needs longer for one batch is as good as none: it gets it again. */
+/** Records reach the sink about a second after chaining, for one small query per second. */
+const POLL_MS = 1_000;
+/** A delivery that takes longer counts as failed and is retried. */
 export const DELIVERY_MAX_MS = 15_000;
-/** Soon enough for a blip; a receiver that is down for a day is asked once a minute. */
+/** Recovers quickly from a blip, and retries once a minute during a long outage. */
 const BACKOFF: BackoffBounds = { backoffMinMs: 500, backoffMaxMs: 60_000 };
-/** A store that was away is no reason to keep a sink waiting once it is back. */
+/** A lower cap, so that delivery resumes soon after storage recovers. */
 const STORE_BACKOFF: BackoffBounds = { ...BACKOFF, backoffMaxMs: 5_000 };
-/** What a receiver asks for is heeded up to here. */
+/** The cap on a receiver's `Retry-After`. */
 const RETRY_AFTER_MAX_MS = 300_000;
 
-/** A cursor, and what its next write has to find in the store. */
-interface Place {
+/** A cursor, with the document version and position that its next write expects. */
+interface LoadedCursor {
   readonly cursor: SinkCursor;
   readonly version: number;
   readonly position: Position;
 }
 
-/** One for each sink and process; `work` is called for one term after another. */
+/** One per sink and process. `work` is called once per term, never concurrently. */
 export class Forwarder {
-  /** Records that this process delivered, and attempts of it that failed. */
+  /** Records delivered and attempts failed by this process. */
   delivered = 0;
   errors = 0;
-  /** Failures one after another. */
+  /** Consecutive failures. */
   private attempts = 0;
   private readonly size = new BatchSize();
-  /** A delivery that did not end when it was told to: nothing is sent beside it. */
+  /** A delivery that is still running, perhaps after an abort. It blocks further ones. */
   private hanging: Promise<void> | undefined;
 
   constructor(
@@ -65,44 +64,44 @@ export class Forwarder {
     private readonly environment: ForwarderEnvironment,
   ) {}
 
-  /** See `TermWork`. Rejects with `fenced` alone. */
+  /** See `TermWork`. Rejects only with `fenced`. */
   async work(term: ActiveTerm): Promise<void> {
     try {
       await this.forward(term);
     } finally {
       const closing = this.sink.close().catch(() => undefined);
-      // What hangs would hold the end of the term as well.
+      // With a hung delivery, closing could hang too and block the end of the term.
       if (this.hanging === undefined) await closing;
     }
   }
 
   private async forward(term: ActiveTerm): Promise<void> {
     this.attempts = 0;
-    let place: Place | undefined;
-    while (isOn(term)) {
+    let loaded: LoadedCursor | undefined;
+    while (isTermActive(term)) {
       let pauseMs = 0;
       try {
-        const step = await this.step(place ?? (await this.load()), term);
+        const step = await this.step(loaded ?? (await this.load()), term);
         this.attempts = 0;
-        ({ place } = step);
-        if (step.isLast) pauseMs = LOOK_EVERY_MS;
+        ({ place: loaded } = step);
+        if (step.isLast) pauseMs = POLL_MS;
       } catch (error) {
         if (isFenced(error)) throw error;
-        if (!isOn(term)) return;
-        place = undefined;
+        if (!isTermActive(term)) return;
+        loaded = undefined;
         pauseMs = await this.failed(error, term);
       }
       if (pauseMs > 0) await untilAborted(this.environment.clock, pauseMs, term.signal);
     }
   }
 
-  /** One batch. `isLast`: there is nothing more for the moment. */
+  /** Forwards one batch. `isLast` means that the sink has caught up. */
   private async step(
-    place: Place,
+    loaded: LoadedCursor,
     term: ActiveTerm,
-  ): Promise<{ readonly place: Place; readonly isLast: boolean }> {
+  ): Promise<{ readonly place: LoadedCursor; readonly isLast: boolean }> {
     const { store, log } = this.environment;
-    const { cursor, position } = place;
+    const { cursor, position } = loaded;
     const { epoch } = position;
     const limit = Math.min(this.sink.batchMax, this.size.recordsMax);
     const next = await nextRecords(store.evidence, cursor, limit);
@@ -116,32 +115,32 @@ export class Forwarder {
           'sink.',
       );
       const back = (atMs: number): SinkCursor => fallenBack(cursor, mark, { epoch, atMs });
-      return { place: await this.save(place, term, back), isLast: false };
+      return { place: await this.save(loaded, term, back), isLast: false };
     }
     const records = this.size.fit(next.records);
     const last = records.at(-1);
-    if (last === undefined) return { place, isLast: true };
+    if (last === undefined) return { place: loaded, isLast: true };
     await this.deliver(records, epoch, term);
     this.size.succeeded();
     this.delivered += records.length;
     const on = (atMs: number): SinkCursor => advanced(cursor, last, { epoch, atMs });
     const isLast = records.length === next.records.length && records.length < limit;
-    return { place: await this.save(place, term, on), isLast };
+    return { place: await this.save(loaded, term, on), isLast };
   }
 
-  private async load(): Promise<Place> {
+  private async load(): Promise<LoadedCursor> {
     const { store } = this.environment;
     const position = await store.position();
     const [document] = await store.documents([cursorKey(this.sink.name)]);
     return { position, version: document?.version ?? 0, cursor: cursorOf(document) };
   }
 
-  /** Only under the term, and only over what was read. */
+  /** Writes the cursor, fenced by the term and conditional on the version that was read. */
   private async save(
-    { position, version }: Place,
+    { position, version }: LoadedCursor,
     { fence }: ActiveTerm,
     change: (atMs: number) => SinkCursor,
-  ): Promise<Place> {
+  ): Promise<LoadedCursor> {
     const key = cursorKey(this.sink.name);
     let cursor: SinkCursor | undefined;
     const unit = { streams: [], position, documents: [key], fence };
@@ -156,7 +155,7 @@ export class Forwarder {
     return { cursor, version: version + 1, position: committed.position };
   }
 
-  /** At most for a time, and not beside an earlier delivery that has not ended. */
+  /** Delivers with a timeout. Fails if an earlier delivery is still running. */
   private async deliver(
     records: readonly ChainedRecord[],
     epoch: string,
@@ -165,7 +164,7 @@ export class Forwarder {
     if (this.hanging !== undefined) {
       throw new CodedError('sink_hangs', 'an earlier delivery was abandoned and is still running');
     }
-    if (!isOn(term)) throw new CodedError('term_over', 'the lease term ended');
+    if (!isTermActive(term)) throw new CodedError('term_over', 'the lease term ended');
     const stop = new AbortController();
     const delivering = this.sink.deliver({ records, epoch }, stop.signal);
     this.hanging = delivering.finally(() => {
@@ -176,36 +175,36 @@ export class Forwarder {
     await withTermTimeout(delivering, { clock, maxMs: DELIVERY_MAX_MS, signal: term.signal, stop });
   }
 
-  /** Says it where every replica can read it, and returns how long to pause. */
+  /** Logs the failure, stores it if the sink caused it, and returns the retry delay. */
   private async failed(error: unknown, term: ActiveTerm): Promise<number> {
     this.attempts += 1;
-    if (isOfStore(error)) {
-      this.note(error, 'A storage request for an audit sink failed.');
+    if (isStorageError(error)) {
+      this.logFailure(error, 'A storage request for an audit sink failed.');
       return backoffMs(this.attempts, STORE_BACKOFF, this.environment.random);
     }
     await this.sinkFailed(error, term);
-    const askedMs = error instanceof CodedError ? (error.retryAfterSeconds ?? 0) * 1_000 : 0;
+    const retryAfterMs = error instanceof CodedError ? (error.retryAfterSeconds ?? 0) * 1_000 : 0;
     const pauseMs = backoffMs(this.attempts, BACKOFF, this.environment.random);
-    return Math.max(pauseMs, Math.min(askedMs, RETRY_AFTER_MAX_MS));
+    return Math.max(pauseMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS));
   }
 
   private async sinkFailed(error: unknown, term: ActiveTerm): Promise<void> {
     const { attempts } = this;
     this.errors += 1;
     this.size.failed();
-    const { code, message } = this.note(error, 'Delivery to an audit sink failed.');
+    const { code, message } = this.logFailure(error, 'Delivery to an audit sink failed.');
     const failure = (atMs: number): SinkFailure => ({ code, message, attempts, atMs });
     try {
-      const place = await this.load();
-      await this.save(place, term, (atMs) => ({ ...place.cursor, failure: failure(atMs) }));
+      const loaded = await this.load();
+      await this.save(loaded, term, (atMs) => ({ ...loaded.cursor, failure: failure(atMs) }));
     } catch (cause) {
       if (isFenced(cause)) throw cause;
-      this.note(cause, 'The failure of an audit sink could not be stored.');
+      this.logFailure(cause, 'The failure of an audit sink could not be stored.');
     }
   }
 
-  /** Once for each series of failures, so that a sink that is down for a day fills no log. */
-  private note(error: unknown, message: string): ReturnType<typeof failureOf> {
+  /** Logs only the first of consecutive failures, so that a long outage does not flood the log. */
+  private logFailure(error: unknown, message: string): ReturnType<typeof failureOf> {
     const failure = failureOf(error);
     const { log } = this.environment;
     const fields = { sink: this.sink.name, code: failure.code, error: failure.message };
@@ -214,12 +213,11 @@ export class Forwarder {
   }
 }
 
-/** Whether the term may still be acted under. */
-function isOn(term: ActiveTerm): boolean {
+function isTermActive(term: ActiveTerm): boolean {
   return !term.signal.aborted && term.isTrusted();
 }
 
-/** What passes when the store is back, and is no failure of the sink. */
+/** Errors that come from storage and do not count as sink failures. */
 const STORE_CODES: ReadonlySet<string> = new Set([
   'store_unavailable',
   'outcome_unknown',
@@ -228,7 +226,7 @@ const STORE_CODES: ReadonlySet<string> = new Set([
   'cursor_moved',
 ]);
 
-function isOfStore(error: unknown): boolean {
+function isStorageError(error: unknown): boolean {
   return error instanceof CodedError && STORE_CODES.has(error.code);
 }
 
@@ -236,12 +234,12 @@ function isFenced(error: unknown): boolean {
   return error instanceof CodedError && error.code === FENCED;
 }
 
-/** What is shown of an error: of one without a code of ours only the system's, such as `ENOSPC`. */
+/** For an error that is not a `CodedError`, exposes only its system code, such as `ENOSPC`. */
 function failureOf(error: unknown): { readonly code: string; readonly message: string } {
   if (error instanceof CodedError) return { code: error.code, message: error.message };
   const code = (error as { code?: unknown } | undefined)?.code;
-  const told = typeof code === 'string' ? code : 'internal_error';
-  return { code: told, message: `the sink failed with ${told}` };
+  const systemCode = typeof code === 'string' ? code : 'internal_error';
+  return { code: systemCode, message: `the sink failed with ${systemCode}` };
 }
 
 function cursorMoved(): CodedError {

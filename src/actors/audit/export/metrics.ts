@@ -5,7 +5,7 @@ import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import type { AuditExportFacts, SinkFacts } from './contract.js';
 import { auditExport } from './contract.js';
 
-/** None while the actor's thread does not answer. */
+/** Empty while the actor's thread does not respond. */
 export function auditExportFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const actor = actors.find(({ name }) => name === auditExport.name);
   const { sinks } = (actor?.facts ?? {}) as Partial<AuditExportFacts>;

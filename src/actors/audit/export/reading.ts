@@ -3,7 +3,7 @@ import { CodedError } from '../../../runtime/failure.js';
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
 import { type ChainMark, following, type SinkCursor } from './state.js';
 
-/** `restored`: the chain lacks the cursor's record, and goes on from this one of its marks. */
+/** `restored`: the log no longer has the cursor's record, so delivery resumes after `mark`. */
 export type NextRecords =
   | { readonly kind: 'records'; readonly records: readonly ChainedRecord[] }
   | { readonly kind: 'restored'; readonly mark: ChainMark };
@@ -12,9 +12,9 @@ export type NextRecords =
 const BEGINNING: ChainMark = { seq: -1, hash: '' };
 
 /**
- * The records that follow on the cursor without a gap, at most `limit`. Each reading begins with
- * the cursor's own record, so that no other history is taken for its continuation. Rejects with a
- * `StoreError`, or a `CodedError`: `records_archived` or `damaged`.
+ * Up to `limit` contiguous records after the cursor. Each read includes the cursor's own record, so
+ * that a different history is not mistaken for a continuation. Rejects with a `StoreError`, or with
+ * the `CodedError` `records_archived` or `damaged`.
  */
 export async function nextRecords(
   chain: EvidenceStore,
@@ -29,7 +29,7 @@ export async function nextRecords(
       return { kind: 'restored', mark: await newestMark(chain, cursor) };
     }
     if (page.length === 1) await requireEnd(chain, cursor.seq);
-    return sound(cursor, page.slice(1));
+    return contiguous(cursor, page.slice(1));
   }
   if (own === undefined) {
     const head = await chain.head();
@@ -37,28 +37,28 @@ export async function nextRecords(
     return { kind: 'restored', mark: await newestMark(chain, cursor) };
   }
   if (own.seq > cursor.seq + 1) throw archived(cursor.seq + 1, own.seq - 1);
-  return sound(cursor, page.slice(0, limit));
+  return contiguous(cursor, page.slice(0, limit));
 }
 
-/** Nothing more to read is either the end of the chain, or a segment that was moved away. */
+/** An empty page means either the end of the log or an archived segment. Throws for the latter. */
 async function requireEnd(chain: EvidenceStore, seq: number): Promise<void> {
   const head = await chain.head();
   if (head.seq <= seq) return;
-  // It may have been chained since the page was read.
+  // The next record may have been chained since the page was read.
   const [next] = await chain.page(seq, 1);
   if (next === undefined) throw archived(seq + 1, head.seq);
 }
 
-/** A new sink begins with the oldest record that is there, as every other reading does. */
+/** A new sink starts at the oldest available record. */
 async function first(chain: EvidenceStore, limit: number): Promise<NextRecords> {
   const page = await chain.page(-1, limit);
   const [oldest] = page;
   if (oldest === undefined) return { kind: 'records', records: [] };
   const before = { seq: oldest.seq - 1, hash: oldest.prevHash };
-  return sound(chain.mode === 'direct' ? before : BEGINNING, page);
+  return contiguous(chain.mode === 'direct' ? before : BEGINNING, page);
 }
 
-function sound(before: ChainMark, page: readonly ChainedRecord[]): NextRecords {
+function contiguous(before: ChainMark, page: readonly ChainedRecord[]): NextRecords {
   const count = following(before, page);
   if (count === 0 && page.length > 0) throw damaged(before.seq + 1);
   return { kind: 'records', records: page.slice(0, count) };

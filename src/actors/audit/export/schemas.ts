@@ -5,7 +5,7 @@ import { fields, integerBetween, integerOrNull, name, time } from '../../../http
 const whole = (minimum: number, description: string): ReturnType<typeof integerBetween> =>
   integerBetween(minimum, Number.MAX_SAFE_INTEGER, description);
 
-/** One sink, the same on whatever replica is asked. */
+/** A sink's status. Every replica reports the same. */
 export const sink = fields({
   name: name('The sink name.'),
   type: enums(['file', 'webhook']),

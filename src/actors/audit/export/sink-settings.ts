@@ -2,43 +2,42 @@
 
 interface NamedSettings {
   readonly name: string;
-  /** The most records of one batch. */
+  /** Maximum records per batch. */
   readonly batchMax: number;
 }
 
-/** Lines appended to a file of the replica that leads. */
+/** Appends lines to a file on the replica that holds the sink's lease. */
 export interface FileSinkSettings extends NamedSettings {
   readonly type: 'file';
   /** Absolute. */
   readonly path: string;
 }
 
-/** Batches posted to an address, signed. */
+/** Posts signed batches to a URL. */
 export interface WebhookSinkSettings extends NamedSettings {
   readonly type: 'webhook';
   readonly url: string;
   readonly secret: string;
-  /** Signs beside the other one while receivers change over; null: none does. */
+  /** Adds a second signature during a secret rotation. Null otherwise. */
   readonly previousSecret: string | null;
-  /** Where both were read; each delivery reads them again. */
+  /** The files with both secrets. They are reread for each delivery. */
   readonly secretFiles?: { readonly secret: string; readonly previous: string | null };
-  /** Whether the address may be in a private network, and without TLS. */
+  /** Allows private-network addresses and plain HTTP. */
   readonly allowPrivate: boolean;
 }
 
-/** One sink. */
 export type SinkSettings = FileSinkSettings | WebhookSinkSettings;
 
-/** Each is a lease, a query a second and a batch in memory. */
+/** Each sink costs a lease, one query per second and one batch in memory. */
 export const SINKS_MAX = 8;
 /**
- * Of these, files: one on a disk that hangs holds one of the four threads that a process has for
- * all its files and names, and with the look-up of a host there must be one left.
+ * A sink on a hung disk blocks one of libuv's four pool threads, which serve all file access and
+ * DNS lookups. With one more taken by a lookup, one must remain free.
  */
 export const FILE_SINKS_MAX = 2;
-/** A sink's name is part of its lease's. */
+/** Restricted because it becomes part of the lease name. */
 export const SINK_NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
-/** Some 100 KB of ordinary records. */
+/** About 100 KB of typical records. */
 export const BATCH_RECORDS_DEFAULT = 200;
-/** Larger batches gain nothing, and their failure repeats more. */
+/** Larger batches are no faster, and a failure resends more. */
 export const BATCH_RECORDS_MAX = 1_000;

@@ -2,27 +2,26 @@
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { SinkStatus } from './contract.js';
 
-/** Records in their order, without a gap. Their `seq` is what a receiver tells repeats by. */
+/** Contiguous records, in order. Receivers deduplicate by `seq`. */
 export interface SinkBatch {
   readonly records: readonly ChainedRecord[];
-  /** Of the store: where it changes, the same `seq` may come with another record. */
+  /** The storage epoch. After it changes, a `seq` may be reused for a different record. */
   readonly epoch: string;
 }
 
-/** A place that takes records. */
 export interface Sink {
   readonly name: string;
   readonly type: SinkStatus['type'];
-  /** The most records of one batch, at least 1. */
+  /** Maximum records per batch; at least 1. */
   readonly batchMax: number;
   /**
-   * Resolves when the receiver has all of them for good; a batch may be delivered again. Rejects
-   * with a `CodedError` that says what helps. Stops, as far as it can, when the signal aborts.
+   * Resolves once the receiver has durably accepted the batch, which may be a redelivery. Rejects
+   * with a `CodedError` that explains the fix. Cancellation by `signal` is best effort.
    */
   deliver(batch: SinkBatch, signal: AbortSignal): Promise<void>;
   /**
-   * At the end of each term, since another process may write to the same place until the next one.
-   * Idempotent; a later delivery opens it again.
+   * Called at the end of each term, because another process may then write to the same target.
+   * Idempotent. A later delivery reopens the sink.
    */
   close(): Promise<void>;
 }

@@ -27,7 +27,7 @@ import {
   type SinkSettings,
 } from './sink-settings.js';
 
-/** Longer paths and addresses are mistakes. */
+/** A longer path or URL is a mistake. */
 const TEXT_LENGTH_MAX = 4_096;
 
 const text = (description: string): ReturnType<typeof opaque> =>
@@ -68,8 +68,8 @@ interface WrittenSink {
 }
 
 /**
- * The sinks, with their secrets. Paths are relative to the file's folder. Throws `CodedError`
- * `audit_sinks_invalid`; warns of secrets that others on the machine can read.
+ * Reads the sinks and their secrets. Paths are relative to the file's folder. Throws `CodedError`
+ * `audit_sinks_invalid`. Warns about secret files that other users can read.
  */
 export async function readAuditSinks(path: string, log: Log): Promise<readonly SinkSettings[]> {
   const content = await readText(path).catch((error: unknown) => {
@@ -81,7 +81,7 @@ export async function readAuditSinks(path: string, log: Log): Promise<readonly S
   );
 }
 
-/** Throws as `readAuditSinks`; `path` is only named. */
+/** Throws like `readAuditSinks`. `path` is used only in messages. */
 function parseAuditSinks(content: string, path: string): readonly WrittenSink[] {
   const lines = new LineCounter();
   const document = parseDocument(content, { lineCounter: lines, prettyErrors: false });
@@ -98,7 +98,7 @@ function parseAuditSinks(content: string, path: string): readonly WrittenSink[] 
   const failure = wrong?.failures().find(({ message }) => message !== undefined);
   if (failure !== undefined) {
     const where = lineAt(offsetOf(document, failure.path as readonly (string | number)[]));
-    throw invalid(path, `${where}: ${complaint(failure)}`);
+    throw invalid(path, `${where}: ${failureMessage(failure)}`);
   }
   const { sinks } = written as { sinks: readonly WrittenSink[] };
   if (sinks.length > SINKS_MAX) throw invalid(path, `it has more than ${SINKS_MAX} sinks`);
@@ -116,7 +116,7 @@ function parseAuditSinks(content: string, path: string): readonly WrittenSink[] 
   return sinks;
 }
 
-/** Of the value at that path, or of the nearest thing around it that is there. */
+/** The offset of the value at `path`, or of its nearest existing ancestor. */
 function offsetOf(document: Document, path: readonly (string | number)[]): number {
   for (let length = path.length; length >= 0; length -= 1) {
     const node: unknown = document.getIn(path.slice(0, length), true);
@@ -125,7 +125,7 @@ function offsetOf(document: Document, path: readonly (string | number)[]): numbe
   return 0;
 }
 
-function complaint({ path, type, value, message }: Failure): string {
+function failureMessage({ path, type, value, message }: Failure): string {
   const last = path.at(-1);
   const field = typeof last === 'string' ? last : 'a sink';
   if (type === UNKNOWN_FIELD) return 'unknown field';
@@ -134,19 +134,23 @@ function complaint({ path, type, value, message }: Failure): string {
   return value === undefined ? `${field} is missing` : `${field} must be ${expected}`;
 }
 
-interface Place {
+interface FileContext {
   readonly path: string;
   readonly log: Log;
 }
 
-async function settingsOf(sink: WrittenSink, which: string, place: Place): Promise<SinkSettings> {
+async function settingsOf(
+  sink: WrittenSink,
+  which: string,
+  context: FileContext,
+): Promise<SinkSettings> {
   const { name, batchMax = BATCH_RECORDS_DEFAULT } = sink;
-  const folder = dirname(place.path);
+  const folder = dirname(context.path);
   if (sink.type === 'file') {
     return { type: 'file', name, batchMax, path: resolve(folder, sink.path ?? '') };
   }
   const secret = (file: string): Promise<string> =>
-    readSecret(resolve(folder, file), `the secret of ${which}`, place);
+    readSecret(resolve(folder, file), `the secret of ${which}`, context);
   const { url = '', secretFile = '', previousSecretFile, allowPrivate = false } = sink;
   return {
     type: 'webhook',
@@ -163,7 +167,7 @@ async function settingsOf(sink: WrittenSink, which: string, place: Place): Promi
   };
 }
 
-async function readSecret(file: string, what: string, { path, log }: Place): Promise<string> {
+async function readSecret(file: string, what: string, { path, log }: FileContext): Promise<string> {
   const secret = await readWebhookSecret(file).catch(({ message }: Error) => {
     throw invalid(path, `${what} ${message}: ${file}`);
   });

@@ -9,19 +9,18 @@ import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { Sink, SinkBatch } from './sink.js';
 import type { FileSinkSettings, SinkSettings, WebhookSinkSettings } from './sink-settings.js';
 
-/** What sinks need of their thread. */
 export interface SinkEnvironment {
   readonly clock: Clock;
   /** Shared by the sinks of a thread. */
   readonly hosts: HostLookup;
 }
 
-/** A sink as it is configured; nothing is opened before the first delivery. */
+/** Performs no I/O before the first delivery. */
 export function openSink(settings: SinkSettings, environment: SinkEnvironment): Sink {
   return settings.type === 'file' ? fileSink(settings) : webhookSink(settings, environment);
 }
 
-/** By number and hash: the same number of another history is another record. */
+/** Includes the hash, because a restore can reuse a sequence number for another record. */
 function keyOf({ seq, hash }: Pick<ChainedRecord, 'seq' | 'hash'>): string {
   return `${seq} ${hash}`;
 }

@@ -3,10 +3,10 @@ import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { DocumentKey, StoredDocument } from '../../../storage/store.js';
 import type { SinkFailure, SinkRestored } from './contract.js';
 
-/** The kind of the documents; their ids are the names of the sinks. */
+/** The document kind. A document's ID is the sink name. */
 export const AUDIT_SINK_KIND = 'audit-sink';
 
-/** A record by its number and its hash: the same number with another hash is another history. */
+/** Identifies a record. The hash distinguishes histories that share a sequence number. */
 export interface ChainMark {
   /** -1: before the first record. */
   readonly seq: number;
@@ -14,20 +14,19 @@ export interface ChainMark {
   readonly hash: string;
 }
 
-/** What is known of a sink. */
+/** A sink's stored progress. */
 export interface SinkCursor extends ChainMark {
-  /** Of the store when this was written; '' before the first time. */
+  /** The storage epoch at the last write; '' before the first. */
   readonly epoch: string;
-  /** Older cursors, newest first: where to go on in a chain that has lost the newest. */
+  /** Earlier cursors, newest first. Delivery resumes from one if a restore loses newer records. */
   readonly marks: readonly ChainMark[];
-  /** ms since the Unix epoch on the store's clock; null: nothing was delivered yet. */
+  /** In Unix epoch ms on the storage clock. Null before the first delivery. */
   readonly deliveredAtMs: number | null;
-  /** null: the last attempt succeeded, or there was none. */
+  /** Null unless the last attempt failed. */
   readonly failure: SinkFailure | null;
   readonly restored: SinkRestored | null;
 }
 
-/** Of a sink that got nothing yet. */
 export const CURSOR_AT_BEGINNING: SinkCursor = {
   seq: -1,
   hash: '',
@@ -38,18 +37,17 @@ export const CURSOR_AT_BEGINNING: SinkCursor = {
   restored: null,
 };
 
-/** Where a sink's cursor is kept. */
 export function cursorKey(sink: string): DocumentKey {
   return { kind: AUDIT_SINK_KIND, id: sink };
 }
 
-/** Absent: a sink that got nothing yet. */
+/** A sink without a document starts at the beginning. */
 export function cursorOf(document: StoredDocument | undefined): SinkCursor {
   if (document === undefined) return CURSOR_AT_BEGINNING;
   return { ...CURSOR_AT_BEGINNING, ...(JSON.parse(document.body) as Partial<SinkCursor>) };
 }
 
-/** After the delivery of records up to `last`. */
+/** The cursor after delivering the records up to `last`. */
 export function advanced(
   cursor: SinkCursor,
   last: ChainMark,
@@ -68,7 +66,7 @@ export function advanced(
   };
 }
 
-/** In a chain that goes on from `mark`: whatever came after it is delivered anew. */
+/** The cursor rewound to `mark`, so that everything after it is delivered again. */
 export function fallenBack(
   cursor: SinkCursor,
   mark: ChainMark,
@@ -85,8 +83,8 @@ export function fallenBack(
 }
 
 /**
- * Of the marks in each octave of distance the oldest: each grows into the next octave in its turn,
- * so that a few dozen reach from the last batch to the beginning of the longest chain.
+ * Keeps the oldest mark in each power-of-two range of distance from `seq`. Marks age from one range
+ * into the next, so a few dozen span a log of any length.
  */
 function thinned(seq: number, marks: readonly ChainMark[]): ChainMark[] {
   const octaveOf = (mark: ChainMark): number => Math.floor(Math.log2(seq - mark.seq));
@@ -97,8 +95,8 @@ function thinned(seq: number, marks: readonly ChainMark[]): ChainMark[] {
 }
 
 /**
- * How many of the records follow on the cursor and on each other: all of them, unless one is
- * missing or was changed.
+ * How many of the records form an unbroken chain from the cursor. That is all of them unless one is
+ * missing or was altered.
  */
 export function following(cursor: ChainMark, records: readonly ChainedRecord[]): number {
   let { seq, hash } = cursor;

@@ -43,7 +43,7 @@ export async function sinkStatuses(
   return statuses;
 }
 
-/** How many records each sink lacks, by its name. Rejects with a `StoreError`. */
+/** The number of undelivered records, by sink name. Rejects with a `StoreError`. */
 export async function sinkLags(
   store: Store,
   sinks: readonly Named[],
@@ -67,7 +67,7 @@ function cursorAt(cursors: ReadonlyMap<string, SinkCursor>, name: string): SinkC
   return cursors.get(name) ?? cursorOf(undefined);
 }
 
-/** Of the record after that number, since it was chained; null where none can be read. */
+/** Time since the record after `seq` was chained. Null if it cannot be read. */
 async function oldestAgeMs(
   evidence: EvidenceStore,
   seq: number,

@@ -42,19 +42,17 @@ import { decideGateways, GatewaysDraft } from './decide.js';
 import { type GatewayOpen, OpenStreams } from './open-streams.js';
 import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway, isLiveToken } from './state.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface GatewaysEnvironment extends StreamEnvironment {
   readonly clock: Clock;
   readonly random: Random;
 }
 
 const UNKNOWN: Failure = refusal(httpProblems.token_unknown);
-/** A removal that another replica made closes streams here after this, where no hint arrives. */
+/** Bounds how late a removal on another replica closes connections here, if no NOTIFY arrives. */
 const POLL_MS = 200;
-/** Enough that no two starts of replicas have the same mark. */
+/** Length of the random ID that distinguishes each start of a replica. */
 const START_BYTES = 8;
 
-/** The gateways actor for a host; see the head of this file. */
 export function gatewaysActor(environment: GatewaysEnvironment): ActorDefinition {
   const start = Buffer.from(environment.random.bytes(START_BYTES)).toString('hex');
   const parts = (): GatewaysParts => new GatewaysParts(environment, start);
@@ -140,8 +138,8 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   }
 
   private report(state: GatewaysWithCreators, report: GatewayReport, epoch: string): true {
-    const isOurs = report.epoch === epoch;
-    this.streams.report(isOurs ? report : { ...report, gateways: [] }, state.kills.version);
+    const isCurrentEpoch = report.epoch === epoch;
+    this.streams.report(isCurrentEpoch ? report : { ...report, gateways: [] }, state.kills.version);
     return true;
   }
 
@@ -190,7 +188,7 @@ function liveTokens(state: GatewaysWithCreators, storeTimeMs: number): string[] 
     .map(([digest]) => digest);
 }
 
-/** The same order on every replica, whatever order the records came in. */
+/** Gives the same order on every replica, regardless of record order. */
 function byAge(one: GatewayPosition, other: GatewayPosition): number {
   const tie = one.id < other.id ? -1 : Number(one.id !== other.id);
   return one.createdAtMs - other.createdAtMs || tie;

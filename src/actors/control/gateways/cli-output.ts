@@ -21,7 +21,7 @@ interface GatewayList {
 }
 
 const PATH = '/api/v1/gateways';
-/** The most that one page of the API holds. */
+/** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
 function columns(version: number): ReadonlyArray<Column<Gateway>> {
@@ -40,7 +40,6 @@ function stateOf({ ackVersion }: Gateway, version: number): string {
   return ackVersion < version ? `behind (newest: ${version})` : 'current';
 }
 
-/** All gateways, or those behind, and the version that they should be at. */
 export async function listGateways(api: Api, behind: boolean): Promise<CommandOutput> {
   const value = await allGateways(api, behind);
   const { items, version } = value;
@@ -48,7 +47,7 @@ export async function listGateways(api: Api, behind: boolean): Promise<CommandOu
   return { value, text: items.length === 0 ? none : tableText(columns(version), items) };
 }
 
-/** All pages as one list, at the version of the last page. */
+/** Fetches every page. The returned version is that of the last page. */
 export async function allGateways(api: Api, behind: boolean): Promise<GatewayList> {
   const items: Gateway[] = [];
   let cursor: string | undefined;
@@ -65,7 +64,7 @@ export async function allGateways(api: Api, behind: boolean): Promise<GatewayLis
   }
 }
 
-/** Makes a gateway; its token is shown this once. */
+/** The token is shown only once. */
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {
   const value = await api.post(PATH, { name });
   const { id, token } = readAs(createdGateway, value);
@@ -78,7 +77,7 @@ export async function createGateway(api: Api, name: string): Promise<CommandOutp
   };
 }
 
-/** A new token for a gateway; the old one works for `overlapSeconds` longer. */
+/** The old token stays valid for `overlapSeconds`. */
 export async function rotateGateway(
   api: Api,
   id: string,

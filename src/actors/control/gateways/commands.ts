@@ -5,7 +5,7 @@ import { parseDurationMs } from '../../../command-line/option-values.js';
 import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
 import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
 
-/** A day: whoever watches for longer does so until they stop it. */
+/** Up to a day. To watch for longer, omit `--for`. */
 const WATCH_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
 
 const LIST: CommandSpec = {
@@ -62,5 +62,5 @@ const WATCH: CommandSpec = {
   },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export const GATEWAY_COMMANDS: readonly CommandSpec[] = [LIST, CREATE, ROTATE, REMOVE, WATCH];

@@ -8,43 +8,43 @@ import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { CreatedCredential } from '../../identity/directory/receipt.js';
 import type { gateway } from './schemas.js';
 
-/** Makes a gateway. Names are for people: two gateways may share one. */
+/** The name is for display and need not be unique. */
 export interface CreateGateway extends ByAdmin {
   readonly name: string;
   readonly temporary?: TemporaryRoles;
 }
 
-/** The token in the clear, here and never again. */
+/** The only time that the plaintext token is returned. */
 export interface CreatedGateway {
   readonly id: string;
   readonly name: string;
   readonly token: string;
 }
 
-/** Gives a gateway another token at once; the old one works for `overlapSeconds` more. */
+/** The new token works immediately. The old one stays valid for `overlapSeconds`. */
 export interface RotateGateway extends ByAdmin {
   readonly id: string;
   readonly overlapSeconds: number;
   readonly temporary?: TemporaryRoles;
 }
 
-/** The new token in the clear, here and never again. */
+/** The only time that the plaintext token is returned. */
 export interface RotatedGateway {
   readonly token: string;
 }
 
-/** Shuts a gateway out for good. Removing it again changes nothing. */
+/** Permanent and idempotent. */
 export interface RemoveGateway extends ByAdmin {
   readonly id: string;
 }
 
-/** Since when the gateway is shut out, ms since the Unix epoch on the store's clock. */
+/** `removedAtMs` is in ms since the Unix epoch, on the storage clock. */
 export interface RemovedGateway {
   readonly id: string;
   readonly removedAtMs: number;
 }
 
-/** Where a gateway stands in the list, whether or not it still is in it. */
+/** A gateway's sort key. It stays usable as a cursor after the gateway is removed. */
 export interface GatewayPosition {
   readonly createdAtMs: number;
   readonly id: string;
@@ -54,17 +54,16 @@ export interface GatewayPosition {
 export interface ListGateways extends AllowsStale {
   readonly behind: boolean;
   readonly limit: number;
-  /** The place of the last one of the page before; absent for the first page. */
+  /** The position of the previous page's last gateway. Absent for the first page. */
   readonly after?: GatewayPosition;
 }
 
-/** A gateway as operators see it. */
 export type GatewayView = View<typeof gateway>;
 
-/** A page in the order of their making, and the kill list's version that they are held to. */
+/** A page in creation order, with the kill list version to compare acknowledgments against. */
 export interface GatewayList {
   readonly items: readonly GatewayView[];
-  /** Where to go on after; absent on the last page. */
+  /** The cursor for the next page. Absent on the last one. */
   readonly next?: GatewayPosition;
   /** See `ReadView.staleMs`. */
   readonly staleMs?: number;
@@ -72,57 +71,55 @@ export interface GatewayList {
   readonly version: number;
 }
 
-/** What one front thread has open for one gateway. */
+/** One gateway's connections on one HTTP thread. */
 export interface GatewayStreams {
   readonly gateway: string;
   readonly connections: number;
-  /** The least that any of them has acknowledged; 0 while one has acknowledged nothing. */
+  /** The lowest acknowledged version; 0 if a connection has acknowledged nothing. */
   readonly ackVersion: number;
 }
 
 /**
- * All that one front thread has open, sent about once a second and whenever it becomes nothing;
- * replaces what the same front said before. A front that is silent for `ACK_TTL_MS` has
- * nothing open any more.
+ * All connections of one HTTP thread, sent about once a second and once after the last one closes.
+ * It replaces the thread's previous report and expires after `ACK_TTL_MS`.
  */
 export interface GatewayReport {
-  /** Any text that no other front thread of the process uses. */
+  /** An ID that is unique among the process's HTTP threads. */
   readonly front: string;
-  /** The epoch whose versions are acknowledged: a report of another one is dropped. */
+  /** The epoch of the acknowledged versions. Reports for another epoch are dropped. */
   readonly epoch: string;
   readonly gateways: readonly GatewayStreams[];
 }
 
 /**
- * What the actor tells every front thread by itself, in order with its answers: a stream that was
- * opened with a token that does not work any more must be closed. Tokens are named by digest.
+ * Tells every HTTP thread which tokens are invalid, so that it closes their connections. Delivered
+ * in order with the actor's responses. Tokens are identified by digest.
  */
 export type GatewaysBroadcast =
-  /** These ended: removed, rotated away, or at the end of their overlap. */
+  /** Tokens that were removed, were rotated, or reached the end of their overlap. */
   | { readonly type: 'ended'; readonly credentials: readonly string[] }
   /**
-   * Told once after each start of the actor, since what ended while it was down is in no `ended`:
-   * all that work now. A stream with any other is over.
+   * All valid tokens; connections with any other must close. Sent once after each start of the
+   * actor, because no `ended` message covers its downtime.
    */
   | { readonly type: 'live'; readonly credentials: readonly string[] };
 
-/** The calls of the gateways actor. */
 export const gateways = actor(
   'gateways',
   { place: 3, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
   {
     /**
-     * The token's digest in, the gateway's id out, or `token_unknown`. Whoever opens a stream on
-     * the answer must know it by the digest in the same turn, or an `ended` that follows finds
-     * nothing to close.
+     * Maps a token digest to a gateway ID, or fails with `token_unknown`. The caller must index its
+     * connection by digest in the same event-loop iteration, or a following `ended` broadcast would
+     * miss it.
      */
     authenticate: read<string, string>(),
     list: read<ListGateways, GatewayList>(),
-    /** What one front thread has open: kept in memory, written with others' in the background. */
+    /** Kept in memory, and stored in the background together with other threads' reports. */
     report: read<GatewayReport, true>(),
     /** Gateways with a working token that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
-    /** The actor's own: stores first uses and voids lapsed tokens (`creators.ts`). */
+    /** Internal: stores first uses and voids lapsed tokens (`creators.ts`). */
     settleTokens: write<void, void>(),
     create: write<CreateGateway, CreatedGateway>({ replaysItself: true }),
     rotate: write<RotateGateway, RotatedGateway>({ replaysItself: true }),
@@ -130,5 +127,4 @@ export const gateways = actor(
   },
 );
 
-/** The gateways actor, as those see it who ask. */
 export type GatewaysClient = Client<typeof gateways>;

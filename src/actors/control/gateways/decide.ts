@@ -22,19 +22,16 @@ import type { GatewaysWithCreators } from './creators.js';
 import { gatewayProblems } from './problems.js';
 import { type Gateway, type GatewaysRecord, type Removal, toGatewayAppend } from './state.js';
 
-/**
- * Gateways that there may be at once: far more than a fleet has, and few enough that a list of all
- * of them is an answer of some megabytes.
- */
+/** Far more than a real fleet, yet a full listing stays within a few megabytes. */
 export const GATEWAYS_MAX = 10_000;
 
-/** What an idempotency row keeps of a call that minted a token. */
-interface TokenBefore {
+/** Stored in the idempotency row of a call that issued a token. */
+interface IssuedToken {
   readonly id: string;
   readonly digest: string;
 }
 
-/** The gateways as the batch has them so far. */
+/** The gateways, including the batch's uncommitted changes. */
 export class GatewaysDraft {
   readonly gateways: OverlaidMap<string, Gateway>;
   private readonly removals: OverlaidMap<string, Removal>;
@@ -54,8 +51,8 @@ export class GatewaysDraft {
     return gateway;
   }
 
-  /** The gateway while the token that the call answered with is still its own. */
-  unchangedSince({ id, digest }: TokenBefore): Gateway {
+  /** Throws `replay_superseded` if the token from the original response was since replaced. */
+  unchangedSince({ id, digest }: IssuedToken): Gateway {
     const gateway = this.gateways.get(id);
     if (gateway?.digest !== digest) throw superseded();
     return gateway;
@@ -81,7 +78,6 @@ export class GatewaysDraft {
   }
 }
 
-/** The decision for each write of the contract. */
 export const decideGateways: Writes<typeof gateways, GatewaysDraft> = {
   create,
   rotate,
@@ -100,7 +96,7 @@ function settleTokens(draft: GatewaysDraft): void {
     }
     const data = { gateway: id, name, createdBy: creator.user };
     unit.evidence.record({ kind: 'gateway.voided', by: SERVER, data });
-    // The digest of a token that is discarded here: earlier releases then reject the old one too.
+    // Store the digest of a discarded token, so that earlier releases reject the old one too.
     const digest = digestOf(mintSecret('gateway', draft.random));
     draft.put({ ...gateway, digest, creator: { ...creator, status: 'void' } });
   }
@@ -108,16 +104,16 @@ function settleTokens(draft: GatewaysDraft): void {
 
 function create(draft: GatewaysDraft, input: CreateGateway): CreatedGateway {
   const { values } = draft.unit;
-  const before = values.answered<TokenBefore>(input.idempotency);
-  const made = before ? createdBefore(draft, before, input.by) : newGateway(draft, input);
+  const before = values.answered<IssuedToken>(input.idempotency);
+  const created = before ? createdBefore(draft, before, input.by) : newGateway(draft, input);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  draft.put({ ...made, digest, creator: draft.state.creatorOf(input) });
-  values.remember(input.idempotency, { id: made.id, digest } satisfies TokenBefore);
-  return { id: made.id, name: made.name, token };
+  draft.put({ ...created, digest, creator: draft.state.creatorOf(input) });
+  values.remember(input.idempotency, { id: created.id, digest } satisfies IssuedToken);
+  return { id: created.id, name: created.name, token };
 }
 
-function createdBefore(draft: GatewaysDraft, before: TokenBefore, by: Party): Gateway {
+function createdBefore(draft: GatewaysDraft, before: IssuedToken, by: Party): Gateway {
   const gateway = draft.unchangedSince(before);
   recordReissue(draft, gateway, by);
   return gateway;
@@ -145,12 +141,12 @@ function newGateway(draft: GatewaysDraft, { name, by }: CreateGateway): Omit<Gat
 function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const { values, nowMs } = draft.unit;
   const { id, overlapSeconds, by, idempotency } = input;
-  const before = values.answered<TokenBefore>(idempotency);
+  const before = values.answered<IssuedToken>(idempotency);
   const gateway = before ? draft.unchangedSince(before) : draft.known(id);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  // A call that is sent again replaces only the token of its first answer, which was lost.
-  // An unused token gets no overlap, in which it could no longer be voided.
+  // A retry replaces only the token from the lost first response.
+  // An unused token gets no overlap, because it could not be voided during one.
   const overlap = draft.state.isUnused(gateway) ? 0 : overlapSeconds;
   const replaced = before ? {} : overlapOf(gateway, overlap, nowMs);
   const rotated = {
@@ -163,7 +159,7 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   if (before) recordReissue(draft, gateway, by);
   else recordRotation(draft, rotated, by);
   draft.put(rotated);
-  values.remember(idempotency, { id: gateway.id, digest } satisfies TokenBefore);
+  values.remember(idempotency, { id: gateway.id, digest } satisfies IssuedToken);
   return { token };
 }
 

@@ -14,31 +14,31 @@ import { allGateways } from './cli-output.js';
 /** Gateways report about once a second. */
 const WAIT_PERIOD_MS = 500;
 /**
- * A stream that was opened just before the kill is known on every replica after this: a second
- * until its front thread reports it, another until its replica writes that, and some.
+ * The time until every replica knows of a connection opened just before the kill: a second for its
+ * HTTP thread to report, a second for its replica to store that, and a margin.
  */
 const SETTLE_MS = 2_500;
 
-/** Resolves as soon as all know, or when the time is over. Rejects with `ApiError`. */
+/** Resolves when all gateways have acknowledged, or on timeout. Rejects with `ApiError`. */
 export async function waitForGateways(
   api: Api,
-  place: Place,
+  position: Place,
   { forMs, connectedOnly }: WaitFor,
   clock: Clock,
 ): Promise<AckStatus> {
   const startMs = clock.monotonicMs();
-  const letGo = keepProcessAlive();
+  const release = keepProcessAlive();
   try {
     for (;;) {
-      const known = await ackStatus(api, place);
+      const status = await ackStatus(api, position);
       const waitedMs = clock.monotonicMs() - startMs;
-      const isNobody = known.connected === 0 && known.notConnected.length === 0;
-      const isSettled = isNobody || isFullyAcknowledged(known, connectedOnly);
-      if (waitedMs >= forMs || (isSettled && waitedMs >= SETTLE_MS)) return known;
+      const hasNoGateways = status.connected === 0 && status.notConnected.length === 0;
+      const isSettled = hasNoGateways || isFullyAcknowledged(status, connectedOnly);
+      if (waitedMs >= forMs || (isSettled && waitedMs >= SETTLE_MS)) return status;
       await delay(clock, WAIT_PERIOD_MS);
     }
   } finally {
-    letGo();
+    release();
   }
 }
 
@@ -50,7 +50,7 @@ async function ackStatus(api: Api, { epoch, version }: Place): Promise<AckStatus
   const named = list.items.map(({ id, name, ackVersion }) => ({ gateway: id, name, ackVersion }));
   return {
     connected: named.filter(({ ackVersion }) => ackVersion !== undefined).length,
-    // Others may have killed since: who knows this kill need not know theirs.
+    // Compare with this kill's version, not the newest: later kills do not matter here.
     laggards: named.flatMap(({ ackVersion, ...one }) =>
       ackVersion !== undefined && ackVersion < version ? [{ ...one, ackVersion }] : [],
     ),

@@ -9,20 +9,20 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import type { GatewayAck, Store } from '../../../storage/store.js';
 import type { GatewayReport } from './contract.js';
 
-/** How often what was reported is written: an operator waits about so long for the others. */
+/** How often reports are stored, and so roughly how stale other replicas' figures are. */
 const FLUSH_MS = 1_000;
 /**
- * What a replica or a front thread said last counts for so long after it fell silent. A gateway
- * leaves a silent server after three heartbeats, and is known elsewhere some seconds later: until
- * then it may hang on what has stopped, and knows nothing of new kills.
+ * How long the last report of a silent replica or HTTP thread stays valid. A gateway abandons a
+ * silent server after three heartbeats and appears elsewhere a few seconds later. Until then it may
+ * still be attached to the stalled server and miss new kills.
  */
 export const ACK_TTL_MS = 25_000;
 
-/** The streams of one gateway on all replicas. */
+/** One gateway's connections across all replicas. */
 export interface GatewayOpen {
   readonly connections: number;
   readonly ackVersion: number;
-  /** When the least was last known to be so, ms on the store's clock. */
+  /** When `ackVersion`, the lowest of them, was last confirmed, in ms on the storage clock. */
   readonly ackAtMs: number;
 }
 
@@ -31,15 +31,15 @@ interface Reported {
   readonly gateways: GatewayReport['gateways'];
 }
 
-/** What one replica has open. A crash loses nothing: fronts report again within a second. */
+/** This replica's connections. A crash loses nothing: HTTP threads report every second. */
 export class OpenStreams {
-  private readonly fronts = new Map<string, Reported>();
+  private readonly reportsByThread = new Map<string, Reported>();
   private flushedAtMs: number;
   private hasRows = false;
   private isFailing = false;
   private epoch = '';
 
-  /** `start` tells this start of this replica from every other. */
+  /** `start` is a unique ID for this start of the replica. */
   constructor(
     private readonly store: Pick<Store, 'recordGatewayAcks' | 'gatewayAcks'>,
     private readonly clock: Clock,
@@ -49,23 +49,20 @@ export class OpenStreams {
     this.flushedAtMs = clock.monotonicMs();
   }
 
-  /**
-   * Replaces what that front said before. Nobody can have acknowledged more than `version`, which
-   * is the list's now.
-   */
+  /** Replaces the thread's previous report. Caps acknowledgments at the current `version`. */
   report({ front, gateways }: GatewayReport, version: number): void {
     this.forgetSilent();
-    if (gateways.length === 0) this.fronts.delete(front);
+    if (gateways.length === 0) this.reportsByThread.delete(front);
     else {
       const known = gateways.map((one) => ({
         ...one,
         ackVersion: Math.min(one.ackVersion, version),
       }));
-      this.fronts.set(front, { atMs: this.clock.monotonicMs(), gateways: known });
+      this.reportsByThread.set(front, { atMs: this.clock.monotonicMs(), gateways: known });
     }
   }
 
-  /** By gateway: what this replica has open now and what others wrote, within one epoch. */
+  /** Merges this replica's connections with other replicas' rows of the same epoch, by gateway. */
   async open(
     epoch: string,
     storeTimeMs: number,
@@ -74,16 +71,16 @@ export class OpenStreams {
     const open = new Map<string, GatewayOpen>();
     const add = (ack: GatewayAck, ackAtMs: number): void => {
       const other = open.get(ack.gateway);
-      const isLeast = !other || ack.ackVersion < other.ackVersion;
+      const isLowest = !other || ack.ackVersion < other.ackVersion;
       open.set(ack.gateway, {
         connections: ack.connections + (other?.connections ?? 0),
-        ackVersion: isLeast ? ack.ackVersion : other.ackVersion,
-        ackAtMs: isLeast ? ackAtMs : other.ackAtMs,
+        ackVersion: isLowest ? ack.ackVersion : other.ackVersion,
+        ackAtMs: isLowest ? ackAtMs : other.ackAtMs,
       });
     };
-    const own = this.mark(epoch);
+    const own = this.replicaStartId(epoch);
     for (const row of isLocalOnly ? [] : await this.store.gatewayAcks()) {
-      // A version of another epoch says nothing about this one.
+      // Versions from different epochs are not comparable.
       if (!row.replicaStart.startsWith(`${epoch}.`) || row.replicaStart === own) continue;
       add(row, row.expiresAtMs - ACK_TTL_MS);
     }
@@ -91,20 +88,19 @@ export class OpenStreams {
     return open;
   }
 
-  /** Writes what is open when that was last done a second ago; nothing while nothing is. */
+  /** Stores the open connections at most once per `FLUSH_MS`. An idle replica writes nothing. */
   async flushIfDue(epoch: string): Promise<void> {
     if (this.clock.monotonicMs() - this.flushedAtMs < FLUSH_MS) return;
     this.epoch = epoch;
     await this.flush(this.acks());
   }
 
-  /** The replica stops: its streams are closed, and others need not wait for the rows to expire. */
+  /** Deletes this replica's rows at shutdown, so that others need not wait for them to expire. */
   async close(): Promise<void> {
-    this.fronts.clear();
+    this.reportsByThread.clear();
     await this.flush([]);
   }
 
-  /** How many streams this replica has open. */
   get connections(): number {
     return this.acks().reduce((sum, { connections }) => sum + connections, 0);
   }
@@ -113,7 +109,7 @@ export class OpenStreams {
     this.flushedAtMs = this.clock.monotonicMs();
     if (acks.length === 0 && !this.hasRows) return;
     try {
-      await this.store.recordGatewayAcks(this.mark(this.epoch), acks, ACK_TTL_MS);
+      await this.store.recordGatewayAcks(this.replicaStartId(this.epoch), acks, ACK_TTL_MS);
       this.hasRows = acks.length > 0;
       this.isFailing = false;
     } catch (error) {
@@ -130,7 +126,7 @@ export class OpenStreams {
   private acks(): readonly GatewayAck[] {
     this.forgetSilent();
     const merged = new Map<string, GatewayAck>();
-    for (const { gateways } of this.fronts.values()) {
+    for (const { gateways } of this.reportsByThread.values()) {
       for (const { gateway, connections, ackVersion } of gateways) {
         if (connections === 0) continue;
         const other = merged.get(gateway);
@@ -146,12 +142,12 @@ export class OpenStreams {
 
   private forgetSilent(): void {
     const nowMs = this.clock.monotonicMs();
-    for (const [front, { atMs }] of this.fronts) {
-      if (nowMs - atMs > ACK_TTL_MS) this.fronts.delete(front);
+    for (const [front, { atMs }] of this.reportsByThread) {
+      if (nowMs - atMs > ACK_TTL_MS) this.reportsByThread.delete(front);
     }
   }
 
-  private mark(epoch: string): string {
+  private replicaStartId(epoch: string): string {
     return `${epoch}.${this.start}`;
   }
 }

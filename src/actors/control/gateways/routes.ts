@@ -18,7 +18,7 @@ import {
   rotatedGateway,
 } from './schemas.js';
 
-/** An hour: a gateway that is down longer gets its new token from an operator. */
+/** One hour. A gateway that is down for longer needs an operator to install its new token. */
 const OVERLAP_SECONDS_MAX = 3600;
 const OVERLAP_SECONDS_DEFAULT = 300;
 
@@ -80,7 +80,7 @@ const listGateways = defineRoute({
       behind: call.query.behind === 'true',
       ...staleOption(call.query),
       limit,
-      ...(from === undefined ? {} : { after: placeOf(from) }),
+      ...(from === undefined ? {} : { after: cursorPosition(from) }),
     });
     const { items, next, epoch, version } = list;
     if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
@@ -152,7 +152,7 @@ const removeGateway = defineRoute({
   }),
 });
 
-function placeOf({ after, id }: Cursor): GatewayPosition {
+function cursorPosition({ after, id }: Cursor): GatewayPosition {
   if (id === undefined) throw cursorInvalid();
   return { createdAtMs: after, id };
 }

@@ -3,7 +3,7 @@ import { array, boolean, optional } from 'superstruct';
 import { IN_HISTORY, paging } from '../../../http/routes/paging.js';
 import { count, fields, name, opaque, time } from '../../../http/schema/schema.js';
 
-/** A gateway as operators see it. Times are of the store's clock. */
+/** Times are from the storage clock. */
 export const gateway = fields({
   id: name('`gw_` followed by a UUID.'),
   name: name('The display name.'),

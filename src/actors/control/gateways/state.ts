@@ -14,19 +14,16 @@ import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
 
-/** The stream that this actor appends to. */
 export const GATEWAYS_STREAM = 'gateways';
 
-/** A gateway as it is stored. */
 export interface Gateway {
   readonly id: string;
   readonly name: string;
   readonly createdAtMs: number;
-  /** When its token was replaced last. */
   readonly rotatedAtMs: number | undefined;
-  /** Digest of the token that works. */
+  /** Digest of the current token. */
   readonly digest: string;
-  /** Digest of the one before, which works until `previousUntilMs` on the store's clock. */
+  /** Digest of the previous token, valid until `previousUntilMs` on the storage clock. */
   readonly previousDigest: string | undefined;
   readonly previousUntilMs: number;
   /** Absent if an admin token or an earlier release created the current token. */
@@ -42,36 +39,34 @@ export interface TokenCreator {
   readonly status: 'unused' | 'used' | 'void';
 }
 
-/** Since when a gateway is shut out, and by which admin. */
+/** When a gateway was removed, and by which administrator. */
 export interface Removal {
   readonly id: string;
   readonly atMs: number;
   readonly by: string;
 }
 
-/** Everything that the stream can hold, decoded. */
 export type GatewaysRecord =
   | { readonly type: 'gateway'; readonly gateway: Gateway }
   | { readonly type: 'removal'; readonly removal: Removal };
 
-/** The whole view. `applyGatewaysRecord` alone changes it, but for what is to be told. */
+/** Only `applyGatewaysRecord` changes this, except for the broadcast bookkeeping. */
 export class GatewaysState {
-  /** Those that are not removed. */
+  /** Excludes removed gateways. */
   readonly byId = new Map<string, Gateway>();
-  /** Current and previous tokens of those. */
+  /** The same gateways, by current and previous token digest. */
   readonly byDigest = new Map<string, Gateway>();
   readonly removals = new Map<string, Removal>();
-  /** Followed for its version, which acknowledgements are compared with. */
+  /** Followed only for its version, which acknowledgments are compared with. */
   readonly kills = new KillListState();
-  /** Tokens that ended since front threads were last told. */
+  /** Digests of tokens that ended since the last broadcast. */
   untold: string[] = [];
-  /** Tokens in their overlap, with their end, until that is told. */
+  /** The end time of each token's overlap, by digest, until that end is broadcast. */
   readonly ending = new Map<string, number>();
-  /** Whether front threads were told all live tokens since the start. */
+  /** Whether the `live` broadcast was sent since the actor started. */
   isAnnounced = false;
 }
 
-/** The transition: what one record does to the state. */
 export function applyGatewaysRecord(state: GatewaysState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
     applyKillRecord(state.kills, stored);
@@ -91,9 +86,10 @@ function replace(state: GatewaysState, id: string, gateway: Gateway | undefined)
   const before = state.byId.get(id);
   for (const digest of before ? digestsOf(before) : []) {
     state.byDigest.delete(digest);
-    const isTold = digest === before?.previousDigest && !state.ending.has(digest);
+    const wasBroadcast = digest === before?.previousDigest && !state.ending.has(digest);
     state.ending.delete(digest);
-    if (!isTold && !(gateway && digestsOf(gateway).includes(digest))) state.untold.push(digest);
+    if (!wasBroadcast && !(gateway && digestsOf(gateway).includes(digest)))
+      state.untold.push(digest);
   }
   if (!gateway) {
     state.byId.delete(id);
@@ -110,7 +106,7 @@ function digestsOf({ digest, previousDigest }: Gateway): readonly string[] {
   return previousDigest === undefined ? [digest] : [digest, previousDigest];
 }
 
-/** Whether this digest lets its gateway in at that time of the store's clock. */
+/** Whether the digest authenticates the gateway at that storage time. */
 export function isLiveToken(gateway: Gateway, digest: string, storeTimeMs: number): boolean {
   return (
     gateway.digest === digest ||
@@ -118,15 +114,15 @@ export function isLiveToken(gateway: Gateway, digest: string, storeTimeMs: numbe
   );
 }
 
-/** `applyGatewaysRecord` for whoever follows the gateways and tells nobody of their tokens. */
+/** `applyGatewaysRecord` for actors that follow the stream but do not broadcast. */
 export function followGateways(state: GatewaysState, stored: StoredRecord): void {
   applyGatewaysRecord(state, stored);
-  // The gateways actor tells of tokens that ended; here nobody would ever take them out.
+  // Only the gateways actor drains these, so they would grow without bound here.
   state.untold = [];
   state.ending.clear();
 }
 
-/** Throws `token_unknown` unless the digest lets the gateway in. */
+/** Throws `token_unknown` unless the digest authenticates this gateway. */
 export function requireLiveGateway(
   state: GatewaysState,
   id: string,
@@ -138,7 +134,6 @@ export function requireLiveGateway(
   throw refused(httpProblems.token_unknown);
 }
 
-/** The record as it is stored, in the format that the store names. */
 export function toGatewayAppend(record: GatewaysRecord, format: Format): Append {
   const [key, fields] = layout(record);
   const body = encodeFields(format, record.type, fields);
@@ -157,7 +152,7 @@ const GATEWAY_FIELDS = [
 ];
 const REMOVAL_FIELDS = ['id', 'atMs', 'by'];
 
-/** Key and fields, in the order of the names above. */
+/** The record's key and fields. The field order must match the lists above. */
 function layout(record: GatewaysRecord): [key: string, fields: Record<string, unknown>] {
   if (record.type === 'removal') {
     const { id, atMs, by } = record.removal;

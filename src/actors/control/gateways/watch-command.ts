@@ -6,9 +6,8 @@ import { printable } from '../../../command-line/console.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 
 /**
- * Prints what arrives until the time is over, or until the process is told to stop. Rejects on a
- * gap (something between what is held and what arrives was missed), when the token is refused, and
- * when the time is over and there was no list.
+ * Prints events until `forMs` elapses or the process is stopped. Rejects on a version gap, on a
+ * rejected token, or if the time elapses before any list arrives.
  */
 export function watchKillList(
   { url, token, tokenFile }: Pick<Api, 'url' | 'token' | 'tokenFile'>,
@@ -38,7 +37,7 @@ export function watchKillList(
           ),
         );
       } else {
-        tell(event, output, show);
+        printEvent(event, output, show);
       }
     };
     const list = followKillList({ url, token, onEvent });
@@ -49,10 +48,10 @@ export function watchKillList(
   });
 }
 
-/** Writes an event as JSON, or the text, as was asked for. */
+/** Writes the event as JSON or as text, depending on the output format. */
 type Show = (event: KillListEvent, text: string) => void;
 
-function tell(
+function printEvent(
   event: Exclude<KillListEvent, { type: 'gap' | 'refused' }>,
   output: Output,
   show: Show,
@@ -61,7 +60,7 @@ function tell(
     output.err(`connected to ${printable(event.url)}\n`);
   } else if (event.type === 'disconnected') {
     const { code, reason, retryInMs } = event;
-    // 0 is no close code: there was no connection that could have been closed.
+    // Code 0 means that no connection was established.
     const facts = [code === 0 ? '' : String(code), printable(reason)].filter((fact) => fact !== '');
     output.err(`disconnected (${facts.join(' ')}); retrying in ${retryInMs} ms\n`);
   } else {
@@ -69,9 +68,9 @@ function tell(
   }
 }
 
-type Heard = Extract<KillListEvent, { type: 'list' | 'change' | 'heartbeat' }>;
+type UpdateEvent = Extract<KillListEvent, { type: 'list' | 'change' | 'heartbeat' }>;
 
-function linesOf(event: Heard): string {
+function linesOf(event: UpdateEvent): string {
   const at = String(event.version).padStart(6);
   switch (event.type) {
     case 'heartbeat':

@@ -3,13 +3,12 @@
 import type { Api } from '../../../command-line/api.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 
-/** Where the kill list is. */
+/** A kill list version and its epoch. */
 export interface Place {
   readonly epoch: string;
   readonly version: number;
 }
 
-/** Who is there, and who of them does not know. */
 export interface AckStatus {
   readonly connected: number;
   /** Connected, and has not acknowledged the kill. */
@@ -18,25 +17,24 @@ export interface AckStatus {
     readonly name: string;
     readonly ackVersion: number;
   }>;
-  /** Whoever they let through meanwhile, nobody knows. */
+  /** These may still be allowing the killed target. */
   readonly notConnected: ReadonlyArray<{ readonly gateway: string; readonly name: string }>;
 }
 
-/** How long to wait, and for whom. */
 export interface WaitFor {
   readonly forMs: number;
   readonly connectedOnly: boolean;
 }
 
-/** Asks until all know, or until the time is over. */
+/** Polls until all gateways have acknowledged, or until the timeout. */
 export type WaitForGateways = (
   api: Api,
-  place: Place,
+  position: Place,
   wait: WaitFor,
   clock: Clock,
 ) => Promise<AckStatus>;
 
-/** Whether everybody who was asked knows. That nobody was there to be asked is no yes. */
+/** Unless `connectedOnly` is set, having no connected gateway does not count as success. */
 export function isFullyAcknowledged(
   { connected, laggards, notConnected }: AckStatus,
   connectedOnly: boolean,
@@ -50,12 +48,12 @@ export function ackStatusText({ connected, laggards, notConnected }: AckStatus):
   const behind = laggards.map(({ name, gateway, ackVersion }) => {
     return `${name} (${gateway}, at version ${ackVersion})`;
   });
-  const heard =
+  const summary =
     behind.length > 0
       ? `not by ${behind.join(', ')}`
       : connected === 0
         ? '0 connected'
         : 'by every connected gateway';
   const absent = notConnected.map(({ name }) => name).join(', ');
-  return absent === '' ? heard : `${heard}; not connected: ${absent}`;
+  return absent === '' ? summary : `${summary}; not connected: ${absent}`;
 }

@@ -23,12 +23,11 @@ import {
   LinkedKillList,
 } from './state.js';
 
-/** A change that another replica made is known after this, without any hint. */
+/** Bounds how late another replica's change is seen if no NOTIFY arrives. */
 const POLL_MS = 200;
 const FOLLOW_RENAMES: WriteAsk = { kind: 'followRenames', payload: undefined };
 const LIFT_EXPIRED: WriteAsk = { kind: 'liftExpired', payload: undefined };
 
-/** The definition that a host is given. */
 export function killListActor(environment: StreamEnvironment): ActorDefinition {
   return streamActor(
     killList,
@@ -75,9 +74,9 @@ function broadcastOf(
   const changes = state.untold.splice(0);
   const [first] = changes;
   if (first) {
-    // One that was replaced before it was seen is missing: then the whole list has to be asked for.
-    const isWhole = changes.every(({ version }, index) => version === first.version + index);
-    const from = (isWhole ? first.version : state.version) - 1;
+    // If a record was replaced before it was read, signal a gap so that mirrors reload the list.
+    const isContiguous = changes.every(({ version }, index) => version === first.version + index);
+    const from = (isContiguous ? first.version : state.version) - 1;
     return { type: 'changes', ...versionOf(state, view), from, changes };
   }
   return routine ? { type: 'unchanged', ...versionOf(state, view) } : undefined;

@@ -19,17 +19,16 @@ import {
 import { killChecked, type Target } from './kill-target.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
-/** A kill that ends by itself after more than a year is one that was forgotten. */
+/** A temporary kill lasts at most a year; a longer one would be forgotten. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
-/** Longer than gateways take to reconnect; after it somebody has to look. */
+/** Up to an hour, far longer than gateways need to reconnect. */
 const WAIT_BOUNDS = { minMs: 100, maxMs: 3_600_000 };
 const WAIT_DEFAULT = '30s';
 
-/** What a kill was asked to be. */
 interface KillRequest extends Target {
   readonly reason: string;
   readonly expiresAt?: string;
-  /** Wait until every gateway has acknowledged, at most so long. */
+  /** Wait up to `forMs` for every gateway to acknowledge. */
   readonly wait?: { readonly forMs: number; readonly connectedOnly: boolean };
 }
 
@@ -63,7 +62,7 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
     { name: 'timeout', value: 'DURATION', help: `Timeout for --wait (default ${WAIT_DEFAULT})` },
   ],
   prepare: ({ words, given }) => {
-    // With an id it would be a kind of somebody's own.
+    // With an ID, `list` would be a custom kind.
     if (words.length === 1 && words[0] === 'list') return listKills;
     const target = targetOf(words);
     const reason = reasonOf(given);
@@ -75,16 +74,16 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
       ...(expiresAt === undefined ? {} : { expiresAt }),
       ...(wait === undefined ? {} : { wait }),
     };
-    const sure = given.on('yes');
+    const skipPrompt = given.on('yes');
     return (api, output) =>
-      killChecked(api, request, output, sure, async () => {
+      killChecked(api, request, output, skipPrompt, async () => {
         const { value, place, facts } = await kill(api, request);
         if (request.wait === undefined) return { value, text: factsText(facts) };
-        const known = await waitForGateways(api, place, request.wait, systemClock);
+        const acks = await waitForGateways(api, place, request.wait, systemClock);
         return {
-          value: { ...value, ...known },
-          text: factsText([...facts, ['known', ackStatusText(known)]]),
-          hasFailed: !isFullyAcknowledged(known, request.wait.connectedOnly),
+          value: { ...value, ...acks },
+          text: factsText([...facts, ['known', ackStatusText(acks)]]),
+          hasFailed: !isFullyAcknowledged(acks, request.wait.connectedOnly),
         };
       });
   },
@@ -115,7 +114,7 @@ const LIFT: CommandSpec = {
     return forKnownUser(kind === 'user' ? id : undefined, async (api) => {
       const value = readAs(liftResult, await api.delete(pathOf(kind, id)));
       const place = ['version', String(value.version)] as const;
-      // Else it would read like a lift, and a misspelt name would stay killed.
+      // Report a no-op, or a misspelled name would look lifted while the target stays killed.
       const wasKilled = value.lifted !== false;
       const nothing = ['lifted', `nothing: ${kind} ${id} was not killed`] as const;
       return { value, text: factsText(wasKilled ? [place] : [nothing, place]) };
@@ -123,12 +122,12 @@ const LIFT: CommandSpec = {
   },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export function killListCommands(waitForGateways: WaitForGateways): readonly CommandSpec[] {
   return [killCommand(waitForGateways), LIFT];
 }
 
-/** Blanks around a name come with what was copied. */
+/** Trims whitespace, which often comes with a pasted name. */
 function targetOf(words: readonly string[]): Target {
   const [kind = '', id = ''] = words.map((word) => word.trim());
   if (kind === '' || id === '') throw new UsageError('specify a kind and an ID');
@@ -146,7 +145,7 @@ function expiryOf(given: GivenOptions<string>): string | undefined {
     return new Date(systemClock.wallMs() + afterMs).toISOString();
   }
   if (at === undefined) return undefined;
-  // Without its offset a time would be this machine's, which is not what the reader expects.
+  // Require an offset, so that the time does not depend on this machine's time zone.
   if (!/^\d{4}-\d\d-\d\d[Tt].*([Zz]|[+-]\d\d:\d\d)$/.test(at) || Number.isNaN(Date.parse(at))) {
     throw new UsageError(
       '--expires-at must be a timestamp with offset, such as 2026-01-31T12:00:00Z',
@@ -167,7 +166,7 @@ function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
   return undefined;
 }
 
-/** A kill that was made, as the API tells of it and as it is shown. */
+/** The API response for a kill, and the facts to print. */
 interface Killed {
   readonly value: object;
   readonly place: Place;

@@ -4,37 +4,38 @@ import { actor, broadcast, type Client, read, write } from '../../../runtime/act
 import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { killEntry } from './schemas.js';
 
-/** What can be killed: `device`, `user`, `agent`, `model`, … and its id. */
 export interface KillTarget {
-  /** A lower-case word. `device` and `user` are also refused by device authentication. */
+  /** A lowercase word, such as `agent`. Device authentication enforces `device` and `user`. */
   readonly kind: string;
   readonly id: string;
 }
 
-/** One killed thing, as everyone sees it. `by` is the name of the admin token that was used. */
+/** `by` identifies the administrator who created the kill. */
 export type KillEntry = View<typeof killEntry>;
 
-/** Kills, or changes when a kill ends; killing again with another reason changes nothing. */
+/** Creates a kill or changes its expiration. Changing only the reason has no effect. */
 export interface Kill extends KillTarget, ByAdmin {
   readonly reason: string;
   readonly expiresAtMs?: number;
 }
 
-/** What a kill came to; `entry` is the one in force, which may be an older one. */
+/** `entry` is the active kill, which may predate this call. */
 export interface Killed {
   readonly epoch: string;
   readonly version: number;
   readonly entry: KillEntry;
 }
 
-/** Lifts a kill; lifting what is not killed changes nothing. */
+/** Does nothing if the target is not killed. */
 export interface Lift extends KillTarget, ByAdmin {}
 
-/** Where the list is after a lift. */
+/** The list's version after a lift. */
 export interface Lifted {
   readonly epoch: string;
   readonly version: number;
-  /** Whether it was killed; absent in what an older version answered, which may be remembered. */
+  /**
+   * Whether the target was killed. Absent in responses that an older release stored for retries.
+   */
   readonly lifted?: boolean;
 }
 
@@ -43,19 +44,19 @@ export interface KillListView {
   readonly epoch: string;
   /** Ordinal in the kill stream, the same on every replica. */
   readonly version: number;
-  /** The store's clock when the list was known to be this, ms since the Unix epoch. */
+  /** The storage time at which the list was confirmed, in ms since the Unix epoch. */
   readonly asOfMs: number;
   readonly entries: readonly KillEntry[];
 }
 
-/** Where the list is, after a catch-up: what a reconnecting gateway is compared with. */
+/** The current version, which a reconnecting gateway's version is compared with. */
 export interface KillListVersion {
   readonly epoch: string;
   readonly version: number;
   readonly asOfMs: number;
 }
 
-/** What the actor tells every front thread by itself, in order with its answers. */
+/** Sent to every HTTP thread, in order with the actor's responses. */
 export type KillListBroadcast =
   /** The changes after `from` up to `version`, oldest first. */
   | (KillListVersion & {
@@ -63,31 +64,29 @@ export type KillListBroadcast =
       readonly from: number;
       readonly changes: readonly KillListChange[];
     })
-  /** Nothing changed; the list was still this at `asOfMs`. */
+  /** Confirms the version as of `asOfMs`. */
   | (KillListVersion & { readonly type: 'unchanged' });
 
-/** One change: a kill with its entry, or a lift of a target. */
 export type KillListChange =
   | { readonly type: 'kill'; readonly version: number; readonly entry: KillEntry }
   | { readonly type: 'lift'; readonly version: number; readonly target: KillTarget };
 
-/** The calls of the kill-list actor. Whoever stops or lifts something may use the reserve. */
+/** Kills and lifts may use the queue capacity that is reserved for operators. */
 export const killList = actor(
   'kill-list',
   { place: 2, hints: 'kill-list', broadcast: broadcast<KillListBroadcast>() },
   {
-    /** Where the list is, after a catch-up that began after the call. */
+    /** Reflects every change committed before the call. */
     version: read<void, KillListVersion>(),
-    /** The whole list, as fresh. */
+    /** The whole list, with the same guarantee. */
     list: read<void, KillListView>(),
     kill: write<Kill, Killed>({ operator: true, revokes: true }),
     lift: write<Lift, Lifted>({ operator: true }),
     /** Copies each kill of a user to names that the identity has gained since. */
     followRenames: write<void, Lifted>({ operator: true, revokes: true }),
-    /** The actor's own: lifts whatever has expired by now on the store's clock. */
+    /** Internal: lifts the kills that have expired by the storage clock. */
     liftExpired: write<void, Lifted>(),
   },
 );
 
-/** The kill-list actor, as those see it who ask. */
 export type KillListClient = Client<typeof killList>;

@@ -19,16 +19,13 @@ import {
   toKillAppend,
 } from './state.js';
 
-/**
- * Entries that the list may hold: a snapshot of them is a few megabytes, and whoever needs more has
- * something else to stop.
- */
+/** Keeps a snapshot within a few megabytes. */
 export const KILL_LIST_ENTRIES_MAX = 10_000;
 
-/** Expired ones in one commit: the rest follows with the next poll, and nobody waits for it. */
-const LIFTED_AT_ONCE_MAX = 500;
+/** Expirations per commit. The rest follow on the next poll; no caller waits for them. */
+const LIFT_BATCH_MAX = 500;
 
-/** The list as the batch has it so far. */
+/** The list, including the batch's uncommitted changes. */
 export class KillListDraft {
   readonly entries;
   version: number;
@@ -78,7 +75,6 @@ export class KillListDraft {
   }
 }
 
-/** The decision for each write of the contract. */
 export const decideKills: Writes<typeof killList, KillListDraft> = {
   kill,
   lift,
@@ -113,7 +109,7 @@ function endOf({ expiresAtMs }: KillEntry): number {
 function followRenames(draft: KillListDraft): Lifted {
   const { state, entries, unit } = draft;
   for (const entry of missingKills(state, entries, unit.nowMs)) {
-    unit.evidence.record(killed(draft, { ...entry, by: SERVER }, entries.get(nameOf(entry))));
+    unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entries.get(nameOf(entry))));
     draft.kill({ ...entry, atMs: unit.nowMs });
   }
   return draft.at();
@@ -147,7 +143,7 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
     const detail = `The kill list is at its limit of ${KILL_LIST_ENTRIES_MAX}. Lift some kills.`;
     throw refused(killListProblems.kill_list_full, detail);
   }
-  evidence.record(killed(draft, input, before));
+  evidence.record(killedEvent(draft, input, before));
   const reason = evidence.mask('reason', input.reason);
   const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
   const entry: KillEntry = { kind, id, reason, by: by.id, atMs: nowMs, ...expiry };
@@ -174,12 +170,12 @@ function inOtherSpelling(
   return [...entries.values()].find((one) => one.kind === kind && ids.includes(one.id.trim()));
 }
 
-/** Judged under the lock, so that of replicas that notice together one does it. */
+/** Decided under the stream's lock, so that only one replica lifts each entry. */
 function liftExpired(draft: KillListDraft): Lifted {
   const { unit, version } = draft;
   const expired = [...draft.entries.values()]
     .filter((entry) => !isInForce(entry, unit.nowMs))
-    .slice(0, LIFTED_AT_ONCE_MAX);
+    .slice(0, LIFT_BATCH_MAX);
   unit.evidence.recordAll(
     expired.map((entry, index) => ({
       kind: 'kill-list.expired',
@@ -191,7 +187,7 @@ function liftExpired(draft: KillListDraft): Lifted {
   return draft.at();
 }
 
-function killed(
+function killedEvent(
   { version, unit }: KillListDraft,
   { kind, id, reason, by, expiresAtMs }: Kill,
   before: KillEntry | undefined,

@@ -8,7 +8,7 @@ import { printable } from '../../../command-line/console.js';
 import { isUnknownUser, unknownUserText } from '../../../command-line/unknown-user.js';
 import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 
-/** What servers and policies know; people have kinds of their own beside them. */
+/** The built-in kinds. Users may define others. */
 const KINDS = [
   'device',
   'user',
@@ -25,36 +25,36 @@ const KINDS = [
   'mandate',
 ];
 
-/** What is to be killed. */
 export interface Target {
   readonly kind: string;
   readonly id: string;
 }
 
 /**
- * Kills it, and says what is odd about it. A person at a terminal is asked first, unless `sure`;
- * where nobody can answer nothing holds up a kill. Rejects with `ApiError` on a no.
+ * Runs the kill and warns if the target looks wrong. On a terminal it asks for confirmation first,
+ * unless `skipPrompt` is set; otherwise nothing delays the kill. Rejects with `ApiError` if the
+ * user declines.
  */
 export async function killChecked<Killed>(
   api: Api,
   target: Target,
   { err, confirm }: Pick<Output, 'err' | 'confirm'>,
-  sure: boolean,
+  skipPrompt: boolean,
   kill: () => Promise<Killed>,
 ): Promise<Killed> {
-  const isOdd = doubtAbout(api, target).then((doubt) => {
-    if (doubt !== undefined) err(`halo: ${printable(doubt)}\n`);
-    return doubt !== undefined;
+  const isSuspicious = targetWarning(api, target).then((warning) => {
+    if (warning !== undefined) err(`halo: ${printable(warning)}\n`);
+    return warning !== undefined;
   });
-  if (confirm !== undefined && !sure && (await isOdd)) {
+  if (confirm !== undefined && !skipPrompt && (await isSuspicious)) {
     if (!(await confirm('Kill it anyway?'))) throw new ApiError('nothing was killed');
   }
   const killed = await kill();
-  await isOdd;
+  await isSuspicious;
   return killed;
 }
 
-async function doubtAbout(api: Api, { kind, id }: Target): Promise<string | undefined> {
+async function targetWarning(api: Api, { kind, id }: Target): Promise<string | undefined> {
   if (!KINDS.includes(kind)) {
     return `${kind} is a custom kind; the built-in kinds are ${KINDS.join(', ')}`;
   }
@@ -69,7 +69,7 @@ async function doubtAbout(api: Api, { kind, id }: Target): Promise<string | unde
   return undefined;
 }
 
-/** Whether the server says that there is none. Any other trouble must not hold up a kill. */
+/** True only for a 404. Other errors must not delay a kill. */
 async function isMissing(api: Api, path: string): Promise<boolean> {
   try {
     await api.get(path);

@@ -10,7 +10,7 @@ import { type KillTarget, killList } from './contract.js';
 import { killListProblems } from './problems.js';
 import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
-/** The kind whose ids are user names, which have more than one spelling. */
+/** IDs of this kind are user names, which must be normalized. */
 const USER = 'user';
 
 const byTarget = fields({ kind: killEntry.schema.kind, id: killEntry.schema.id });
@@ -58,12 +58,12 @@ const kill = defineRoute({
   ],
   problems: [killListProblems.kill_list_full, killListProblems.kill_already_expired],
   handle: async (call, { ask }) => {
-    const asked = {
+    const request = {
       ...killable(canonical(call.path)),
       ...viewOf(killBody)(call.body),
       ...asAdmin(call),
     };
-    return { status: 200, view: await ask(killList).kill(asked) };
+    return { status: 200, view: await ask(killList).kill(request) };
   },
 });
 
@@ -87,7 +87,7 @@ const lift = defineRoute({
   }),
 });
 
-/** Killing `Alice` kills `alice`: the one place where a user's name comes in as an id. */
+/** Normalizes a user name, so that killing `Alice` kills `alice`. */
 function canonical({ kind, id }: { kind: string; id: string }): { kind: string; id: string } {
   return { kind, id: kind === USER ? validated('path', { id }, userById).id : id };
 }

@@ -1,29 +1,29 @@
 /** Assigns each kill its slot in the stream; see `state.ts`. */
 
 /**
- * For so long the slot of a lifted kill is not another one's. An approval that was given before the
- * kill does not outlive it, and lives for 7 days at the most; and a replica of before there were
- * slots, which takes a record for a kill of its own, has heard of the lift long ago.
+ * How long a lifted kill keeps its slot. This exceeds the 7-day maximum lifetime of an approval
+ * granted before the kill. It also gives replicas that predate slots, and treat each record as a
+ * separate kill, time to see the lift.
  */
 export const LIFTED_KEPT_MS = 8 * 24 * 3600 * 1000;
 
-/** What a record says of the slot of a kill. */
+/** The slot-related fields of a record. */
 interface Slotted {
   readonly slot: number | undefined;
   readonly isKilled: boolean;
   readonly atMs: number;
 }
 
-/** The slots of one view. `note` alone changes them. */
+/** Only `note` changes this state. */
 export class KillSlots {
-  /** Of what is killed now. */
+  /** The slots of active kills. */
   readonly byName = new Map<string, number>();
-  /** When each was left, the earliest first. */
+  /** When each slot was vacated, earliest first. */
   readonly left = new Map<number, number>();
   next = 1;
   private readonly names = new Map<number, string>();
 
-  /** Returns what had the slot before, if it is still taken for killed. */
+  /** Applies a record. Returns the slot's previous target if that still appears killed. */
   note(name: string, { slot, isKilled, atMs }: Slotted): string | undefined {
     const before = this.byName.get(name);
     if (before !== undefined && before !== slot) {

@@ -20,10 +20,9 @@ import type { Bindings } from '../../identity/bindings/state.js';
 import type { KillEntry, KillTarget } from './contract.js';
 import { KillSlots } from './slots.js';
 
-/** The stream of kills and lifts. */
 export const KILL_LIST_STREAM = 'kill-list';
 
-/** One change of the list; `version` is what the list is at afterwards. */
+/** One change. `version` is the list's version after it. */
 export type KillListRecord =
   | {
       readonly type: 'kill';
@@ -39,14 +38,14 @@ export type KillListRecord =
       readonly by: string;
       readonly atMs: number;
       readonly slot: number | undefined;
-      /** When it was killed last; undefined in records of before there were slots. */
+      /** When the target was last killed. Undefined in records that predate slots. */
       readonly killedAtMs: number | undefined;
     };
 
-/** The list as one view knows it. Mutable, by `applyKillRecord` alone. */
+/** Only `applyKillRecord` changes this state. */
 export class KillListState {
   version = 0;
-  /** Changes since the actor last told its subscribers; a replay is not news. */
+  /** Changes since the last broadcast. Replayed records are not broadcast. */
   readonly untold: KillListRecord[] = [];
   readonly entries = new Map<string, KillEntry>();
   readonly slots = new KillSlots();
@@ -68,17 +67,17 @@ export class LinkedKillList extends KillListState {
   }
 }
 
-/** Whether the entry is in force at that time of the store's clock. */
+/** Whether the kill is active at that storage time. */
 export function isInForce(entry: KillEntry, storeTimeMs: number): boolean {
   return entry.expiresAtMs === undefined || storeTimeMs < entry.expiresAtMs;
 }
 
-/** The entry's place in maps; a kind is a word and cannot contain the slash. */
+/** A map key. Unambiguous, because a kind contains no slash. */
 export function nameOf({ kind, id }: KillTarget): string {
   return `${kind}/${id}`;
 }
 
-/** The transition. Throws `StoreError` `incompatible` for a record that is not known. */
+/** Throws `StoreError` `incompatible` for an unknown record. */
 export function applyKillRecord(state: KillListState, stored: StoredRecord): KillListRecord {
   const record = decodeKillRecord(stored.body);
   state.version = record.version;
@@ -86,14 +85,13 @@ export function applyKillRecord(state: KillListState, stored: StoredRecord): Kil
   const name = nameOf(isKilled ? record.entry : record.target);
   const { atMs } = isKilled ? record.entry : record;
   const gone = state.slots.note(name, { slot: record.slot, isKilled, atMs });
-  // Its lift was replaced before this replica saw it.
+  // The slot was reused before this replica read the previous target's lift.
   if (gone !== undefined) state.entries.delete(gone);
   if (isKilled) state.entries.set(name, record.entry);
   else state.entries.delete(name);
   return record;
 }
 
-/** The record as it is stored, in the format that the store names. */
 export function toKillAppend(record: KillListRecord, format: Format): Append {
   return {
     stream: KILL_LIST_STREAM,
@@ -116,7 +114,7 @@ function fieldsOf(record: KillListRecord): Readonly<Record<string, unknown>> {
   return { version, kind, id, by, atMs, slot, killedAtMs };
 }
 
-/** Throws `StoreError` `incompatible` for a record that is not known. */
+/** Throws `StoreError` `incompatible` for an unknown record. */
 export function decodeKillRecord(body: string): KillListRecord {
   const envelope = decodeEnvelope(body);
   const { type } = envelope;

@@ -7,12 +7,12 @@ import type { SupersededRecords } from '../../../storage/superseded.js';
 import { LIFTED_KEPT_MS } from './slots.js';
 import { decodeKillRecord, KILL_LIST_STREAM, nameOf } from './state.js';
 
-/** Told every record of the stream, it knows which of them `migrate --finish` takes out. */
+/** Reads every record of the stream to find those that `migrate --finish` deletes. */
 export class SupersededKills implements SupersededRecords {
   readonly stream = KILL_LIST_STREAM;
-  /** Records without a key that still count, by the name of what they kill or lift. */
-  private readonly counting = new Map<string, number[]>();
-  /** Of these a kill with a slot is stored, which a lift without one has ended. */
+  /** IDs of keyless records that are still needed, by target. */
+  private readonly needed = new Map<string, number[]>();
+  /** Targets with a slotted record. A later keyless lift must stay, or that kill would return. */
   private readonly slotted = new Set<string>();
   private readonly first: number[] = [];
   private readonly second: number[] = [];
@@ -26,17 +26,17 @@ export class SupersededKills implements SupersededRecords {
     const name = nameOf(isKill ? record.entry : record.target);
     if (key !== null) this.slotted.add(name);
     if (key === null && this.slotted.has(name)) return;
-    const isOver = atMs + LIFTED_KEPT_MS < storeTimeMs;
-    if (isOver) {
-      this.first.push(...(this.counting.get(name) ?? []));
-      this.counting.delete(name);
+    const isExpired = atMs + LIFTED_KEPT_MS < storeTimeMs;
+    if (isExpired) {
+      this.first.push(...(this.needed.get(name) ?? []));
+      this.needed.delete(name);
     }
     if (key !== null) return;
-    if (isOver && !isKill) this.second.push(id);
-    else this.counting.set(name, [...(this.counting.get(name) ?? []), id]);
+    if (isExpired && !isKill) this.second.push(id);
+    else this.needed.set(name, [...(this.needed.get(name) ?? []), id]);
   }
 
-  /** The newest record says at which version the list is. */
+  /** Always keeps the newest record, because it carries the list's version. */
   ids(): { readonly first: readonly number[]; readonly second: readonly number[] } {
     const isPast = (id: number): boolean => id !== this.newest;
     return { first: this.first.filter(isPast), second: this.second.filter(isPast) };

@@ -1,7 +1,7 @@
 /** The JSON representation of a kill. */
 import type { KillEntry } from './contract.js';
 
-/** An entry as every caller sees it, whether it follows the list or polls it. */
+/** Used for both push and polling. */
 export function entryOnTheWire({ kind, id, reason, by, atMs, expiresAtMs }: KillEntry): object {
   return {
     kind,

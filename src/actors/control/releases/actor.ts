@@ -21,10 +21,8 @@ import { evaluate, getTrial, listTrials, sortedReleases } from './reading.js';
 import { releasesFile } from './settings.js';
 import { applyRecord, RELEASES_STREAM, ReleasesState } from './state.js';
 
-/** What the actor needs from its thread. */
 export interface ReleasesEnvironment extends StreamEnvironment, ControllerEnvironment {}
 
-/** The definition that a host is given. */
 export function releasesActor(environment: ReleasesEnvironment): ActorDefinition {
   const { store, random, terms, settings } = environment;
   const effects = new ReleaseEffects(environment);

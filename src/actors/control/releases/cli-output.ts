@@ -6,7 +6,7 @@ import type { trial, trialDetails } from './schemas.js';
 
 /** A list item, from any server version. */
 export type Summary = Received<typeof trial>;
-/** The same with intervals and history. */
+/** A list item plus its intervals and history. */
 export type Details = Received<typeof trialDetails>;
 
 const words = (code: string): string => code.replaceAll('_', ' ');
@@ -43,12 +43,10 @@ const HISTORY: readonly Column<Details['history'][number]>[] = [
   { heading: 'REASON', value: ({ reason = '-' }) => reason },
 ];
 
-/** One line for each experiment and rollout. */
 export function listText(items: readonly Summary[]): string {
   return items.length === 0 ? 'No experiments or rollouts.\n' : tableText(TRIALS, items);
 }
 
-/** The state, the verdict and the intervals. */
 export function analysisText(one: Omit<Details, 'history'>): string {
   const { kind, name, release, run, state, reason, current, candidate, share, verdict } = one;
   const step = kind === 'rollout' ? `, step ${one.step} of ${one.steps}` : '';
@@ -70,7 +68,6 @@ export function analysisText(one: Omit<Details, 'history'>): string {
   return factsText([...facts, ...pullRequestFacts(one.pullRequest)]) + intervals;
 }
 
-/** The analysis and the history. */
 export function detailsText(one: Details): string {
   return `${analysisText(one)}\n${tableText(HISTORY, one.history)}`;
 }

@@ -114,7 +114,7 @@ const ACTIONS = {
   rollback: 'Kill the candidate immediately and return to the stable value',
 } as const;
 
-/** In the order of the help. */
+/** In help order. */
 export const EXP_COMMANDS: readonly CommandSpec[] = [
   LIST,
   SHOW,

@@ -7,17 +7,12 @@ import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { historyEntry, interval, trial, trialDetails, verdict } from './schemas.js';
 import type { MetricSpec, ReleaseSpec } from './settings.js';
 
-/** An experiment or a rollout as callers see it. */
 export type TrialView = View<typeof trial>;
-/** See `trialDetails`. */
 export type TrialDetails = View<typeof trialDetails>;
-/** See `historyEntry`. */
 export type HistoryEntry = View<typeof historyEntry>;
-/** See `interval`. */
 export type Interval = View<typeof interval>;
 /** `intervals` is empty until there is sufficient data. */
 export type Verdict = View<typeof verdict> & { readonly intervals: readonly Interval[] };
-/** `experiment` or `rollout`. */
 export type TrialKind = TrialView['kind'];
 
 /** The stored state of an experiment or a rollout. Times are on the storage clock. */
@@ -65,7 +60,6 @@ export interface TrialName {
   readonly name: string;
 }
 
-/** What an operator can do to a trial. */
 export type CommandName = 'approve' | 'pause' | 'resume' | 'restart' | 'rollback';
 
 /** Codes: `trial_unknown`, `not_waiting`, `trial_inactive`. */
@@ -74,7 +68,7 @@ export interface Command extends TrialName, ByAdmin {
   readonly release: string;
   readonly command: CommandName;
   readonly reason?: string | undefined;
-  /** What the approver saw. */
+  /** The run and step that the approver reviewed. */
   readonly run?: string;
   readonly step?: number | undefined;
 }
@@ -104,7 +98,7 @@ export interface Evaluate extends AsGateway {
   readonly unit: string;
 }
 
-/** What a tick starts from. */
+/** The input of a controller tick. */
 export interface Snapshot {
   readonly nowMs: number;
   readonly releases: readonly Release[];

@@ -16,7 +16,6 @@ import { type ReleaseSpec, releasesFile } from './settings.js';
 import { activeTrial } from './state.js';
 import { verdictOf } from './verdict.js';
 
-/** What the controller needs from its thread. */
 export interface ControllerEnvironment extends EffectsEnvironment {
   readonly controller?: ControllerTiming | undefined;
 }

@@ -134,7 +134,6 @@ function rows({ release }: { readonly release: string }): DocumentKey[] {
   return TRIAL_KINDS.map((kind) => historyKey(kind, release));
 }
 
-/** The decision for each write of the contract. */
 export const decideReleases: Writes<typeof releases, ReleasesDraft> = {
   command: { rows, decide: command },
   configure: { rows, decide: configure },

@@ -31,7 +31,6 @@ import {
 } from './jobs.js';
 import { releasesFile } from './settings.js';
 
-/** What the side effects need from their thread. */
 export interface EffectsEnvironment extends WebhookDeliveryEnvironment, ForgeEnvironment {
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
@@ -41,7 +40,7 @@ const jobOf: Destination<ReleaseJob>['jobOf'] = ({ body }) => JSON.parse(body) a
 
 /** One per thread; it outlives a crash of the actor. */
 export class ReleaseEffects {
-  /** The controller runs its rounds, after each tick. */
+  /** The controller drains this outbox on each tick. */
   readonly kills: Outbox<ReleaseJob>;
   private readonly others: readonly Pick<
     Outbox,

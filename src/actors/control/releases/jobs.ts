@@ -43,7 +43,7 @@ export interface RunsToKill {
   readonly expiresAtMs: number;
 }
 
-/** Where side effects can go. */
+/** Which destinations are configured. */
 export interface Receivers {
   readonly hasWebhook: boolean;
   readonly hasForge: boolean;

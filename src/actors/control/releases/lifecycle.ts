@@ -8,7 +8,7 @@ import { releaseProblems } from './problems.js';
 import type { ReleaseSpec } from './settings.js';
 import { activeTrial, isActive } from './state.js';
 
-/** Something that happened, with the trial as it was immediately afterward. */
+/** An event, with the trial's state immediately after it. */
 export interface TrialEvent {
   readonly event: HistoryEntry['event'];
   readonly trial: Trial;

@@ -27,7 +27,6 @@ export const TRIAL_STATES = [
   'canceled',
 ] as const;
 
-/** What can happen to a trial. */
 export const TRIAL_EVENTS = [
   'started',
   'waiting',

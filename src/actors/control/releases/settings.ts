@@ -116,13 +116,11 @@ export interface ReleaseSpec {
   readonly force: readonly { readonly value: string; readonly units: readonly string[] }[];
 }
 
-/** The contents of the file. */
 export interface ReleaseSettings {
   readonly releases: readonly ReleaseSpec[];
   readonly webhook?: WebhookSettings;
 }
 
-/** The file of the releases stream. */
 export const releasesFile: SettingsFile<ReleaseSettings> = {
   name: 'releases.yaml',
   absent: { releases: [] },

@@ -18,7 +18,6 @@ import { ReportsDraft, rowsOf } from './state.js';
 /** A report locks three rows. */
 const BOUNDS = { writeBatchMax: 256 };
 
-/** The definition that a host is given. */
 export function reportsActor(environment: StreamEnvironment): ActorDefinition {
   return streamActor(
     reports,

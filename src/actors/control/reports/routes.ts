@@ -15,7 +15,7 @@ import { budgetProblems } from '../../spending/budgets/problems.js';
 import { type ReportedArm, reports } from './contract.js';
 import { reportProblems } from './problems.js';
 
-/** These keep the totals of 10,000 rows exact enough, and their squares finite. */
+/** These bounds keep totals over 10,000 rows precise enough, and their squares finite. */
 const COUNT_MAX = 1e11;
 const SUM_MAX = 1e18;
 

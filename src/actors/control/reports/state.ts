@@ -36,7 +36,7 @@ export class ReportsDraft {
     private readonly unit: OpenUnitOfWork,
   ) {}
 
-  /** See `reports.put`. */
+  /** Returns false if the same or a higher sequence is already stored. */
   put(report: Report): boolean {
     const { state, unit } = this;
     const { gateway, gatewayToken, sequence } = report;

@@ -21,7 +21,6 @@ import { StoreError } from '../../../storage/store-error.js';
 import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
 import { type DeliveryStatus, failureKey, readStatus } from './status.js';
 
-/** What delivery needs from its thread. */
 export interface OutboxEnvironment {
   readonly store: Store;
   readonly clock: Clock;
@@ -30,10 +29,8 @@ export interface OutboxEnvironment {
   readonly terms: Pick<ThreadTerms, 'follow'>;
 }
 
-/** A job as it is stored. */
 export type JobDocument = Pick<StoredDocument, 'kind' | 'id' | 'body'>;
 
-/** What the outbox needs to know about a job. */
 export interface Job {
   /** The key of its intent. */
   readonly key: string;
@@ -58,16 +55,16 @@ export interface Destination<Queued extends Job = Job> {
   failed?(job: Queued, message: string): Promise<readonly DocumentChange[]>;
 }
 
-/** An event reaches its receiver about a second later, for one small query a second. */
+/** Events reach their receiver in about a second, for one small query per second. */
 const ROUND_EVERY_MS = 1_000;
-/** Often enough for an alert. */
+/** Frequent enough for alerting. */
 const STATUS_EVERY_MS = 2_000;
-/** A receiver that is down for a day is tried every five minutes. */
+/** During a long outage, the receiver is retried every five minutes. */
 const BACKOFF: BackoffBounds = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };
 const PAGE_SIZE = 100;
-/** After this long, whatever the job was for has been handled some other way. */
+/** A job this old is obsolete, and is dropped. */
 const KEPT_MS = 30 * 86_400_000;
-/** The next job would wait as long, so these end the round. */
+/** These errors end the round, because every further job would hit the same timeout. */
 const UNREACHABLE = ['webhook_unreachable', 'forge_unreachable', 'sink_timeout'];
 
 interface Retry {

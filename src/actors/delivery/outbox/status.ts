@@ -14,7 +14,7 @@ export interface DeliveryStatus {
   readonly lastError?: string;
 }
 
-/** Keeps the periodic read small; a larger backlog needs the same response. */
+/** Keeps the periodic read small. Operators respond to any larger backlog the same way. */
 const BACKLOG_COUNTED_MAX = 1_000;
 
 /** The document with a destination's latest failure. */

@@ -13,36 +13,34 @@ import { type Intent, performFenced } from '../../../writes/intents.js';
 import type { Destination, Job, OutboxEnvironment } from './outbox.js';
 
 const ATTEMPT_MAX_MS = 15_000;
-/** Some addresses of webhooks have hundreds of characters. */
+/** Some webhook URLs have hundreds of characters. */
 const TEXT_LENGTH_MAX = 4_096;
 
 /** Secrets are in files on each server, outside the policy directory. */
 export const webhook = object({
   url: text(TEXT_LENGTH_MAX),
-  /** Absolute, as the other one. */
+  /** Must be absolute, as must `previousSecretFile`. */
   secretFile: text(TEXT_LENGTH_MAX),
-  /** Signs too while the receiver changes over. */
+  /** Adds a second signature during a secret rotation. */
   previousSecretFile: optional(text(TEXT_LENGTH_MAX)),
-  /** Whether the address may be in a private network, and without TLS. */
+  /** Allows private-network addresses and plain HTTP. */
   allowPrivate: defaulted(flag, false),
 });
-/** Who hears of what is decided. */
 export type WebhookSettings = Infer<typeof webhook>;
 
-/** Tells the reader what is wrong with it. */
-export function checkWebhook(yaml: YamlReader, said: WebhookSettings): void {
-  const { url, allowPrivate } = said;
+/** Reports invalid settings through `yaml`. */
+export function checkWebhook(yaml: YamlReader, settings: WebhookSettings): void {
+  const { url, allowPrivate } = settings;
   if (!isWebhookAddress(url, allowPrivate)) {
     yaml.atPath(['webhook', 'url'], `must be ${webhookAddressExpected(allowPrivate)}`);
   }
   for (const field of ['secretFile', 'previousSecretFile'] as const) {
-    const file = said[field];
+    const file = settings[field];
     if (file === undefined || isAbsolute(file)) continue;
     yaml.atPath(['webhook', field], 'must be an absolute path that is the same on every server');
   }
 }
 
-/** What webhook delivery needs from its thread. */
 export interface WebhookDeliveryEnvironment extends OutboxEnvironment {
   readonly hosts: HostLookup;
 }

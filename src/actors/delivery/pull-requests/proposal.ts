@@ -16,7 +16,6 @@ export const pullRequest = fields({
   error: optional(opaque(4_096, 'Why the last attempt failed.')),
 });
 
-/** See `pullRequest`. */
 export type PullRequestView = View<typeof pullRequest>;
 
 /** A change to propose. */
@@ -77,7 +76,7 @@ export function pullRequestFacts(
   ];
 }
 
-/** The documents of one stream's proposals. */
+/** The documents of one actor's proposals. */
 export class ProposalQueue<Change> {
   readonly statusKind: string;
   readonly jobKind: string;

@@ -15,7 +15,6 @@ import type { Destination, OutboxEnvironment } from '../outbox/outbox.js';
 import { readForgeToken } from './forge-file.js';
 import type { ProposalJob, ProposalQueue, PullRequestView } from './proposal.js';
 
-/** What pull requests need from their thread. */
 export interface ForgeEnvironment extends OutboxEnvironment {
   /** Undefined without `--forge-file`. */
   readonly forge?: ForgeSettings | undefined;

@@ -13,7 +13,7 @@ export function requireNoErrors(issues: readonly PolicyIssue[]): void {
     );
 }
 
-/** What the text specifies. Throws `ObsoleteChange` if the server would reject it. */
+/** Parses the text. Throws `ObsoleteChange` if the server would reject it. */
 export function requireValid<Settings>(file: SettingsFile<Settings>, text: string): Settings {
   const issues: PolicyIssue[] = [];
   const found = readSettings([{ name: file.name, text }], [file], issues);

@@ -1,4 +1,4 @@
-/** The bindings as one batch of writes has them so far. */
+/** The bindings, including a write batch's uncommitted changes. */
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { type Binding, bindingRecord, isClosed } from './record.js';

@@ -14,7 +14,6 @@ const KEY_KINDS = ['name', 'oidc', 'scimId', 'externalId'] as const;
 /** One table for each kind of key, so that the bindings' own strings serve as keys. */
 export type ByKey<One> = Readonly<Record<(typeof KEY_KINDS)[number], One>>;
 
-/** Creates the four tables. */
 export function tablesOf<One>(create: (kind: keyof ByKey<One>) => One): ByKey<One> {
   return Object.fromEntries(KEY_KINDS.map((kind) => [kind, create(kind)])) as ByKey<One>;
 }

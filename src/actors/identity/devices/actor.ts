@@ -65,7 +65,6 @@ import {
 } from './state.js';
 import { mayRotate, TokenRows } from './token-rows.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface DevicesEnvironment extends StreamEnvironment {
   readonly clock: Clock;
   readonly random: Random;
@@ -75,27 +74,26 @@ export interface DevicesEnvironment extends StreamEnvironment {
 
 const REVOKE_ENDED: WriteAsk = { kind: 'revokeEnded', payload: undefined };
 
-/** The devices actor for a host; see the head of this file. */
 export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
   return streamActor(devices, environment, () => new DevicesParts(environment));
 }
 
 class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesDraft> {
-  /** One catch-up brings all of them. */
+  /** One catch-up read covers all of these streams. */
   readonly follows = [KILL_LIST_STREAM];
   readonly shares = [devicesView, directoryView];
   readonly appendsTo = [DEVICES_STREAM];
   readonly apply = applyRecord;
   readonly writes = decideDevices;
-  private readonly sightings: LastSeenTracker;
+  private readonly lastSeen: LastSeenTracker;
   private readonly tokens: TokenRows;
   private finder: DeviceFinder | undefined;
-  /** Of the view that this incarnation makes. */
+  /** A random ID for this incarnation's view. */
   private readonly view: string;
 
   constructor(private readonly environment: DevicesEnvironment) {
     this.tokens = new TokenRows(environment.store.kv);
-    this.sightings = new LastSeenTracker(environment.store, environment.clock);
+    this.lastSeen = new LastSeenTracker(environment.store, environment.clock);
     this.view = Buffer.from(environment.random.bytes(8)).toString('hex');
   }
 
@@ -143,7 +141,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   }
 
   async background(): Promise<void> {
-    await this.sightings.flushIfDue();
+    await this.lastSeen.flushIfDue();
   }
 
   due(state: DevicesState): readonly WriteAsk[] {
@@ -151,7 +149,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   }
 
   async close(): Promise<void> {
-    await this.sightings.flush();
+    await this.lastSeen.flush();
   }
 
   inspect(state: DevicesState): Readonly<Record<string, unknown>> {
@@ -165,7 +163,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   ): string | Failure | Escalate {
     const device = checkCredential(state, digest, storeTimeMs);
     if (isFailure(device)) return device;
-    this.sightings.note(device, storeTimeMs);
+    this.lastSeen.note(device, storeTimeMs);
     if (device.unconfirmed) {
       return new Escalate('confirmFirstUse', {
         credentialDigest: digest,
@@ -209,7 +207,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
       ...(isKilled(state, device, storeTimeMs) ? { killed: true } : {}),
     }));
     if (isStale) return views;
-    const seenAtMs = await this.sightings.lastSeenMs(devices.map((device) => device.id));
+    const seenAtMs = await this.lastSeen.lastSeenMs(devices.map((device) => device.id));
     return views.map((view) => {
       const lastSeenAtMs = seenAtMs.get(view.id);
       return lastSeenAtMs === undefined ? view : { ...view, lastSeenAtMs };

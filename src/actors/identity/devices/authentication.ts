@@ -17,13 +17,13 @@ const PREFIX = 'Bearer halo_device_';
 const CREDENTIAL_START = 7;
 /** `halo_device_`, 43 random characters and 6 of the checksum. */
 const CREDENTIAL_LENGTH = 61;
-/** An id and a user that need no escaping, neither in a header nor in JSON. */
+/** Matches an ID and user that need no escaping in a header or in JSON. */
 const PLAIN = /^[!#$&-[\]-~]+$/;
 const VISIBLE_ASCII = /^[!-~]+$/;
 
-/** `Authorization: Bearer halo_device_…`. What is kept of a request is its credential. */
+/** Reads `Authorization: Bearer halo_device_…`. The per-request state is the credential. */
 export class DeviceCredentials implements Credentials<Allowed, string> {
-  /** Of the request whose handler runs; undefined: it has none. */
+  /** The credential of the request being handled, if it has one. */
   private credential: string | undefined;
 
   constructor(readonly paths: readonly string[] = DEVICE_AUTHENTICATION_PATHS) {}
@@ -43,7 +43,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
 
   refusal(): ProblemResponse {
     if (noted.authorizations > 1) {
-      // No 400, which nginx's `auth_request` takes for a fault of this server.
+      // Not 400, which nginx's `auth_request` treats as a server error.
       const extras = { detail: 'The Authorization header must appear exactly once.' };
       return { problem: httpProblems.credential_missing, extras };
     }
@@ -54,7 +54,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
     return { problem: deviceProblems.device_unknown, extras };
   }
 
-  /** Throws an Error for an id that no header could carry. */
+  /** Throws for an ID that is not valid in a header. */
   allowed(packed: string): Allowed {
     const id = allowedId(packed);
     const user = allowedUser(packed);
@@ -68,11 +68,11 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
     );
   }
 
-  /** A typing error is told apart from a guess only here, where it costs nothing to the allowed. */
-  afterDenial(credential: string, refusal: ProblemResponse): ProblemResponse {
-    const { problem, extras } = refusal;
+  /** Verifies the checksum only after a denial, to keep it off the path of valid credentials. */
+  afterDenial(credential: string, denial: ProblemResponse): ProblemResponse {
+    const { problem, extras } = denial;
     if (problem !== deviceProblems.device_unknown || isWellFormedSecret(credential, 'device')) {
-      return refusal;
+      return denial;
     }
     const detail = 'Invalid checksum: the credential was mistyped or truncated.';
     return { problem, extras: { ...extras, detail } };

@@ -9,7 +9,7 @@ import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schema
 
 type Device = Received<typeof deviceSchema>;
 
-/** The most that one page of the API holds. */
+/** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
 const COLUMNS: ReadonlyArray<Column<Device>> = [
@@ -22,13 +22,13 @@ const COLUMNS: ReadonlyArray<Column<Device>> = [
   { heading: 'STATE', value: stateOf },
 ];
 
-/** What is revoked stays so when its kill is lifted. */
+/** Revocation takes precedence, because it outlasts a kill. */
 function stateOf({ revokedAt, killed }: Device): string {
   if (revokedAt !== undefined) return 'revoked';
   return killed ? 'killed' : 'active';
 }
 
-/** Up to `limit` devices, of one user or of all, over as many pages as that takes. */
+/** Fetches as many pages as needed for `limit` devices. */
 export async function listDevices(
   api: Api,
   query: { readonly limit: number; readonly user?: string },
@@ -39,17 +39,16 @@ export async function listDevices(
   return { value: found, text: text + moreText(found.more, query.limit) };
 }
 
-/** One device. */
 export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
-  return shown(await api.get(devicePath(id)));
+  return deviceOutput(await api.get(devicePath(id)));
 }
 
-/** Revokes a device for good; again changes nothing. */
+/** Permanent and idempotent. */
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
-  return shown(await api.post(`${devicePath(id)}/revoke`, { reason }));
+  return deviceOutput(await api.post(`${devicePath(id)}/revoke`, { reason }));
 }
 
-/** A new credential for a device; the old one works for `overlapSeconds` longer. */
+/** The old credential stays valid for `overlapSeconds`. */
 export async function rotateDevice(
   api: Api,
   id: string,
@@ -61,7 +60,7 @@ export async function rotateDevice(
   return { value, text: `${credential}\n` };
 }
 
-/** A token that lets one device of that user in, once. */
+/** Creates a single-use token that enrolls one device for the user. */
 export async function mintEnrollmentToken(
   api: Api,
   user: string,
@@ -79,7 +78,7 @@ export async function mintEnrollmentToken(
   };
 }
 
-function shown(value: unknown): CommandOutput {
+function deviceOutput(value: unknown): CommandOutput {
   const device = readAs(deviceSchema, value);
   const reason = device.revokedReason;
   return {

@@ -14,10 +14,10 @@ import {
   showDevice,
 } from './cli-output.js';
 
-/** As the API bounds it: an enrolment token lives for a day at most. */
+/** Matches the API's limit of one day. */
 const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: 86_400_000 };
 
-/** `halo enroll-token`, which stands beside the group. */
+/** `halo enroll-token`, a top-level command. */
 export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   usage: 'enroll-token <user>',
   description: 'Create a single-use enrollment token for a user’s device',
@@ -31,7 +31,7 @@ export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export const DEVICE_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

@@ -15,12 +15,12 @@ import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { DEVICE_STATUSES, device, selfEnrollment } from './schemas.js';
 
-/** Who is behind a call that devices and admins may both make. */
+/** The caller of a call that both devices and administrators can make. */
 export type Caller =
   | { readonly kind: 'admin'; readonly by: Party }
   | { readonly kind: 'device'; readonly credentialDigest: string };
 
-/** Mints a token with which one device may enrol for `user` within `ttlSeconds`. */
+/** Issues a token with which one device can enroll for `user` within `ttlSeconds`. */
 export interface MintToken extends ByAdmin {
   readonly user: string;
   readonly ttlSeconds: number;
@@ -30,13 +30,13 @@ export interface MintToken extends ByAdmin {
   readonly temporary?: TemporaryRoles;
 }
 
-/** The token in the clear, here and never again; it expires on the store's clock. */
+/** The only time that the plaintext token is returned. It expires by the storage clock. */
 export interface MintedToken {
   readonly token: string;
   readonly expiresAtMs: number;
 }
 
-/** Voids the tokens of a user that were minted up to now; the user's devices stay. */
+/** Voids all tokens issued for the user so far. Enrolled devices are unaffected. */
 export interface VoidTokens extends ByAdmin {
   readonly user: string;
 }
@@ -47,27 +47,27 @@ export interface VoidedTokens {
 }
 
 /**
- * Redeems a token for a device. The same token again gets the same device, as long as it comes with
- * the same `deviceKey` or `idempotency` and the device has not authenticated; else the code is
+ * Redeems a token for a device. A retry returns the same device if it has the same `deviceKey` or
+ * `idempotency` and the device has not yet authenticated. Otherwise it fails with
  * `enrollment_token_invalid`.
  */
 export interface Enroll {
-  /** SHA-256 of the token, as `digestOf` makes it. */
+  /** The token's `digestOf`. */
   readonly tokenDigest: string;
   readonly name: string;
   readonly platform: string;
-  /** base64url of the raw Ed25519 public key; the proof was verified before this is sent. */
+  /** The raw Ed25519 public key, in base64url. The caller has already verified the proof. */
   readonly deviceKey?: string;
   readonly idempotency?: Idempotency;
 }
 
-/** The device and its credential in the clear, here and never again. */
+/** The only time that the plaintext credential is returned. */
 export interface Enrolled {
   readonly device: DeviceView;
   readonly credential: string;
 }
 
-/** Shuts a device out for good. Revoking it again changes nothing, its reason included. */
+/** Permanent. Revoking again changes nothing, not even the reason. */
 export interface Revoke extends ByAdmin {
   /** Only if the device belongs to this user. */
   readonly ofUser?: string;
@@ -76,7 +76,7 @@ export interface Revoke extends ByAdmin {
 }
 
 /**
- * Gives a device another credential; the old one works for `overlapSeconds` more. Codes:
+ * Replaces a device's credential. The old one stays valid for `overlapSeconds`. Codes:
  * `rotation_refused` for an old credential, `not_own_device`, `device_revoked`,
  * `credential_in_use`.
  */
@@ -98,20 +98,20 @@ export interface MayRotate {
   readonly id: string;
 }
 
-/** The new credential in the clear, unless the caller generated it. It is never shown again. */
+/** The plaintext credential, unless the caller generated it. It is never shown again. */
 export interface Rotated {
   readonly credential?: string;
 }
 
-/** The first authentication of a device whose enrolment could still be asked for again. */
+/** A device's first authentication, after which its enrollment can no longer be retried. */
 export interface ConfirmFirstUse {
   readonly credentialDigest: string;
 }
 
-/** One page of the devices, or of one user's, in the order of their enrolment. */
+/** A page of devices in enrollment order. */
 export interface ListDevices extends AllowsStale {
   readonly limit: number;
-  /** Ordinal of the last device of the page before; 0 for the first page. */
+  /** The ordinal of the previous page's last device; 0 for the first page. */
   readonly after: number;
   readonly user?: string | undefined;
   /** Compared without regard to case. */
@@ -121,7 +121,6 @@ export interface ListDevices extends AllowsStale {
   readonly prefix?: string | undefined;
 }
 
-/** See `DEVICE_STATUSES`. */
 export type DeviceStatus = (typeof DEVICE_STATUSES)[number];
 
 /** A search result. `place` is the `after` of the page that follows it. */
@@ -138,58 +137,56 @@ export interface UserStanding {
   readonly devices: number;
 }
 
-/** See `schemas.ts`. */
 export type SelfEnrollment = View<typeof selfEnrollment>;
 
-/** A page, and the history whose ordinals it names: a cursor is good only within its epoch. */
+/** The cursor is valid only within `epoch`. */
 export interface DevicePage {
   readonly items: readonly DeviceView[];
-  /** Ordinal to go on after; absent on the last page. */
+  /** The `after` of the next page. Absent on the last one. */
   readonly next?: number;
   /** See `ReadView.staleMs`. */
   readonly staleMs?: number;
   readonly epoch: string;
 }
 
-/** A device as callers see it. */
 export type DeviceView = View<typeof device>;
 
-/** Length of `dev_` and a UUID: where a packed answer splits. */
+/** The length of `dev_` plus a UUID, which is where a packed result splits. */
 const DEVICE_ID_LENGTH = 40;
 
-/** The answer to `authenticate`. */
+/** Packs the result of `authenticate` into one string. */
 export function packAllowed(id: string, user: string, holds: 'once' | 'lasting' = 'once'): string {
   return packAuthentication(id + user, holds);
 }
 
-/** The device's id in a packed answer. */
+/** The device ID in a packed result. */
 export function allowedId(packed: string): string {
   return packed.slice(1, 1 + DEVICE_ID_LENGTH);
 }
 
-/** The device's user in a packed answer. */
+/** The user in a packed result. */
 export function allowedUser(packed: string): string {
   return packed.slice(1 + DEVICE_ID_LENGTH);
 }
 
 /**
- * The calls of the devices actor; they are refused with `problems.ts`, a code of the runtime or
- * of the store. What stops a device or its tokens may use the operators' reserve.
+ * Calls fail with a code from `problems.ts`, the runtime or storage. `revoke` and `voidTokens` may
+ * use the queue capacity that is reserved for operators.
  */
 export const devices = actor(
   'devices',
   { place: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /**
-     * The hot path: the credential's digest in; the device's id and user out, as `packAllowed`
-     * packs them, or `device_unknown`, `device_revoked` or `device_killed`.
+     * The hot path. Maps a credential digest to the device ID and user (see `packAllowed`). Codes:
+     * `device_unknown`, `device_revoked`, `device_killed`.
      */
     authenticate: read<string, string>(),
     /** Whether the cached authentications are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
-    /** Asked before `enroll`: a guess is refused here, and never becomes a write. */
+    /** Called before `enroll`, so that a brute-force attempt never becomes a write. */
     mayEnroll: read<Enroll, true>(),
-    /** Asked before a device's own `rotate`, for the same reason. */
+    /** Called before a device's own `rotate`, for the same reason. */
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
     get: read<string, DeviceView>(),
@@ -207,19 +204,18 @@ export const devices = actor(
     knows: read<string, boolean>(),
     /** Working devices whose enrollment token or credential this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
-    /** Users with devices whom no directory service has. */
+    /** Users who have devices but are not provisioned through SCIM. */
     unprovisioned: read<void, readonly string[]>(),
     mintToken: write<MintToken, MintedToken>({ replaysItself: true }),
     voidTokens: write<VoidTokens, VoidedTokens>({ operator: true }),
     enroll: write<Enroll, Enrolled>({ replaysItself: true }),
     revoke: write<Revoke, DeviceView>({ operator: true, revokes: true }),
     rotate: write<Rotate, Rotated>({ revokes: true, replaysItself: true }),
-    /** The actor's own: see `Device.unconfirmed`. */
+    /** Internal: see `Device.unconfirmed`. */
     confirmFirstUse: write<ConfirmFirstUse, string>(),
-    /** The actor's own: see `generations.ts`. Answers how many devices were revoked. */
+    /** Internal: see `generations.ts`. Returns the number of devices revoked. */
     revokeEnded: write<void, number>(),
   },
 );
 
-/** The devices actor, as those see it who ask. */
 export type DevicesClient = Client<typeof devices>;

@@ -38,7 +38,7 @@ import { deviceProblems } from './problems.js';
 import { revokeEnded } from './revoke-ended.js';
 import type { Device, Revocation } from './state.js';
 
-/** What is stored of an enrolment token, under its digest, until it expires. */
+/** An enrollment token's row, stored under its digest until it expires. */
 export interface TokenRow extends IssuedToken {
   /**
    * Set for self-enrollment. The row's own `voidedBeforeMs` is then -1, so that a release that does
@@ -46,18 +46,18 @@ export interface TokenRow extends IssuedToken {
    */
   readonly limited?: { readonly maxDevices: number; readonly voidedBeforeMs: number };
   readonly expiresAtMs: number;
-  /** Set when it was redeemed; by whom it may be asked for again. */
+  /** Set when the token is redeemed. `deviceKey` identifies who may retry the enrollment. */
   readonly spent?: { readonly deviceId: string; readonly deviceKey?: string };
-  /** The idempotent call that minted it, which must not mint another once it is spent. */
+  /** The idempotent call that issued it. A retry must not issue another once this one is spent. */
   readonly mintedBy?: { readonly key: string; readonly bodyHmac: string };
   /**
-   * Ref of the evidence of its minting, by which all evidence knows the token. Absent from those
-   * that were minted before there was evidence.
+   * The ref of the audit record of its creation, which identifies the token in later records.
+   * Absent for tokens that predate the audit log.
    */
   readonly mintedIn?: string;
 }
 
-/** What an idempotency row keeps of a call that minted a secret. */
+/** Stored in the idempotency row of a call that issued a token. */
 interface MintedBefore {
   readonly tokenDigest: string;
   readonly row: TokenRow;
@@ -68,12 +68,11 @@ interface CredentialBefore {
   readonly digest: string;
 }
 
-/** The KV key of a token's row, by the digest of the token: the token itself is nowhere stored. */
+/** Keyed by digest, because the token itself is never stored. */
 export function enrollmentTokenKvKey(tokenDigest: string): string {
   return `enrollment-token/${tokenDigest}`;
 }
 
-/** The decision for each write of the contract. */
 export const decideDevices: Writes<typeof devices, DevicesDraft> = {
   mintToken,
   voidTokens,
@@ -87,7 +86,7 @@ export const decideDevices: Writes<typeof devices, DevicesDraft> = {
 function mintToken(draft: DevicesDraft, input: MintToken): MintedToken {
   const before = draft.values.answered<MintedBefore>(input.idempotency);
   if (!draft.isActive(input.user)) throw refused(directoryProblems.user_inactive);
-  // A token that nobody can enrol with is not handed out as if it were good.
+  // A retry must not return a token that can no longer be redeemed.
   if (before && !isTokenLive(draft, before.row)) throw superseded();
   const token = mintSecret('enroll', draft.random);
   const tokenDigest = digestOf(token);
@@ -126,7 +125,7 @@ function newTokenRow(draft: DevicesDraft, input: MintToken): TokenRow {
   };
 }
 
-/** The row that was, for another token: nothing of it changes. */
+/** Audits the reissue. The replacement token keeps the original row. */
 function reissuedRow(draft: DevicesDraft, { by }: MintToken, row: TokenRow): TokenRow {
   const { user, expiresAtMs, mintedIn = null } = row;
   draft.evidence.record({
@@ -207,7 +206,7 @@ function newDevice(draft: DevicesDraft, input: Enroll, token: TokenRow, digest: 
   };
 }
 
-/** The answer to the first redemption was lost: the same device, with a rotated credential. */
+/** Retries an enrollment whose response was lost: same device, new credential. */
 function enrollAgain(
   draft: DevicesDraft,
   input: Enroll,
@@ -230,7 +229,7 @@ function enrollAgain(
   return { device: viewOf(renewed, undefined), credential };
 }
 
-/** A live token's row. Expiry is the store's to judge; a void is ours. */
+/** A valid token's row. Throws `enrollment_token_invalid`. */
 function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   const entry = draft.values.get(enrollmentTokenKvKey(tokenDigest));
   if (!entry) throw refused(deviceProblems.enrollment_token_invalid);
@@ -239,17 +238,17 @@ function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   return row;
 }
 
-/** By what tokens are judged, under the lock or before it. */
+/** The inputs for validating a token, under the lock or before it. */
 export interface TokenValidator {
-  /** The store's clock. */
+  /** The storage clock. */
   readonly nowMs: number;
-  /** The user's last void, or 0. */
+  /** The time of the user's last void, or 0. */
   voidedUpToMs(user: string): number;
   /** Whether a deprovisioning of its user ended the token. */
   isTokenEnded(token: IssuedToken): boolean;
 }
 
-/** Neither expired nor void, nor of a user who was deprovisioned since. */
+/** Whether the token is neither expired, voided nor ended by a deprovisioning. */
 export function isTokenLive(validator: TokenValidator, row: TokenRow): boolean {
   const isVoid = validator.voidedUpToMs(row.user) > (row.limited ?? row).voidedBeforeMs;
   return row.expiresAtMs > validator.nowMs && !isVoid && !validator.isTokenEnded(row);
@@ -313,11 +312,11 @@ function recordRotation(
   draft: DevicesDraft,
   caller: Caller,
   rotated: Device,
-  isAgain: boolean,
+  isRetry: boolean,
 ): void {
   const { id: device, user, previousDigest, previousUntilMs } = rotated;
   const by = caller.kind === 'admin' ? caller.by : deviceParty(device);
-  if (isAgain) {
+  if (isRetry) {
     draft.evidence.record({ kind: 'device.reissued', by, data: { device, user } });
     return;
   }
@@ -359,7 +358,7 @@ function confirmFirstUse(draft: DevicesDraft, input: ConfirmFirstUse): string {
   const device = draft.deviceByCredential(input.credentialDigest);
   if (!device) throw refused(deviceProblems.device_unknown);
   if (draft.revocation(device.id)) throw refused(deviceProblems.device_revoked);
-  // Asked again under the lock: the kill may be younger than the read that sent this here.
+  // Check again under the lock: the kill may be newer than the read that escalated here.
   if (draft.isKilled(device)) throw refused(deviceProblems.device_killed);
   if (device.unconfirmed) draft.putDevice({ ...device, unconfirmed: false });
   return packAllowed(device.id, device.user);
@@ -382,7 +381,6 @@ function rememberCredential(
   } satisfies CredentialBefore);
 }
 
-/** A device as callers see it. */
 export function viewOf(device: Device, revocation: Revocation | undefined): DeviceView {
   const { id, user, name, platform, enrolledAtMs } = device;
   return {

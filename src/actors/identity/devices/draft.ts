@@ -23,7 +23,7 @@ import {
   toAppend,
 } from './state.js';
 
-/** Methods that look something up prefer what the same batch has changed. */
+/** Lookups see the batch's own changes. */
 export class DevicesDraft {
   private readonly devices;
   private readonly digests;
@@ -49,7 +49,7 @@ export class DevicesDraft {
     this.nextOrdinal = state.nextOrdinal;
   }
 
-  /** The store's clock under the lock. */
+  /** The storage clock, read under the lock. */
   get nowMs(): number {
     return this.unit.nowMs;
   }
@@ -66,7 +66,7 @@ export class DevicesDraft {
     return this.devices.get(id);
   }
 
-  /** The device that this credential lets in now, were it not for a revocation. */
+  /** The device for which the credential is currently valid, ignoring revocation. */
   deviceByCredential(digest: string): Device | undefined {
     const found = this.digests.get(digest);
     const device = found && this.device(found.id);
@@ -78,7 +78,7 @@ export class DevicesDraft {
     return this.digests.get(digest) !== undefined;
   }
 
-  /** By somebody, or by the deprovisioning of its user. */
+  /** Explicit, or implied by the user's deprovisioning. */
   revocation(id: string): Revocation | undefined {
     const device = this.device(id);
     return this.revocations.get(id) ?? (device && endingOf(this.generations, device));
@@ -95,7 +95,7 @@ export class DevicesDraft {
     return isKilled(this.state, device, this.nowMs);
   }
 
-  /** The user's last void; tokens minted before it are void. 0 when there never was one. */
+  /** The time of the user's last void, or 0. Tokens issued before it are void. */
   voidedUpToMs(user: string): number {
     return this.voids.get(user) ?? 0;
   }
@@ -104,7 +104,7 @@ export class DevicesDraft {
     return userIn(this.state.directory, user).active;
   }
 
-  /** Under which things are issued to the user now. */
+  /** The generation for newly issued credentials. */
   generationOf(user: string): number {
     return userIn(this.state.directory, user).generation;
   }
@@ -117,7 +117,7 @@ export class DevicesDraft {
     return tokenGeneration(this.generations, token);
   }
 
-  /** Users who were deprovisioned, and for whom something may have to be written. */
+  /** Deprovisioned users who may need records written. */
   unsettledUsers(): Iterable<string> {
     return this.state.unsettled;
   }
@@ -128,7 +128,7 @@ export class DevicesDraft {
     return devices.flatMap((device) => endingOf(this.generations, device) ?? []);
   }
 
-  /** Voids the user's tokens of older generations, once for each. */
+  /** Voids the user's tokens from older generations, once per generation. */
   endTokens(user: string): void {
     if (!isVoidDue(this.generations, user)) return;
     const upToMs = this.nextVoidMs(user);
@@ -139,7 +139,7 @@ export class DevicesDraft {
     this.append({ type: 'token-void', void: ended });
   }
 
-  /** Every void moves the mark, also one after the store's clock was set back. */
+  /** Strictly increases, even if the storage clock was set back. */
   nextVoidMs(user: string): number {
     return Math.max(this.nowMs, this.voidedUpToMs(user) + 1);
   }

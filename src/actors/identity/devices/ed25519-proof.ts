@@ -3,14 +3,14 @@ import { createPublicKey, verify } from 'node:crypto';
 
 const PREFIX = 'halo-enroll-v1\n';
 
-/** What the device signs for a token. */
+/** The message that the device signs. */
 export function enrollmentProofMessage(token: string): string {
   return PREFIX + token;
 }
 
 /**
- * Whether `signature` (64 bytes, base64url) is `publicKey`'s (32 raw bytes, base64url) over the
- * UTF-8 of `message`. What is no key or no signature is false, never an error.
+ * Verifies `signature` (64 bytes, base64url) over the UTF-8 of `message` with `publicKey` (32 raw
+ * bytes, base64url). Never throws: malformed input returns false.
  */
 export function verifyEd25519(publicKey: string, message: string, signature: string): boolean {
   try {

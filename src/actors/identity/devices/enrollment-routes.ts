@@ -30,9 +30,9 @@ declare module '../../../http/routes/route.js' {
   }
 }
 
-/** A day: long enough to hand a token over, short enough that a forgotten one is no risk. */
+/** One day: enough to hand a token over, but a forgotten one soon expires. */
 const TOKEN_TTL_SECONDS_MAX = 86_400;
-/** An hour: what a person who sets up a device at once needs. */
+/** One hour, enough to set up a device right away. */
 const TOKEN_TTL_SECONDS_DEFAULT = 3600;
 
 const mintToken = defineRoute({
@@ -155,21 +155,21 @@ const enroll = defineRoute({
     }
     const tokenDigest = digestOf(token);
     const idempotency = call.idempotency(`enrollment:${tokenDigest}`);
-    const asked = {
+    const request = {
       tokenDigest,
       name,
       platform,
       ...(deviceKey === undefined ? {} : { deviceKey }),
       ...(idempotency === undefined ? {} : { idempotency }),
     };
-    // First, so that whoever has no token gets nothing verified, and nothing locked.
-    await ask(devices).mayEnroll(asked);
+    // Check the token first, so that a caller without one causes no signature check or lock.
+    await ask(devices).mayEnroll(request);
     if (deviceKey !== undefined && proof !== undefined) {
       if (!(await verifyProof(deviceKey, enrollmentProofMessage(token), proof))) {
         throw fieldProblem('body', '/proof', 'must be the signature of deviceKey over the token');
       }
     }
-    const enrolled = await ask(devices).enroll(asked);
+    const enrolled = await ask(devices).enroll(request);
     return {
       status: 201,
       view: enrolled,

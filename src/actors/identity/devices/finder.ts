@@ -53,7 +53,7 @@ export class DeviceFinder {
 
   async search({ prefix, after, limit }: PrefixPage, nowMs: number): Promise<FoundDevice[]> {
     const { state, clock } = this;
-    // A place among the names contains `END`; a place among the IDs does not.
+    // A cursor into the name index contains `END`; a cursor into the ID index does not.
     const isPastNames = after !== '' && !after.includes(END);
     const names = isPastNames ? [] : await this.names.find({ prefix, after, limit }, clock);
     const rest = { prefix, after: isPastNames ? after : '', limit: limit - names.length };
@@ -112,7 +112,7 @@ export class DeviceFinder {
         entries.filter((one) => one.kind === kind).map(({ id }) => id);
       return this.ordinals(killed('device'), killed('user'));
     }
-    // A required directory ends devices without writing their revocations.
+    // Required SCIM provisioning blocks devices without writing revocations.
     if (status === 'active' || directory.isRequired || revocations.size > CANDIDATES_MAX)
       return undefined;
     return this.ordinals([...revocations.keys()], [...unsettled]);

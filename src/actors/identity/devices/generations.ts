@@ -15,24 +15,24 @@ import type { CreatedCredential } from '../directory/receipt.js';
 import { type DirectoryState, isBlocked } from '../directory/state.js';
 import type { Device, DevicesState, EndedTokens, Revocation } from './state.js';
 
-/** What is known of generations; a batch of writes lays its own over it. */
+/** The state that determines generations: the view, or a write batch's overlay of it. */
 export interface Generations {
   readonly directory: Pick<DirectoryState, 'get' | 'isOpen' | 'named'>;
   readonly endedTokens: { get(user: string): EndedTokens | undefined };
 }
 
-/** As much of an enrolment token as tells its generation. */
+/** The fields of an enrollment token that determine its generation. */
 export interface IssuedToken {
   readonly user: string;
-  /** The user's last void before it was minted. */
+  /** The time of the user's last void before the token was issued. */
   readonly voidedBeforeMs: number;
-  /** Absent where a binary minted it that knew of no generations. */
+  /** Absent if a release that predates generations issued the token. */
   readonly generation?: number;
   /** The signed-in user who created it, whose deprovisioning voids it too. */
   readonly creator?: { readonly user: string; readonly generation: number };
 }
 
-/** Whether a deprovisioning ended the device. On the hot path: it compares, and makes nothing. */
+/** Whether a deprovisioning ended the device. On the hot path, so it avoids allocation. */
 export function isEnded(known: Generations, device: Device): boolean {
   if (known.directory.isOpen) return false;
   const user = known.directory.get(device.user);
@@ -45,7 +45,7 @@ function generationOf(known: Generations, { user, ordinal, generation }: Device)
   return ended !== undefined && ordinal >= ended.fromOrdinal ? ended.generation : 0;
 }
 
-/** The generation that a device inherits of its token. */
+/** The token's generation, which its device inherits. */
 export function tokenGeneration(known: Generations, token: IssuedToken): number {
   if (token.generation !== undefined) return token.generation;
   const ended = known.endedTokens.get(token.user);
@@ -61,18 +61,18 @@ export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
 
 const REASON = 'The user was deprovisioned.';
 
-/** The revocation that a deprovisioning means for the device, written already or not. */
+/** The revocation that a deprovisioning implies for the device, whether or not it is stored. */
 export function endingOf(known: Generations, device: Device): Revocation | undefined {
   const user = known.directory.get(device.user);
   if (user === undefined || !isEnded(known, device)) return undefined;
-  // One that raced it was enrolled later.
+  // A device that raced with the deprovisioning enrolled after it.
   const atMs = Math.max(user.endedAtMs, device.enrolledAtMs);
-  // The next one ended it, although others may have followed before this is written.
+  // The first later generation ended it, even if more have followed since.
   const generation = Math.min(generationOf(known, device) + 1, user.generation);
   return { id: device.id, atMs, reason: REASON, by: SERVER.id, generation };
 }
 
-/** The device's revocation, by whomever. */
+/** The device's explicit or implied revocation. */
 export function revocationOf(state: DevicesState, device: Device): Revocation | undefined {
   return state.revocations.get(device.id) ?? endingOf(state, device);
 }
@@ -92,7 +92,7 @@ export function isVoidDue({ directory, endedTokens }: Generations, user: string)
   return generation > (endedTokens.get(user)?.generation ?? 0);
 }
 
-/** Whether any user has something to be written; forgets those who have not. */
+/** Whether any user needs records written. Removes the users who do not from `unsettled`. */
 export function hasUnsettled(state: DevicesState): boolean {
   for (const user of state.unsettled) {
     if (isVoidDue(state, user) || unrevoked(state, user).length > 0) return true;
@@ -102,8 +102,8 @@ export function hasUnsettled(state: DevicesState): boolean {
 }
 
 /**
- * The user's devices that a deprovisioning ended and that have no revocation yet. Who is out only
- * because the directory lacks them can come back with what they have.
+ * The user's devices that a deprovisioning ended and that have no revocation record yet. A user who
+ * is blocked only for lack of SCIM provisioning keeps their devices.
  */
 export function unrevoked(state: DevicesState, user: string): readonly Device[] {
   const named = state.directory.named.get(user);
@@ -112,7 +112,7 @@ export function unrevoked(state: DevicesState, user: string): readonly Device[] 
   );
 }
 
-/** Users with devices that work, whom no directory service has. */
+/** Users who have working devices but are not provisioned through SCIM. */
 export function unprovisionedUsers(state: DevicesState): readonly string[] {
   const found = new Set<string>();
   for (const device of state.byId.values()) {

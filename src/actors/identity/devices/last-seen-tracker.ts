@@ -6,17 +6,16 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
 import type { KnownDevice } from './state.js';
 
-/** How often what was noted is written. */
 const LAST_SEEN_FLUSH_MS = 5_000;
 /**
- * A device is noted again only after this: with the flush, and the time for which front threads
- * cache authentications (`http/forward-auth/`), `lastSeenAt` is exact to a minute.
+ * The minimum time between two recorded uses of a device. Together with the flush interval and the
+ * HTTP threads' cache (`http/forward-auth/`), it keeps `lastSeenAt` accurate to a minute.
  */
 const LAST_SEEN_EVERY_SECONDS = 30;
-/** Sightings in one statement: keeps it in the tens of milliseconds. */
+/** Devices per statement. Keeps a statement in the tens of milliseconds. */
 const LAST_SEEN_BATCH_MAX = 5_000;
 
-/** What one replica has noted. A crash loses at most what was noted since the last flush. */
+/** This replica's unwritten times. A crash loses those since the last flush. */
 export class LastSeenTracker {
   private noted = new Map<string, number>();
   private flushedAtMs: number;
@@ -36,7 +35,7 @@ export class LastSeenTracker {
     this.noted.set(device.id, storeTimeMs);
   }
 
-  /** Stored sightings, and newer ones that this replica has noted but not written yet. */
+  /** The stored times, merged with newer ones that this replica has not written yet. */
   async lastSeenMs(ids: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const seen = ids.length === 0 ? new Map<string, number>() : await this.store.sightings(ids);
     for (const id of ids) {
@@ -46,12 +45,12 @@ export class LastSeenTracker {
     return seen;
   }
 
-  /** Flushes when the last flush is `LAST_SEEN_FLUSH_MS` ago; called in the background. */
+  /** Called in the background. */
   async flushIfDue(): Promise<void> {
     if (this.clock.monotonicMs() - this.flushedAtMs >= LAST_SEEN_FLUSH_MS) await this.flush();
   }
 
-  /** Writes what was noted; what could not be written is kept for the next time. */
+  /** Writes the pending times. On failure, keeps the unwritten ones for the next flush. */
   async flush(): Promise<void> {
     this.flushedAtMs = this.clock.monotonicMs();
     const waiting = [...this.noted];

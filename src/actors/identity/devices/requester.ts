@@ -3,13 +3,13 @@ import type { RouteCaller } from '../../../http/routes/route.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { allowedId, allowedUser, devices } from './contract.js';
 
-/** As the server knows them; a device in the name of its user. */
+/** The authenticated caller. A device acts for its user. */
 export type Requester =
   | { readonly type: 'gateway'; readonly id: string }
   | { readonly type: 'admin' | 'user'; readonly id: string }
   | { readonly type: 'device'; readonly id: string; readonly user: string };
 
-/** A device’s credential is judged here: nothing else on these routes asks the devices actor. */
+/** Authenticates a device credential, since nothing else on these routes does. */
 export async function requesterOf(caller: RouteCaller, ask: Ask): Promise<Requester> {
   switch (caller.kind) {
     case 'admin':

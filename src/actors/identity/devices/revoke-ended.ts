@@ -2,15 +2,15 @@
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { DevicesDraft } from './draft.js';
 
-/** Users and devices in one commit: the rest follows with the next round. */
-const WRITTEN_AT_ONCE_MAX = 500;
+/** Users and devices per commit. The rest follow in the next background round. */
+const WRITE_BATCH_MAX = 500;
 
-/** Judged under the lock, so that of replicas that notice together one does it. */
+/** Decided under the stream's lock, so that only one replica writes each record. */
 export function revokeEnded(draft: DevicesDraft): number {
   let revoked = 0;
   let written = 0;
   for (const user of draft.unsettledUsers()) {
-    const endings = draft.endingsOf(user).slice(0, WRITTEN_AT_ONCE_MAX - written);
+    const endings = draft.endingsOf(user).slice(0, WRITE_BATCH_MAX - written);
     draft.evidence.recordAll(
       endings.map(({ id, reason }) => ({
         kind: 'device.revoked',
@@ -22,7 +22,7 @@ export function revokeEnded(draft: DevicesDraft): number {
     for (const ending of endings) draft.revoke(ending);
     revoked += endings.length;
     written += 1 + endings.length;
-    if (written >= WRITTEN_AT_ONCE_MAX) break;
+    if (written >= WRITE_BATCH_MAX) break;
   }
   return revoked;
 }

@@ -32,7 +32,7 @@ import { type Caller, devices } from './contract.js';
 import { deviceProblems } from './problems.js';
 import { DEVICE_STATUSES, device, devicePage, devicePages, rotatedDevice } from './schemas.js';
 
-/** An hour: a device that is off longer gets its new credential from an operator. */
+/** One hour. A device that is off for longer needs an operator to install its new credential. */
 const OVERLAP_SECONDS_MAX = 3600;
 const OVERLAP_SECONDS_DEFAULT = 300;
 const SHA_256_BYTES = 32;
@@ -166,7 +166,7 @@ const rotateDevice = defineRoute({
     idempotencyProblems.replay_superseded,
   ],
   handle: async (call, { ask }) => {
-    const { caller, principal } = rotating(call.caller, call.path.id);
+    const { caller, principal } = rotationCaller(call.caller, call.path.id);
     const idempotency = call.idempotency(principal);
     const { id } = call.path;
     const { credentialDigest } = call.body;
@@ -184,8 +184,8 @@ const rotateDevice = defineRoute({
   },
 });
 
-/** The actor refuses a device whose credential is not that of the path's id before all else. */
-function rotating(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
+/** The path's ID is a safe principal: the actor first checks that it is the device's own. */
+function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
   if (caller.kind === 'device') return { caller, principal: `device:${id}` };
   const by = administrator(caller);
   return { caller: { kind: 'admin', by }, principal: principalOf(by) };
@@ -200,7 +200,7 @@ export const knownByDevices: KnowsUser = (ask, user) => ask(devices).knows(user)
 /** For the receipt of a deprovisioning. */
 export const devicesCreatedBy: ListCreated = (ask, user) => ask(devices).createdBy(user);
 
-/** For the question whom the directory lacks. */
+/** For listing the users that SCIM has not provisioned. */
 export const unprovisionedWithDevices: ListUsers = (ask) => ask(devices).unprovisioned();
 
 export const deviceRoutes: readonly Route[] = [listDevices, getDevice, revokeDevice, rotateDevice];

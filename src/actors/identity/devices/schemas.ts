@@ -12,10 +12,10 @@ const identity = {
   enrolledAt: time('When it enrolled.'),
 };
 
-/** As enrolment shows it: nothing can have happened to it yet. */
+/** A device in the enrollment response. */
 export const enrolledDevice = fields(identity);
 
-/** As lists and single answers show it: without digests. */
+/** A device in API responses. Excludes digests. */
 export const device = fields({
   ...identity,
   createdBy: optional(name('The user who created its enrollment token, or last rotated it.')),
@@ -37,7 +37,7 @@ const SECRET_LENGTH_MAX = 256;
 
 export const rotatedDevice = fields({ credential: opaque(SECRET_LENGTH_MAX, 'The credential.') });
 
-/** Longer than any token of ours, so that a wrong one is answered as wrong and not as malformed. */
+/** Longer than any real token, so that a wrong one is reported as invalid, not malformed. */
 export const TOKEN_LENGTH_MAX = 256;
 
 export const enrollmentToken = fields({

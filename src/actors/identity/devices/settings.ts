@@ -18,7 +18,6 @@ const file = object({
 /** Without `enrollment`, self-enrollment is off. */
 export type PortalSettings = Infer<typeof file>;
 
-/** The settings file of the devices stream. */
 export const portalFile: SettingsFile<PortalSettings> = {
   name: 'portal.yaml',
   onlyGrants: true,

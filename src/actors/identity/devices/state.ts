@@ -21,67 +21,64 @@ import {
 import { directoryView } from '../directory/shared-view.js';
 import type { DirectoryState } from '../directory/state.js';
 
-/** The stream that this actor appends to. It follows the kill list and the directory as well. */
 export const DEVICES_STREAM = 'devices';
 
-/** A device as it is stored. Its revocation is a record of its own, as the file's head says. */
+/** A stored device. Its revocation is a separate record. */
 export interface Device {
-  /** Counts up from 1 over all devices: the order of lists, the same on every replica. */
+  /** A sequence number from 1. It orders lists the same way on every replica. */
   readonly ordinal: number;
   readonly id: string;
   readonly user: string;
   readonly name: string;
   readonly platform: string;
   readonly enrolledAtMs: number;
-  /** Digest of the credential that works. */
+  /** Digest of the current credential. */
   readonly digest: string;
-  /** Digest of the one before, which works until `previousUntilMs` on the store's clock. */
+  /** Digest of the previous credential, valid until `previousUntilMs` on the storage clock. */
   readonly previousDigest: string | undefined;
   readonly previousUntilMs: number;
-  /** Its enrolment may still be asked for again; ends with the first authentication. */
+  /** Set while the enrollment can be retried. The first authentication clears it. */
   readonly unconfirmed: boolean;
   /**
-   * Its user's when its token was minted; undefined where a binary wrote the device that knew of no
-   * generations (`generations.ts`).
+   * The user's generation when the token was issued. Undefined if a release that predates
+   * generations wrote the device (`generations.ts`).
    */
   readonly generation: number | undefined;
   /** The signed-in user who created its enrollment token, or last rotated its credential. */
   readonly createdBy?: string | undefined;
 }
 
-/** A device in the view, with what this view alone remembers of it; never stored. */
+/** A device plus in-memory fields that are never stored. */
 export interface KnownDevice extends Device {
-  /** The answer to `authenticate`, made at the first one. */
+  /** The cached result of `authenticate`. */
   packed: string | undefined;
-  /** Unix time in seconds of the sighting that was noted last; 0 before the first. */
+  /** When a use was last queued for writing, in Unix seconds; 0 before the first. */
   notedAtSeconds: number;
 }
 
-/** Since when a device is shut out, why, and by which admin. */
 export interface Revocation {
   readonly id: string;
   readonly atMs: number;
   readonly reason: string;
   readonly by: string;
-  /** The user's generation that ended the device; undefined: somebody revoked it. */
+  /** The user generation that ended the device. Undefined for an explicit revocation. */
   readonly generation: number | undefined;
 }
 
-/** Tokens of the user minted before this void are void; each void has a greater `upToMs`. */
+/** Voids the user's earlier tokens. `upToMs` increases with each void. */
 export interface TokenVoid {
   readonly user: string;
   readonly upToMs: number;
 }
 
-/** The void that a deprovisioning led to: older binaries heed it as any other. */
+/** A void caused by a deprovisioning. Older releases treat it like any other. */
 export interface EndedTokens extends TokenVoid {
-  /** The user's since then: no token of it is older than the void. */
+  /** The user's new generation. All of its tokens were issued after this void. */
   readonly generation: number;
   /** Devices from this ordinal on were enrolled after the void. */
   readonly fromOrdinal: number;
 }
 
-/** Everything that the stream can hold, decoded. */
 export type DevicesRecord =
   | { readonly type: 'device'; readonly device: Device }
   | { readonly type: 'revocation'; readonly revocation: Revocation }
@@ -147,7 +144,7 @@ export class DevicesState extends DeviceRecords {
     return this.byOrdinal.length;
   }
 
-  /** The user's ordinals in order. */
+  /** The ordinals of the user's devices, ascending. */
   ordinalsOf(user: string): readonly number[] {
     const ordinals = this.byUser.get(user);
     return ordinals === undefined ? [] : typeof ordinals === 'number' ? [ordinals] : ordinals;
@@ -210,7 +207,7 @@ function addOrdinal(state: DeviceRecords, device: Device): void {
       [known, device.ordinal].sort((a, b) => a - b),
     );
   } else {
-    // Replays bring devices in the order of their last change, so a late one may belong earlier.
+    // A replay is ordered by last change, so a later record may have a lower ordinal.
     let at = known.length;
     while (at > 0 && (known[at - 1] as number) > device.ordinal) at -= 1;
     known.splice(at, 0, device.ordinal);
@@ -232,7 +229,7 @@ function outdateAllOf(state: DevicesState, user: string): void {
   for (const ordinal of state.ordinalsOf(user)) outdate(state, state.byOrdinal[ordinal]);
 }
 
-/** Whether this digest lets its device in now, on the store's clock. */
+/** Whether the digest authenticates the device at that storage time. */
 export function isLiveCredential(device: Device, digest: string, storeTimeMs: number): boolean {
   return (
     device.digest === digest ||
@@ -240,7 +237,7 @@ export function isLiveCredential(device: Device, digest: string, storeTimeMs: nu
   );
 }
 
-/** Whether the device or its user is on the kill list at that time of the store's clock. */
+/** Whether the device or its user is on the kill list at that storage time. */
 export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
   const { kills } = state;
   if (kills.entries.size === 0) return false;
@@ -248,10 +245,7 @@ export function isKilled(state: DevicesState, device: Device, storeTimeMs: numbe
   return entries.some((entry) => entry !== undefined && isInForce(entry, storeTimeMs));
 }
 
-/**
- * Encodes a record in the format that the store wants written, under the key by which a newer
- * record replaces it.
- */
+/** Encodes a record under the key by which a newer record replaces it. */
 export function toAppend(record: DevicesRecord, format: Format): Append {
   const { key, fields, names } = layout(record);
   const data =
@@ -311,7 +305,7 @@ function layout(record: DevicesRecord): { key: string; fields: unknown[]; names:
       if (!('generation' in record.void))
         return { key: `void/${user}`, names, fields: [user, upToMs] };
       const { generation, fromOrdinal } = record.void;
-      // Under a key of its own: a later void of somebody does not say what this one does.
+      // A separate key, so that a later manual void does not replace the generation data.
       return { key: `ended/${user}`, names, fields: [user, upToMs, generation, fromOrdinal] };
     }
   }
@@ -380,7 +374,7 @@ function deviceOf(fields: readonly unknown[]): KnownDevice {
   };
 }
 
-/** Few platforms, many devices: one string for all of them. Bounded against invented ones. */
+/** Devices share a few platform strings. The bound protects against arbitrary ones. */
 const INTERNED_MAX = 256;
 const internedPlatforms = new Map<string, string>();
 function interned(platform: string): string {

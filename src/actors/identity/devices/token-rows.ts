@@ -14,7 +14,7 @@ import { type DevicesState, isLiveCredential } from './state.js';
 
 const TOKEN_INVALID = refusal(deviceProblems.enrollment_token_invalid);
 
-/** Whether a device may ask for a rotation of the device with this id; `nowMs` is the store's. */
+/** Whether the calling device may rotate the device `id`. `nowMs` is the storage clock. */
 export function mayRotate(
   state: DevicesState,
   { credentialDigest, id }: MayRotate,
@@ -28,7 +28,7 @@ export function mayRotate(
   return device.id === id ? true : refusal(deviceProblems.not_own_device);
 }
 
-/** Looks at the rows of enrolment tokens without a lock. */
+/** Reads enrollment token rows without a lock. */
 export class TokenRows {
   private readonly rows: RowReader;
 
@@ -36,22 +36,22 @@ export class TokenRows {
     this.rows = new RowReader(kv);
   }
 
-  /** Whether an enrolment with this token can go on; rejects with what the store says. */
+  /** Whether this token can be used to enroll. Rejects if the storage read fails. */
   async mayEnroll(state: DevicesState, input: Enroll, nowMs: number): Promise<true | Failure> {
     const entry = await this.rows.get(enrollmentTokenKvKey(input.tokenDigest));
     if (entry === undefined) return TOKEN_INVALID;
     const row = JSON.parse(entry.value) as TokenRow;
-    const judge = {
+    const validator = {
       nowMs,
       voidedUpToMs: (user: string) => state.voids.get(user) ?? 0,
       isTokenEnded: (token: IssuedToken) => isTokenEnded(state, token),
     };
     const { spent, user } = row;
     const by = spent === undefined ? 'expired or void' : `spent by ${spent.deviceId}`;
-    const notAgain = { ...TOKEN_INVALID, about: `a token of ${user}, ${by}` };
-    if (!isTokenLive(judge, row)) return notAgain;
+    const rejection = { ...TOKEN_INVALID, about: `a token of ${user}, ${by}` };
+    if (!isTokenLive(validator, row)) return rejection;
     if (spent === undefined || input.idempotency !== undefined) return true;
     const isSameKey = spent.deviceKey !== undefined && spent.deviceKey === input.deviceKey;
-    return isSameKey ? true : notAgain;
+    return isSameKey ? true : rejection;
   }
 }

@@ -29,7 +29,6 @@ import { DIRECTORY_STREAM, userIn } from './state.js';
 
 const NOT_FOUND = refusal(scimProblems.directory_entry_not_found);
 
-/** The definition that a host is given. */
 export function directoryActor(environment: StreamEnvironment): ActorDefinition {
   return streamActor(directory, environment, ({ clock }: ActorContext) => ({
     follows: [SCIM_STREAM, KILL_LIST_STREAM],

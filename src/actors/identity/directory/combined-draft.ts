@@ -26,7 +26,7 @@ export class DirectoryView {
   }
 }
 
-/** The streams that it writes, as the batch has them so far; committed together. */
+/** A batch's changes to the three streams that the actor writes, committed together. */
 export class CombinedDraft {
   readonly users: DirectoryDraft;
   readonly scim: ScimDraft;

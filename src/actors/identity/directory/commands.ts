@@ -36,11 +36,12 @@ const RELINK: CommandSpec = {
       return (api) => relinkAll(api, reason);
     }
     const body = { reason, to: subject === undefined ? undefined : { issuer, subject } };
-    return async (api, output) => shown(await api.post(`${pathOf(user)}/relink`, body), output);
+    return async (api, output) =>
+      userOutput(await api.post(`${pathOf(user)}/relink`, body), output);
   },
 };
 
-/** In the order of the help. */
+/** In help order. */
 export const USER_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'show <user>',
@@ -48,7 +49,7 @@ export const USER_COMMANDS: readonly CommandSpec[] = [
     prepare:
       ({ words: [user = ''] }) =>
       async (api, output) =>
-        shown(await api.get(pathOf(user)), output),
+        userOutput(await api.get(pathOf(user)), output),
   },
   statusCommand('deprovision', 'Revoke a user and everything issued to them, on every replica'),
   statusCommand('reinstate', 'Reinstate a user; their old devices stay revoked'),
@@ -63,7 +64,7 @@ function statusCommand(verb: 'deprovision' | 'reinstate', description: string): 
     prepare: ({ words: [user = ''], given }) => {
       const reason = reasonOf(given);
       return async (api, output) =>
-        shown(await api.post(`${pathOf(user)}/${verb}`, { reason }), output);
+        userOutput(await api.post(`${pathOf(user)}/${verb}`, { reason }), output);
     },
   };
 }
@@ -76,7 +77,7 @@ async function relinkAll(api: Api, reason: string): Promise<CommandOutput> {
 
 type Fact = readonly [string, string];
 
-function shown(response: unknown, output: Output): CommandOutput {
+function userOutput(response: unknown, output: Output): CommandOutput {
   const value = readAs(receipt, response);
   const { user, known, active, groups, otherNames, identity, externalId } = value;
   const { ended, created, by, reason, at, ref } = value;

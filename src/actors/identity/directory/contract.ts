@@ -19,54 +19,54 @@ import type {
   PersonView,
 } from './scim/calls.js';
 
-/** The act that made a user active or inactive last. */
+/** The most recent deprovisioning or reinstatement of a user. */
 export interface StatusChange {
   readonly by: Party;
-  /** Masked, as in its evidence. */
+  /** Masked as in the audit log. */
   readonly reason: string;
-  /** ms since the Unix epoch on the store's clock. */
+  /** In ms since the Unix epoch, on the storage clock. */
   readonly atMs: number;
-  /** Of its evidence. */
+  /** The audit record's ref. */
   readonly ref: string;
 }
 
-/** A user as the directory has them. One that nobody has named yet is active, with numbers of 0. */
+/** A user without a record is active, with all counters at 0. */
 export interface DirectoryUser {
-  /** In its canonical spelling. */
+  /** The canonical name. */
   readonly user: string;
   readonly active: boolean;
-  /** Grows with each deprovisioning. What was issued under an older one is out for good. */
+  /** Increases with each deprovisioning, which permanently revokes everything issued before. */
   readonly generation: number;
-  /** Grows each time all sessions of the user are ended. */
+  /** Increases each time all of the user's sessions are ended. */
   readonly signedOut: number;
-  /** That a directory service says they are in. */
+  /** The user's SCIM groups. */
   readonly groups: readonly string[];
-  /** Whether a directory service has them. */
+  /** Whether the user is provisioned through SCIM. */
   readonly isProvisioned: boolean;
-  /** When `generation` grew last, ms since the Unix epoch on the store's clock; 0: never. */
+  /** When `generation` last increased, in Unix epoch ms on the storage clock; 0 if never. */
   readonly endedAtMs: number;
-  /** Absent while there was none. */
+  /** Absent if the status never changed. */
   readonly last?: StatusChange;
 }
 
-/** Shuts a user out, with everything that was issued to them; again it changes nothing. */
+/** Blocks a user and revokes everything issued to them. Idempotent. */
 export interface Deprovision extends ByAdmin {
   readonly user: string;
   readonly reason: string;
 }
 
-/** Lets a user in again. What was issued before stays out; an active user stays as they are. */
+/** Reactivates a user. Earlier credentials stay revoked. Does nothing for an active user. */
 export interface Reinstate extends ByAdmin {
   readonly user: string;
   readonly reason: string;
 }
 
-/** Ends every session of a user, who may sign in again at once. */
+/** Ends every session of a user, who may sign in again immediately. */
 export interface SignOutUser extends ByAdmin {
   readonly user: string;
 }
 
-/** The user's new number, and the ref of the evidence. */
+/** The user's new sign-out counter, and the audit record's ref. */
 export interface SignedOutUser {
   readonly signedOut: number;
   readonly ref: string;
@@ -104,18 +104,18 @@ export interface RelinkedPage {
   readonly next?: NonNullable<RelinkAll['page']>;
 }
 
-/** Whether only those are let in whom a directory service has. */
+/** Sets whether only users provisioned through SCIM are allowed. */
 export interface RequireDirectory extends ByAdmin {
   readonly isRequired: boolean;
 }
 
-/** The ref is of its evidence; absent: it was so before. */
+/** `ref` names the audit record, and is absent if the setting did not change. */
 export interface RequiredDirectory {
   readonly isRequired: boolean;
   readonly ref?: string;
 }
 
-/** The calls of the directory. Whoever shuts somebody out may use the reserve. */
+/** Deprovisioning and sign-out may use the queue capacity that is reserved for operators. */
 export const directory = actor(
   'directory',
   { place: 2 },
@@ -126,19 +126,19 @@ export const directory = actor(
     reinstate: write<Reinstate, DirectoryUser>(),
     signOut: write<SignOutUser, SignedOutUser>({ operator: true, revokes: true }),
     identityOf: read<string, UserIdentity>(),
-    /** Returns the audit ref. */
+    /** The result includes the audit record's ref. */
     relink: write<Relink, StatusChange>({ revokes: true }),
     relinkAll: write<RelinkAll, RelinkedPage>({ revokes: true }),
     /** Binds SCIM users that an earlier release stored. Returns whether some remain. */
     seedBindings: write<void, boolean>(),
     isRequired: read<void, boolean>(),
     require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
-    /** Directory services look at people and groups. Code: `directory_entry_not_found`. */
+    /** The SCIM reads. Code: `directory_entry_not_found`. */
     getPerson: read<string, PersonView>(),
     findPeople: read<FindEntries, Found<PersonView>>(),
     getGroup: read<GetGroup, GroupView>(),
     findGroups: read<FindGroups, Found<GroupView>>(),
-    /** Ends nothing, and so is answered at once, unlike what follows. */
+    /** Revokes nothing, so unlike the following writes it does not wait for caches. */
     createPerson: write<CreatePerson, PersonView>(),
     createInactivePerson: write<CreatePerson, PersonView>({ revokes: true }),
     changePerson: write<ChangePerson, PersonView>({ revokes: true }),
@@ -149,5 +149,4 @@ export const directory = actor(
   },
 );
 
-/** The directory, as those see it who ask. */
 export type DirectoryClient = Client<typeof directory>;

@@ -9,7 +9,6 @@ import { changeGroup, createGroup, deleteGroup } from './scim/decide-groups.js';
 import { changePerson, createPerson, deletePerson } from './scim/decide-users.js';
 import { seedPeople } from './scim/identity-binding.js';
 
-/** By the calls of the contract. */
 export const decideUsers: Writes<typeof directory, CombinedDraft> = {
   deprovision: deprovisionAll,
   reinstate: reinstateAll,

@@ -7,7 +7,6 @@ import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract
 import { directoryProblems } from './problems.js';
 import { type DirectoryState, requiredRecord, userIn, userRecord } from './state.js';
 
-/** Of the stream `directory`. */
 export class DirectoryDraft {
   private readonly users;
   private isRequired: boolean;
@@ -20,14 +19,14 @@ export class DirectoryDraft {
     this.isRequired = state.isRequired;
   }
 
-  /** As they are stored: one who is only not provisioned is active here. */
+  /** The stored user, ignoring whether SCIM provisioning is required. */
   get(name: string): DirectoryUser {
     return userIn(this.users, name);
   }
 
   /**
-   * Ends everything that was issued to the user. Of somebody who is out already only this can
-   * change: what a directory service said, an administrator can make their own word.
+   * Revokes everything issued to the user. For an inactive user, the only possible change is that
+   * an administrator takes over a SCIM client's deprovisioning.
    */
   deprovision(name: string, by: Party, reason: string): DirectoryUser {
     const user = this.get(name);
@@ -36,7 +35,7 @@ export class DirectoryDraft {
     return this.put(now, 'user.deprovisioned', by, reason);
   }
 
-  /** A directory service never lets in again whom an administrator has shut out. */
+  /** A SCIM client cannot reinstate a user whom an administrator deprovisioned. */
   reinstate(name: string, by: Party, reason: string): DirectoryUser {
     const user = this.get(name);
     if (isAdministrator(by) && this.isRequired && !user.isProvisioned) {
@@ -57,7 +56,7 @@ export class DirectoryDraft {
     if (user.active) this.store({ ...user, ...this.ended(user) });
   }
 
-  /** Ends every session of somebody who may well stay active. */
+  /** Ends every session without changing the user's status. */
   signOut(name: string, by: Party): SignedOutUser {
     const user = this.get(name);
     const signedOut = user.signedOut + 1;
@@ -67,22 +66,22 @@ export class DirectoryDraft {
     return { signedOut, ref };
   }
 
-  /** A directory service has the user from now on. Whether they are active is not changed. */
+  /** Marks the user as provisioned through SCIM, without changing their status. */
   provision(name: string): void {
     const user = this.get(name);
     if (user.isProvisioned) return;
-    // For want of this they were out: what they had is not theirs again.
+    // The user was blocked for lack of provisioning, so their old credentials must not revive.
     const ended = this.isRequired && user.active ? this.ended(user) : {};
     this.store({ ...user, ...ended, isProvisioned: true });
   }
 
-  /** No directory service has the user any more. */
+  /** Marks the user as no longer provisioned through SCIM. */
   release(name: string): void {
     const user = this.get(name);
     if (user.isProvisioned) this.store({ ...user, isProvisioned: false });
   }
 
-  /** Somebody has another name now; whoever was out under the old one stays so, by whom it was. */
+  /** Carries a deprovisioning over to a user's new name, including who made it. */
   keepOut(name: string, before: DirectoryUser, by: Party, reason: string): void {
     const now = this.deprovision(name, by, reason);
     if (before.last !== undefined && !isByAdministrator(now)) {
@@ -90,7 +89,7 @@ export class DirectoryDraft {
     }
   }
 
-  /** Whether whoever is not provisioned is out. */
+  /** Sets whether unprovisioned users are blocked. */
   require(isRequired: boolean, by: Party): RequiredDirectory {
     if (isRequired === this.isRequired) return { isRequired };
     const data = { required: isRequired };
@@ -124,7 +123,7 @@ export class DirectoryDraft {
   }
 }
 
-/** Whether only an administrator can let the user in again. */
+/** Whether an administrator made the last status change, which SCIM then cannot undo. */
 export function isByAdministrator({ last }: DirectoryUser): boolean {
   return last !== undefined && isAdministrator(last.by);
 }

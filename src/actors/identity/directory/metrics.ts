@@ -3,13 +3,13 @@ import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { directory } from './contract.js';
 
-/** What the actor says of itself that matters here. */
+/** The part of the actor's `inspect` result that is used here. */
 interface DirectoryFacts {
   readonly provisioned: number;
   readonly massRemovalAtMs: number;
 }
 
-/** None while the directory's thread does not answer. */
+/** Empty while the actor's thread does not respond. */
 export function directoryFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const found = actors.find(({ name }) => name === directory.name);
   if (found === undefined) return [];

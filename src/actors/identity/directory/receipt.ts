@@ -17,11 +17,11 @@ export interface CreatedCredential {
   readonly kind: 'device' | 'gateway';
   readonly id: string;
   readonly name: string;
-  /** Of a device: whose it is. */
+  /** The owner, for a device. */
   readonly user?: string;
 }
 
-/** Lists those of one kind. */
+/** Lists the user's credentials of one kind. */
 export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCredential[]>;
 
 /** What the directory's routes need from actors that it cannot import. */

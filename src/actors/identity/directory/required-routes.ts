@@ -5,15 +5,15 @@ import { count, fields, userName, yesOrNo } from '../../../http/schema/schema.js
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { directory } from './contract.js';
 
-/** Names users after a catch-up, in any order. */
+/** Lists users after a catch-up read, in any order. */
 export type ListUsers = (ask: Ask) => Promise<readonly string[]>;
 
-/** So many are named; how many there are is said in any case. */
+/** The most users to list. `total` is always exact. */
 const NAMED_MAX = 1_000;
 
 const required = yesOrNo('Whether only users provisioned through SCIM are allowed.');
 
-const answer = fields({
+const responseBody = fields({
   required,
   lacking: fields({
     total: count('Users who have devices or sessions but are not provisioned through SCIM.'),
@@ -24,13 +24,17 @@ const answer = fields({
 const ROUTE = {
   path: '/api/v1/directory',
   answers: [
-    { status: 200, description: 'The current setting and the users it affects.', body: answer },
+    {
+      status: 200,
+      description: 'The current setting and the users it affects.',
+      body: responseBody,
+    },
   ],
 };
 
-/** `lists`: of all that can be issued to people, who has some and is not provisioned. */
+/** `lists` has one function per kind of credential, which finds its unprovisioned holders. */
 export function requiredRoutes(lists: readonly ListUsers[]): readonly Route[] {
-  const answerOf = async (ask: Ask, required: boolean, ref?: string): Promise<Answer> => {
+  const respond = async (ask: Ask, required: boolean, ref?: string): Promise<Answer> => {
     const found = await Promise.all(lists.map((list) => list(ask)));
     const users = [...new Set(found.flat())].sort();
     const lacking = { total: users.length, users: users.slice(0, NAMED_MAX) };
@@ -42,7 +46,7 @@ export function requiredRoutes(lists: readonly ListUsers[]): readonly Route[] {
     summary: 'Get whether SCIM provisioning is required, and which users are not provisioned',
     method: 'GET',
     callers: ['viewer'],
-    handle: async (_call, { ask }) => answerOf(ask, await ask(directory).isRequired()),
+    handle: async (_call, { ask }) => respond(ask, await ask(directory).isRequired()),
   });
   const put = defineRoute({
     ...ROUTE,
@@ -54,7 +58,7 @@ export function requiredRoutes(lists: readonly ListUsers[]): readonly Route[] {
     handle: async (call, { ask }) => {
       const input = { isRequired: call.body.required, ...asAdmin(call) };
       const { isRequired, ref } = await ask(directory).require(input);
-      return answerOf(ask, isRequired, ref);
+      return respond(ask, isRequired, ref);
     },
   });
   return [get, put];

@@ -139,7 +139,7 @@ function relinkAllUsers(sources: UserSources): Route {
   });
 }
 
-/** `sources`: the other actors that hold something of a user. */
+/** `sources` gives access to the other actors that hold data about a user. */
 export function directoryRoutes(sources: UserSources): readonly Route[] {
   return [
     getUser(sources),

@@ -16,34 +16,33 @@ import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import type { DirectoryUser, StatusChange } from './contract.js';
 
-/** One keyed record for each user whom somebody has named. None is ever deleted. */
+/** One keyed record per user that a write has referenced. Records are never deleted. */
 export const DIRECTORY_STREAM = 'directory';
 
-/** The key of the record that is of no user: no name is empty. */
+/** The key of the settings record. It cannot collide, because no user name is empty. */
 const SETTINGS_KEY = '';
 
-/** Users by their canonical names, and whether anybody else is let in. */
 export class DirectoryState {
-  /** As they are stored. */
+  /** The stored users, by canonical name. */
   readonly named = new Map<string, DirectoryUser>();
   readonly nameIndex = new KeyIndex(this.named);
-  /** Whether only those are let in whom a directory service has provisioned. */
+  /** Whether only users provisioned through SCIM are allowed. */
   isRequired = false;
 
-  /** Whether nothing here can keep anybody out. */
+  /** Whether the directory blocks no user at all. */
   get isOpen(): boolean {
     return this.named.size === 0 && !this.isRequired;
   }
 
-  /** As the user counts: inactive, while they are not provisioned and would have to be. */
+  /** The effective status: inactive if provisioning is required and the user lacks it. */
   get(user: string): DirectoryUser | undefined {
     const known = this.named.get(user);
     if (!this.isRequired || known?.isProvisioned === true) return known;
-    return { ...(known ?? unnamed(user)), active: false };
+    return { ...(known ?? defaultUser(user)), active: false };
   }
 }
 
-function unnamed(user: string): DirectoryUser {
+function defaultUser(user: string): DirectoryUser {
   return {
     user,
     active: true,
@@ -55,12 +54,12 @@ function unnamed(user: string): DirectoryUser {
   };
 }
 
-/** The user, whether or not anybody has named them. */
+/** The stored user, or the active default for an unknown name. */
 export function userIn(state: Pick<DirectoryState, 'get'>, user: string): DirectoryUser {
-  return state.get(user) ?? unnamed(user);
+  return state.get(user) ?? defaultUser(user);
 }
 
-/** Whether what was issued to that user under `generation` is out. No more than comparisons. */
+/** Whether a credential issued to the user under `generation` is blocked. On the hot path. */
 export function isBlocked(user: DirectoryUser | undefined, generation: number): boolean {
   return user !== undefined && (!user.active || generation < user.generation);
 }
@@ -92,25 +91,24 @@ type Fields = [
   ...(string | number | boolean | null)[],
 ];
 
-/** The record as it is stored, in the format that the store names. */
 export function userRecord({ last, ...user }: DirectoryUser, format: Format): Append {
   const { active, generation, signedOut, groups, endedAtMs, isProvisioned } = user;
-  const standing = { user: user.user, active, generation, signedOut, groups, endedAtMs };
+  const status = { user: user.user, active, generation, signedOut, groups, endedAtMs };
   const { by = { type: null, id: null }, reason = null, atMs = null, ref = null } = last ?? {};
   const act = { byType: by.type, by: by.id, reason, atMs, ref };
-  const body = encodeFields(format, 'user', { ...standing, ...act, isProvisioned });
+  const body = encodeFields(format, 'user', { ...status, ...act, isProvisioned });
   return { stream: DIRECTORY_STREAM, key: user.user, body };
 }
 
-/** The record that says whether whoever is not provisioned is out. */
+/** The record that stores whether SCIM provisioning is required. */
 export function requiredRecord(isRequired: boolean, format: Format): Append {
   const body = encodeFields(format, 'settings', { isRequired });
   return { stream: DIRECTORY_STREAM, key: SETTINGS_KEY, body };
 }
 
 /**
- * The transition: returns the user whom it is about, or undefined where it is about everybody.
- * Throws `StoreError` `incompatible` for a record that is not known.
+ * Applies a record. Returns the changed user, or undefined if all users are affected. Throws
+ * `StoreError` `incompatible` for an unknown record.
  */
 export function applyDirectory(
   state: DirectoryState,
@@ -141,9 +139,9 @@ export function applyDirectory(
     boolean | undefined,
   ];
   const last: StatusChange = { by: { type: type ?? '', id }, reason, atMs, ref };
-  // Records from before there were directory services do not say it.
+  // Records that predate SCIM support lack this field.
   const isProvisioned = provisioned === true;
-  const standing = {
+  const status = {
     user,
     active,
     generation,
@@ -152,7 +150,7 @@ export function applyDirectory(
     endedAtMs,
     isProvisioned,
   };
-  const stored = type === null ? standing : { ...standing, last };
+  const stored = type === null ? status : { ...status, last };
   state.named.set(user, stored);
   return stored;
 }

@@ -46,7 +46,6 @@ import { ReportRate } from './report-rate.js';
 import { postureFile } from './settings.js';
 import { applyFleetRecord, FLEET_STREAM, FLEET_VIEWS, FleetState } from './state.js';
 
-/** The actor's dependencies. */
 export interface FleetEnvironment extends SettledEnvironment, Omit<PollerEnvironment, 'hosts'> {
   /** Both are absent in a one-shot command, which never leads. */
   readonly terms?: Pick<ThreadTerms, 'follow'>;
@@ -58,7 +57,6 @@ export interface FleetEnvironment extends SettledEnvironment, Omit<PollerEnviron
 const NEAR_END_MS = 60_000;
 const FORGET_ALL: ForgetCredentials = { credentials: 'all' };
 
-/** The fleet actor for a host. */
 export function fleetActor(environment: FleetEnvironment): ActorDefinition {
   let current: ActorContext | undefined;
   let unfollow: (() => Promise<void>) | undefined;

@@ -1,6 +1,6 @@
 /**
- * The OpenAPI entry of posture enforcement, which `http/forward-auth/` serves. It has a path of its
- * own, because an older replica would ignore a query parameter and admit the device.
+ * The OpenAPI entry of posture enforcement, which `http/forward-auth/` serves. It has its own path,
+ * because an older replica would ignore a query parameter and allow the device.
  */
 import type { AuthenticationRoute } from '../../../http/routes/route.js';
 import { deviceAuthentication } from '../devices/authentication-route.js';

@@ -67,5 +67,5 @@ async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
 }
 
-/** In the order of the help. */
+/** In help order. */
 export const FLEET_COMMANDS: readonly CommandSpec[] = [LIST, SHOW, ...POINTER_COMMANDS];

@@ -3,7 +3,7 @@ import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type FleetSummary, fleet } from './contract.js';
 
-/** The facts of the fleet actor. */
+/** The result of the fleet actor's `inspect`. */
 export interface FleetFacts {
   readonly reports: number;
   /** Whether there is a `posture.yaml`. */

@@ -45,7 +45,6 @@ export function platformOf(name: string): string {
   return PLATFORM_ALIASES.get(lowercase) ?? lowercase;
 }
 
-/** Whether the value is a string, a finite number or a boolean. */
 export function isScalarFact(value: unknown): value is Scalar {
   return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
 }

@@ -69,7 +69,6 @@ const file = object({
 /** Where the release pointer comes from, and who may sign it. */
 export type ReleaseSettings = Infer<typeof release>;
 
-/** The whole file. */
 export interface PostureSettings {
   readonly maxAgeMs: number;
   readonly rules: readonly Rule[];

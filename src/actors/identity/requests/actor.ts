@@ -37,7 +37,6 @@ import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js
 import { type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, overAt, placeOf, RequestsState, viewOf } from './state.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface RequestsEnvironment
   extends SettledEnvironment,
     DeliveryEnvironment,
@@ -45,7 +44,7 @@ export interface RequestsEnvironment
 
 const END_OVER: WriteAsk = { kind: 'endOver', payload: undefined };
 
-/** The definition that a host is given. `rolesFile` validates proposed changes to that file. */
+/** `rolesFile` validates proposed changes to that file. */
 export function requestsActor(
   environment: RequestsEnvironment,
   rolesFile: SettingsFile<unknown>,
@@ -74,8 +73,8 @@ export function requestsActor(
     emptyState: (views: Views) => new RequestsState(views),
     apply: applyRecord,
     reads: {
-      get: (state, asked, { storeTimeMs }) => {
-        const found = getRequest(state, asked, storeTimeMs);
+      get: (state, query, { storeTimeMs }) => {
+        const found = getRequest(state, query, storeTimeMs);
         return isFailure(found) ? found : shown([found]).then(([view = found]) => view);
       },
       list: (state, page, { storeTimeMs }) => listRequests(state, page, storeTimeMs),
@@ -88,8 +87,8 @@ export function requestsActor(
       endedOf: (state, user) => countEnded(state, user),
     },
     settings: known,
-    draft: (state: RequestsState, unit, said: RequestSettings | undefined) =>
-      new RequestsDraft(state, unit, said, random, forge !== undefined),
+    draft: (state: RequestsState, unit, current: RequestSettings | undefined) =>
+      new RequestsDraft(state, unit, current, random, forge !== undefined),
     writes: decideRequests,
     due: (state, storeTimeMs) => (overAt(state, storeTimeMs).length > 0 ? [END_OVER] : []),
     close: async () => void (await Promise.all(outboxes.map((outbox) => outbox.end()))),
@@ -112,8 +111,8 @@ function getRequest(
   nowMs: number,
 ): RequestView | Failure {
   const request = state.byId.get(id);
-  const isTheirs = ofUser === undefined || request?.user === ofUser;
-  if (request === undefined || !isTheirs) return refusal(requestProblems.request_unknown);
+  const isOwn = ofUser === undefined || request?.user === ofUser;
+  if (request === undefined || !isOwn) return refusal(requestProblems.request_unknown);
   return viewOf(request, state.directory, nowMs);
 }
 
@@ -125,9 +124,9 @@ function listRequests(
   const found: RequestView[] = [];
   for (const request of newestFirst(state, after, user)) {
     if (found.length === limit) break;
-    const isMeant =
+    const matches =
       status === undefined || requestStateOf(request, state.directory, nowMs).status === status;
-    if (isMeant) found.push(viewOf(request, state.directory, nowMs));
+    if (matches) found.push(viewOf(request, state.directory, nowMs));
   }
   return found;
 }
@@ -151,13 +150,17 @@ function* newestFirst(
   }
 }
 
-/** Of those that were pending or in force, when the user was deprovisioned last. */
+/** Counts the pending or active requests that the user's last deprovisioning ended. */
 function countEnded(state: RequestsState, user: string): number {
   const { generation = 0, endedAtMs = 0 } = state.directory.get(user) ?? {};
-  const without = { get: () => undefined };
+  const emptyDirectory = { get: () => undefined };
   return state.byUser.of(user).filter((request) => {
     if (request.generation !== generation - 1) return false;
-    const { overAtMs = Number.POSITIVE_INFINITY } = requestStateOf(request, without, endedAtMs);
+    const { overAtMs = Number.POSITIVE_INFINITY } = requestStateOf(
+      request,
+      emptyDirectory,
+      endedAtMs,
+    );
     return overAtMs >= endedAtMs;
   }).length;
 }

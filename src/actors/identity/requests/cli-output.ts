@@ -20,13 +20,12 @@ const COLUMNS: ReadonlyArray<Column<Request>> = [
   { heading: 'REASON', value: ({ reason }) => reason },
 ];
 
-/** `value`: what `--json` prints. */
+/** `value` is the `--json` output. */
 export function requestListOutput(value: unknown, requests: readonly Request[]): CommandOutput {
   const text = requests.length === 0 ? 'No access requests.\n' : tableText(COLUMNS, requests);
   return { value, text };
 }
 
-/** One request, with all that was said to it. */
 export function requestOutput(response: unknown): CommandOutput {
   const value = readAs(accessRequest, response);
   const { id, status, user, reason, seconds, askedBy, askedAt } = value;
@@ -38,15 +37,15 @@ export function requestOutput(response: unknown): CommandOutput {
     ['what', whatOf(value)],
     ['for', timeOf(seconds)],
     ['reason', reason],
-    ['created', saidText(askedAt, askedBy)],
+    ['created', eventText(askedAt, askedBy)],
   ];
   if (expiresAt !== undefined) facts.push(['expires', momentText(expiresAt)]);
   if (decision !== undefined) {
     const { status: word, at, by, reason: why, endsAt } = decision;
-    facts.push([word, saidText(at, by, why)]);
+    facts.push([word, eventText(at, by, why)]);
     if (endsAt !== undefined && endedAt === undefined) facts.push(['ends', momentText(endsAt)]);
   }
-  if (endedAt !== undefined) facts.push(['ended', saidText(endedAt, endedBy, endReason)]);
+  if (endedAt !== undefined) facts.push(['ended', eventText(endedAt, endedBy, endReason)]);
   if (value.proposesPermanentAccess) {
     facts.push([
       'warning',
@@ -64,18 +63,18 @@ function timeOf(seconds: number): string {
   return formatDuration(seconds * 1_000);
 }
 
-/** When it ends or has ended: in whichever way is next. */
+/** When the request ended, or will next end or expire. */
 function untilOf({ expiresAt, endedAt, decision }: Request): string | undefined {
   return endedAt ?? decision?.endsAt ?? expiresAt ?? decision?.at;
 }
 
-/** As tables have it: to a minute. */
+/** Truncated to the minute, as in tables. */
 function momentText(at: string): string {
   return `${at.slice(0, 16).replace('T', ' ')} UTC`;
 }
 
-function saidText(at: string, by: string | undefined, why?: string): string {
+function eventText(at: string, by: string | undefined, why?: string): string {
   const who = by === undefined ? '' : ` by ${by}`;
-  const said = why === undefined ? '' : `: ${why}`;
-  return `${momentText(at)}${who}${said}`;
+  const reasonText = why === undefined ? '' : `: ${why}`;
+  return `${momentText(at)}${who}${reasonText}`;
 }

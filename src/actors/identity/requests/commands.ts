@@ -12,14 +12,14 @@ import { requestListOutput, requestOutput } from './cli-output.js';
 import { accessRequest, STATUSES } from './schemas.js';
 
 const PATH = '/api/v1/requests';
-/** The most that one page of the API holds. */
+/** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 const REASON: OptionSpec<'reason'> = {
   name: 'reason',
   value: 'TEXT',
   help: 'Reason, recorded in the audit log (required)',
 };
-/** The server knows how long each thing is given for. */
+/** Deliberately wide: the server enforces each item's maximum. */
 const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * 86_400_000 };
 
 const LIST: CommandSpec = {
@@ -101,7 +101,7 @@ function actionCommand(word: keyof typeof ACTIONS): CommandSpec {
   };
 }
 
-/** In the order of the help. */
+/** In help order. */
 export const REQUEST_COMMANDS: readonly CommandSpec[] = [
   LIST,
   CREATE,

@@ -7,75 +7,74 @@ import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { accessRequest, STATUSES } from './schemas.js';
 
-/** A request as callers see it. */
 export type RequestView = View<typeof accessRequest>;
-/** Where it is. */
 export type RequestStatus = (typeof STATUSES)[number];
 
-/**
- * Asks for more rights. Codes: `request_not_listed`, `request_too_long`, `user_inactive`,
- * `requests_unknown`.
- */
+/** Codes: `request_not_listed`, `request_too_long`, `user_inactive`, `requests_awaited`. */
 export interface CreateRequest extends ByAdmin {
-  /** Whom it is for. */
+  /** The recipient. */
   readonly user: string;
   readonly kind: string;
   readonly item: string;
   readonly reason: string;
-  /** Default: an hour, or the longest that there is. */
+  /** Default: one hour, or the item's maximum if that is shorter. */
   readonly seconds?: number;
 }
 
-/** The new request, or the pending one that is in its way. */
+/** The new request, or the pending duplicate that blocked it. */
 export interface CreatedRequest {
   readonly isNew: boolean;
   readonly request: RequestView;
 }
 
-/** Codes: `request_unknown`, `request_own`; of an approval `role_not_held` and those above. */
+/**
+ * Codes: `request_unknown`, `request_own`. An approval can also fail with `role_not_held`,
+ * `request_not_listed`, `request_too_long` or `requests_awaited`.
+ */
 export interface DecideRequest extends ByAdmin {
   readonly id: string;
   readonly reason: string;
-  /** Of who decides. */
+  /** The approver's roles. */
   readonly roles: readonly Role[];
   readonly temporary?: TemporaryRoles;
 }
 
-/** The request as it is then. */
 export interface DecidedRequest {
-  /** Whether it was done now; else somebody was faster, or it is over. */
+  /** False if the request was already decided or has ended. */
   readonly isDone: boolean;
   readonly request: RequestView;
-  /** Of the evidence. */
+  /** The audit record's ref. */
   readonly ref?: string;
 }
 
-/** Ends what was given, or takes back one's own question. Codes: `request_unknown`. */
+/** Ends a grant, or withdraws the caller's own pending request. Code: `request_unknown`. */
 export interface EndRequest extends ByAdmin {
   readonly id: string;
   readonly reason: string;
-  /** Only a request for this user. */
+  /** If set, the request must be for this user. */
   readonly ofUser?: string;
-  /** Who ends it, or whose device does: they may take back what is pending, as may who asked. */
+  /**
+   * The calling user, or the device's owner. They may withdraw a pending request for themselves.
+   */
   readonly asUser?: string;
 }
 
-/** One page of the requests, the newest first. */
+/** A page of requests, newest first. */
 export interface ListRequests {
   readonly limit: number;
-  /** The last id of the page before; '' for the first page. */
+  /** The last ID of the previous page; '' for the first page. */
   readonly after: string;
   readonly user?: string;
   readonly status?: RequestStatus;
 }
 
-/** Names a request; with `ofUser` only one for that user is found. */
+/** With `ofUser`, finds only a request for that user. */
 export interface GetRequest {
   readonly id: string;
   readonly ofUser?: string;
 }
 
-/** The calls of access requests. Whoever ends one may use the reserve. */
+/** `end` may use the queue capacity that is reserved for operators. */
 export const requests = actor(
   'requests',
   { place: 2 },
@@ -86,16 +85,16 @@ export const requests = actor(
     /** Like `list`, and may be served from an outdated view. */
     page: read<ListRequests & AllowsStale, { items: readonly RequestView[]; staleMs?: number }>(),
     countPending: read<void, number>(),
-    /** What `requests.yaml` offers. */
+    /** The items in `requests.yaml`. */
     offers: read<void, readonly Pick<RequestView, 'kind' | 'item' | 'seconds'>[]>(),
     /** How many of that user's requests their last deprovisioning ended. */
     endedOf: read<string, number>(),
     create: write<CreateRequest, CreatedRequest>({ replaysItself: true }),
-    /** Waits as what revokes does, so that afterwards no replica refuses what it gives. */
+    /** Waits for caches like a revocation, so that afterward no replica denies the new access. */
     approve: write<DecideRequest, DecidedRequest>({ revokes: true }),
     deny: write<DecideRequest, DecidedRequest>(),
     end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true }),
-    /** Writes down what ended by itself; how many there were. */
+    /** Internal: records expired grants, and returns how many. */
     endOver: write<void, number>(),
   },
 );

@@ -23,22 +23,22 @@ import { requestProblems } from './problems.js';
 import { type AccessRequest, holdersOf, ROLE_KIND } from './record.js';
 import { SECONDS_DEFAULT } from './settings.js';
 
-/** So many items a refusal names. */
+/** The most items that an error message lists. */
 const ITEMS_NAMED_MAX = 20;
 
 const MS_PER_SECOND = 1_000;
 
 const BACKING_ENDED = 'The approver’s own temporary role ended.';
 
-/** The longest time for it. Throws `requests_awaited`, `request_not_listed`. */
+/** The item's maximum duration. Throws `requests_awaited` or `request_not_listed`. */
 function longestSeconds(
   { settings }: RequestsDraft,
   { kind, item }: Pick<AccessRequest, 'kind' | 'item'>,
 ): number {
   if (settings === undefined) throw refused(requestProblems.requests_awaited);
   const { offers } = settings;
-  const found = offers.find((offer) => offer.kind === kind && offer.item === item);
-  if (found !== undefined) return found.seconds;
+  const requireRequest = offers.find((offer) => offer.kind === kind && offer.item === item);
+  if (requireRequest !== undefined) return requireRequest.seconds;
   const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
   const more = offers.length > named.length ? ', …' : '';
   throw refused(
@@ -54,7 +54,7 @@ function requireTime(seconds: number, longest: number): void {
   throw refused(requestProblems.request_too_long, `The maximum duration is ${longest} seconds.`);
 }
 
-/** A call that is repeated gets its answer again, but for one that made nothing. */
+/** A retry gets the stored response, unless the first call created nothing. */
 function create(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   const isMade = (before: CreatedRequest): boolean => before.isNew;
   return draft.unit.once(input.idempotency, () => createOne(draft, input), isMade);
@@ -86,20 +86,20 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   return { isNew: true, request: draft.view(request) };
 }
 
-function found(draft: RequestsDraft, id: string, ofUser?: string): AccessRequest {
+function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): AccessRequest {
   const request = draft.find(id);
-  const isTheirs = ofUser === undefined || request?.user === ofUser;
-  if (request === undefined || !isTheirs) throw refused(requestProblems.request_unknown);
+  const isOwn = ofUser === undefined || request?.user === ofUser;
+  if (request === undefined || !isOwn) throw refused(requestProblems.request_unknown);
   return request;
 }
 
-/** Nobody decides what they asked for or get, with a token or signed in. */
+/** Separation of duties: neither the requester nor the recipient may decide, even by token. */
 function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): void {
   const { user, askedByType: type, askedBy: id } = request;
-  const askers = [user];
-  if (isAdministrator({ type, id })) askers.push(canonicalUser(id));
+  const interested = [user];
+  if (isAdministrator({ type, id })) interested.push(canonicalUser(id));
   const names = draft.namesOf(canonicalUser(by.id));
-  if (askers.some((asker) => names.includes(asker))) throw refused(requestProblems.request_own);
+  if (interested.some((asker) => names.includes(asker))) throw refused(requestProblems.request_own);
 }
 
 function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
@@ -133,9 +133,9 @@ function dependencyOn(
 
 function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   const { id, by, reason, roles } = input;
-  const request = found(draft, id);
+  const request = requireRequest(draft, id);
   requireOther(draft, request, by);
-  if (draft.standing(request).status !== 'pending') return undone(draft, request);
+  if (draft.standing(request).status !== 'pending') return unchanged(draft, request);
   requireHeld(request, roles);
   requireTime(request.seconds, longestSeconds(draft, request));
   const backing = backingOf(draft, request, input);
@@ -143,35 +143,38 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   const data = { ...named(request), endsAt: actTime(endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
   const approved = { ...request, ...decided(draft, by, reason, 'approved'), endsAtMs };
-  const result = done(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
+  const result = applied(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
   const pullRequest = draft.propose(approved);
   return pullRequest ? { ...result, request: { ...result.request, pullRequest } } : result;
 }
 
 function deny(draft: RequestsDraft, { id, by, reason }: DecideRequest): DecidedRequest {
-  const request = found(draft, id);
+  const request = requireRequest(draft, id);
   requireOther(draft, request, by);
-  if (draft.standing(request).status !== 'pending') return undone(draft, request);
+  if (draft.standing(request).status !== 'pending') return unchanged(draft, request);
   const data = { ...named(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.denied', by, data });
-  return done(draft, { ...request, ...decided(draft, by, reason, 'denied') }, 'denied', ref);
+  return applied(draft, { ...request, ...decided(draft, by, reason, 'denied') }, 'denied', ref);
 }
 
-/** What is in force; who asked or gets it also takes back a question, which would bar the next. */
+/**
+ * Ends an active grant. The requester or recipient can also withdraw a pending request, which would
+ * otherwise block a new one.
+ */
 function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
   const { id, by, reason } = input;
-  const request = found(draft, id, input.ofUser);
+  const request = requireRequest(draft, id, input.ofUser);
   const { status } = draft.standing(request);
-  const isAsker = request.askedByType === by.type && request.askedBy === by.id;
-  const isOwnQuestion = isAsker || request.user === input.asUser;
-  if (status !== 'approved' && !(status === 'pending' && isOwnQuestion)) {
-    return undone(draft, request);
+  const isRequester = request.askedByType === by.type && request.askedBy === by.id;
+  const isOwnRequest = isRequester || request.user === input.asUser;
+  if (status !== 'approved' && !(status === 'pending' && isOwnRequest)) {
+    return unchanged(draft, request);
   }
   const data = { ...named(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.ended', by, data });
   const endReason = draft.unit.evidence.mask('reason', reason);
   const ended = { ...request, endedBy: by.id, endReason, endedAtMs: draft.nowMs };
-  const result = done(draft, ended, status === 'approved' ? 'ended' : undefined, ref);
+  const result = applied(draft, ended, status === 'approved' ? 'ended' : undefined, ref);
   if (status === 'approved') draft.withdrawProposal(request);
   endDependents(draft, id);
   return result;
@@ -221,8 +224,8 @@ function decided(
   return { decision, decidedBy: by.id, decisionReason, decidedAtMs: nowMs };
 }
 
-/** `event`: what the webhook is told; a question that was taken back is nobody's business. */
-function done(
+/** `event` is sent to the webhook. It is undefined for a withdrawn request. */
+function applied(
   draft: RequestsDraft,
   request: AccessRequest,
   event: NotificationEvent | undefined,
@@ -233,30 +236,29 @@ function done(
   return { isDone: true, request: draft.view(request), ref };
 }
 
-/** So many in one commit: the rest follows with the next round. */
-const ENDED_AT_ONCE_MAX = 500;
+/** Requests per commit. The rest follow in the next background round. */
+const END_BATCH_MAX = 500;
 
 /**
- * Writes down what ended by itself, for the webhook and for the evidence. Judged under the lock, so
- * that of replicas that notice together one does it. It counts before that, everywhere.
+ * Records expired grants, for the webhook and the audit log. Decided under the stream's lock, so
+ * that only one replica records each. Enforcement does not wait for this record.
  */
 function endOver(draft: RequestsDraft): number {
-  const over = draft.over().slice(0, ENDED_AT_ONCE_MAX);
+  const over = draft.over().slice(0, END_BATCH_MAX);
   for (const request of over) {
     const { overAtMs: endedAtMs = draft.nowMs } = draft.standing(request);
-    const isInTime = endedAtMs < (request.endsAtMs ?? 0);
-    const isUserOut = request.generation < draft.directoryUser(request.user).generation;
-    const early = isUserOut ? 'The user was deprovisioned.' : BACKING_ENDED;
-    endByServer(draft, request, isInTime ? early : 'Its time was over.', endedAtMs);
+    const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
+    const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
+    const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;
+    endByServer(draft, request, endedEarly ? early : 'Its time was over.', endedAtMs);
   }
   return over.length;
 }
 
-function undone(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
+function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
   return { isDone: false, request: draft.view(request) };
 }
 
-/** The decision for each write of the contract. */
 export const decideRequests: Writes<typeof requests, RequestsDraft, RequestsDraft['settings']> = {
   create,
   approve,

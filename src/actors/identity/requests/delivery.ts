@@ -10,7 +10,6 @@ import {
 import { NOTICE_KIND } from './notifications.js';
 import { requestsFile } from './settings.js';
 
-/** What delivery needs from its thread. */
 export interface DeliveryEnvironment extends WebhookDeliveryEnvironment {
   readonly settings: AcceptedSettings;
 }

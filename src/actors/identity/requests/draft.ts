@@ -12,10 +12,10 @@ import { type AccessRequest, requestRecord, requestStateOf, type Standing } from
 import type { RequestSettings } from './settings.js';
 import { overAt, type RequestsState, viewOf } from './state.js';
 
-/** A request that is over stays in lists for so long; then only the evidence tells of it. */
+/** How long an ended request stays listed. After that, only the audit log has it. */
 export const KEPT_MS = 30 * 86_400_000;
 
-/** Methods that look something up prefer what the same batch has changed. */
+/** Lookups see the batch's own changes. */
 export class RequestsDraft {
   private readonly changed = new Map<string, AccessRequest>();
   private readonly slots: Slots;
@@ -23,7 +23,7 @@ export class RequestsDraft {
   constructor(
     private readonly state: RequestsState,
     readonly unit: OpenUnitOfWork,
-    /** Undefined: nobody knows yet what can be asked for. */
+    /** Undefined until `requests.yaml` is loaded. */
     readonly settings: RequestSettings | undefined,
     readonly random: Random,
     private readonly hasForge = false,
@@ -43,7 +43,7 @@ export class RequestsDraft {
     return this.changed.get(id) ?? this.state.byId.get(id);
   }
 
-  /** The user's request for that item that nobody has decided. */
+  /** The user's pending request for that item, if any. */
   pending(user: string, kind: string, item: string): AccessRequest | undefined {
     const known = this.state.byUser.of(user).map(({ id }) => this.find(id));
     return [...known, ...this.changed.values()].find(
@@ -72,15 +72,15 @@ export class RequestsDraft {
     return requestStateOf(request, this.state.directory, this.nowMs);
   }
 
-  /** Requests that were approved and have ended, of which nobody has written that down. */
+  /** Grants that have ended but whose end is not yet recorded. */
   over(): readonly AccessRequest[] {
     return overAt(this.state, this.nowMs).filter(({ id }) => !this.changed.has(id));
   }
 
-  /** Tells the webhook, if there is one; while nobody knows, whoever delivers will. */
+  /** Queues a notification, unless the loaded settings have no webhook. */
   notify(request: AccessRequest, event: NotificationEvent): void {
-    const isToldNobody = this.settings !== undefined && this.settings.webhook === undefined;
-    if (isToldNobody) return;
+    const hasNoWebhook = this.settings !== undefined && this.settings.webhook === undefined;
+    if (hasNoWebhook) return;
     notify(
       this.unit,
       this.view(request),
@@ -116,7 +116,7 @@ export class RequestsDraft {
     return viewOf(request, this.state.directory, this.nowMs);
   }
 
-  /** Of a request that has been over for long, or a new one. */
+  /** Reuses the slot of a long-ended request, or allocates a new one. */
   takeSlot(): number {
     return this.slots.take();
   }

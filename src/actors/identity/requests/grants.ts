@@ -9,10 +9,9 @@ import type { StoredRecord } from '../../../storage/store.js';
 import type { DirectoryState } from '../directory/state.js';
 import { type AccessRequest, decodeRequest, isGiven, ROLE_KIND, requestStateOf } from './record.js';
 
-/** The roles of a person, and until when they stay as they are. */
 export interface TimedRoles {
   readonly roles: readonly Role[];
-  /** Infinity where none of them ends by itself. */
+  /** When the first temporary role expires. Infinity if there is none. */
   readonly untilMs: number;
   /** Absent if no role comes from an access request. */
   readonly temporary?: TemporaryRoles;
@@ -41,18 +40,17 @@ export function cappedBy(grants: readonly AccessRequest[], untilMs: number): num
   return Math.min(untilMs, ...grants.map(({ endsAtMs = untilMs }) => endsAtMs));
 }
 
-/** Of one view. */
+/** One per view. */
 export class Grants {
   private readonly bySlot = new Map<number, AccessRequest>();
   private readonly byUser = new MultiMap<AccessRequest>();
   private readonly byBacker = new MultiMap<AccessRequest>();
 
-  /** Whether nobody has been given anything lately. */
   get isEmpty(): boolean {
     return this.bySlot.size === 0;
   }
 
-  /** The transition; returns whose grants it may have changed. */
+  /** Applies a record, and returns the users whose grants may have changed. */
   apply({ body }: StoredRecord): readonly string[] {
     const request = decodeRequest(body);
     const before = this.bySlot.get(request.slot);
@@ -77,7 +75,7 @@ export class Grants {
     return this.byBacker.of(user).map((request) => request.user);
   }
 
-  /** What the user has at that time of the store's clock. */
+  /** The user's active grants at that storage time. */
   of(
     user: string,
     directory: Pick<DirectoryState, 'get'>,
@@ -89,20 +87,20 @@ export class Grants {
       .filter((request) => requestStateOf(request, directory, nowMs).status === 'approved');
   }
 
-  /** `held`: what the user has anyway. */
+  /** Adds temporary roles to `held`, the user's permanent ones. */
   rolesOf(
     user: string,
     held: readonly Role[],
     directory: Pick<DirectoryState, 'get'>,
     nowMs: number,
   ): TimedRoles {
-    const given = this.of(user, directory, nowMs).filter(({ kind }) => kind === ROLE_KIND);
-    if (given.length === 0) return { roles: held, untilMs: Number.POSITIVE_INFINITY };
+    const granted = this.of(user, directory, nowMs).filter(({ kind }) => kind === ROLE_KIND);
+    if (granted.length === 0) return { roles: held, untilMs: Number.POSITIVE_INFINITY };
     const roles = ROLES.filter(
-      (role) => held.includes(role) || given.some(({ item }) => item === role),
+      (role) => held.includes(role) || granted.some(({ item }) => item === role),
     );
-    const ends = given.map(({ endsAtMs }) => endsAtMs ?? nowMs);
-    const adminUntilMs = backingGrants(given, held, ['admin'])?.[0]?.endsAtMs;
+    const ends = granted.map(({ endsAtMs }) => endsAtMs ?? nowMs);
+    const adminUntilMs = backingGrants(granted, held, ['admin'])?.[0]?.endsAtMs;
     const temporary = { permanent: held, ...(adminUntilMs === undefined ? {} : { adminUntilMs }) };
     return { roles, untilMs: Math.min(...ends), temporary };
   }

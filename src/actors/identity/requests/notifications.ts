@@ -9,18 +9,17 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { RequestView } from './contract.js';
 import { accessRequest } from './schemas.js';
 
-/** The kind of the documents; their ids are those of the events. */
+/** The document kind. A document's ID is its event's ID. */
 export const NOTICE_KIND = 'request-notice';
 
-/** What a notice is about. */
 export type NotificationEvent = 'approved' | 'denied' | 'ended';
 
 const bodyOfRequest = bodyOf(accessRequest);
 
 /**
- * Writes the notice with everything else of the unit. Its id is the request's and the event's, and
- * so the same on every attempt, by whichever replica. `continuedBy` is another active request for
- * the same access.
+ * Writes the notification in the current unit of work. Its ID derives from the request and the
+ * event, so it is the same for every delivery attempt on any replica. `continuedBy` is another
+ * active request for the same access.
  */
 export function notify(
   unit: OpenUnitOfWork,
@@ -29,8 +28,8 @@ export function notify(
   continuedBy?: string,
 ): void {
   const key: DocumentKey = { kind: NOTICE_KIND, id: `${request.id}.${event}` };
-  const told = { event: `access-request.${event}`, at: timeText(unit.nowMs) };
+  const header = { event: `access-request.${event}`, at: timeText(unit.nowMs) };
   const access = event === 'ended' && { accessContinues: continuedBy !== undefined, continuedBy };
-  const body = JSON.stringify({ ...told, ...access, request: bodyOfRequest(request) });
+  const body = JSON.stringify({ ...header, ...access, request: bodyOfRequest(request) });
   unit.putDocument(key, body, null);
 }

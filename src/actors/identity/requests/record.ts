@@ -13,26 +13,26 @@ import { StoreError } from '../../../storage/store-error.js';
 import { type DirectoryState, isBlocked } from '../directory/state.js';
 import type { RequestStatus } from './contract.js';
 
-/** One record for each slot: see `RequestsDraft.takeSlot`. */
+/** One record per slot; see `RequestsDraft.takeSlot`. */
 export const REQUESTS_STREAM = 'requests';
 
-/** The kind of requests that give a role here. */
+/** The kind of request that grants a Halos role. */
 export const ROLE_KIND = 'role';
 
-/** Undecided for so long, a request is over: who asked for it has found another way. */
+/** A request expires if it stays undecided for this long. */
 export const UNDECIDED_MAX_MS = 7 * 86_400_000;
 
-/** One request; times are in ms since the Unix epoch on the store's clock. */
+/** Times are in ms since the Unix epoch, on the storage clock. */
 export interface AccessRequest {
-  /** From 1. */
+  /** Starts at 1. */
   readonly slot: number;
   readonly id: string;
   readonly user: string;
-  /** The user's when it was asked for; see `directory/state.ts`. */
+  /** The user's generation when the request was created; see `directory/state.ts`. */
   readonly generation: number;
   readonly kind: string;
   readonly item: string;
-  /** Masked, as in its evidence; so are the other reasons. */
+  /** Masked as in the audit log, like the other reasons. */
   readonly reason: string;
   readonly seconds: number;
   readonly askedByType: string;
@@ -42,9 +42,9 @@ export interface AccessRequest {
   readonly decidedBy: string | undefined;
   readonly decisionReason: string | undefined;
   readonly decidedAtMs: number | undefined;
-  /** Of an approved one. */
+  /** Set on approval. */
   readonly endsAtMs: number | undefined;
-  /** Somebody ended it before. */
+  /** Set once the end of the request is recorded. */
   readonly endedBy: string | undefined;
   readonly endReason: string | undefined;
   readonly endedAtMs: number | undefined;
@@ -62,18 +62,18 @@ export function holdersOf({ user, generation, backers = [] }: AccessRequest): re
   return [[user, generation], ...backers];
 }
 
-/** Whether it was approved, and nobody has written down that it ended. */
+/** Whether the request is approved and its end is not yet recorded. */
 export function isGiven({ decision, endedAtMs }: AccessRequest): boolean {
   return decision === 'approved' && endedAtMs === undefined;
 }
 
-/** Where a request is, and since when it is over for good; undefined: it is not. */
+/** `overAtMs` is when the request permanently ended, if it has. */
 export interface Standing {
   readonly status: RequestStatus;
   readonly overAtMs: number | undefined;
 }
 
-/** Users who are out have no requests, whatever was decided. */
+/** Deprovisioning ends a user's requests, regardless of the decision. */
 export function requestStateOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,
@@ -83,23 +83,24 @@ export function requestStateOf(
   if (decision === 'denied') return { status: 'denied', overAtMs: decidedAtMs };
   if (endedAtMs !== undefined) return { status: 'ended', overAtMs: endedAtMs };
   const lastsUntilMs = request.endsAtMs ?? request.askedAtMs + UNDECIDED_MAX_MS;
-  let outAtMs = Number.POSITIVE_INFINITY;
-  let isAnyOut = false;
+  let deprovisionedAtMs = Number.POSITIVE_INFINITY;
+  let isAnyBlocked = false;
   for (const [name, generation] of holdersOf(request)) {
     const user = directory.get(name);
-    if (user && generation < user.generation) outAtMs = Math.min(outAtMs, user.endedAtMs);
-    isAnyOut ||= isBlocked(user, generation);
+    if (user && generation < user.generation)
+      deprovisionedAtMs = Math.min(deprovisionedAtMs, user.endedAtMs);
+    isAnyBlocked ||= isBlocked(user, generation);
   }
-  if (outAtMs < lastsUntilMs) return { status: 'ended', overAtMs: outAtMs };
+  if (deprovisionedAtMs < lastsUntilMs) return { status: 'ended', overAtMs: deprovisionedAtMs };
   if (nowMs >= lastsUntilMs) {
     return { status: decision === undefined ? 'expired' : 'ended', overAtMs: lastsUntilMs };
   }
-  // Whoever is only not in the directory, although they have to be, may be in it tomorrow.
-  const status = isAnyOut ? 'ended' : (decision ?? 'pending');
+  // A user who is blocked only for lack of SCIM provisioning may return, so this is not final.
+  const status = isAnyBlocked ? 'ended' : (decision ?? 'pending');
   return { status, overAtMs: undefined };
 }
 
-/** In their order in a record. */
+/** In record order. */
 const FIELDS = [
   'slot',
   'id',
@@ -124,14 +125,13 @@ const FIELDS = [
   'backers',
 ] as const satisfies readonly (keyof AccessRequest)[];
 
-/** The record as it is stored, in the format that the store names. */
 export function requestRecord(request: AccessRequest, format: Format): Append {
   const fields = Object.fromEntries(FIELDS.map((name) => [name, request[name] ?? null]));
   const body = encodeFields(format, 'request', fields);
   return { stream: REQUESTS_STREAM, key: `slot/${request.slot}`, body };
 }
 
-/** Throws `StoreError` `incompatible` for a record that is not known. */
+/** Throws `StoreError` `incompatible` for an unknown record. */
 export function decodeRequest(body: string): AccessRequest {
   const envelope = decodeEnvelope(body);
   if (envelope.type !== 'request') {

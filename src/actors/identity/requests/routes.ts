@@ -36,7 +36,7 @@ import { accessRequest, STATUSES } from './schemas.js';
 const pages = paging('Requests', BY_KEY);
 const byId = fields({ id: accessRequest.schema.id });
 const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
-const ASKERS_PROBLEMS = [
+const REQUESTER_PROBLEMS = [
   deviceProblems.device_unknown,
   deviceProblems.device_revoked,
   deviceProblems.device_killed,
@@ -71,19 +71,19 @@ const createRequest = defineRoute({
     requestProblems.request_pending,
     requestProblems.requests_awaited,
     directoryProblems.user_inactive,
-    ...ASKERS_PROBLEMS,
+    ...REQUESTER_PROBLEMS,
   ],
   handle: async (call, { ask }) => {
-    const asker = await askerOf(call, ask);
-    const { user: said, seconds, ...what } = call.body;
-    if (asker.user !== undefined && said !== undefined && said !== asker.user) {
+    const requester = await resolveRequester(call, ask);
+    const { user: specified, seconds, ...what } = call.body;
+    if (requester.user !== undefined && specified !== undefined && specified !== requester.user) {
       throw fieldProblem(
         'body',
         '/user',
         'must be omitted: users and devices request access for themselves',
       );
     }
-    const user = asker.user ?? said;
+    const user = requester.user ?? specified;
     if (user === undefined) {
       throw fieldProblem(
         'body',
@@ -92,7 +92,7 @@ const createRequest = defineRoute({
       );
     }
     const { isNew, request } = await ask(requests).create({
-      ...{ ...what, user, ...asker.as },
+      ...{ ...what, user, ...requester.as },
       ...(seconds === undefined ? {} : { seconds }),
     });
     if (isNew) return { status: 201, view: request };
@@ -122,14 +122,14 @@ const listRequests = defineRoute({
       body: fields({ items: array(accessRequest), ...pages.next }),
     },
   ],
-  problems: ASKERS_PROBLEMS,
+  problems: REQUESTER_PROBLEMS,
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
     const { limit, after = '' } = pages.asked(call.query);
-    const { status, user: said } = call.query;
-    const only = (await askerOf(call, ask)).onlyUser('viewer');
-    const user = only ?? said;
-    const isOthers = only !== undefined && said !== undefined && said !== only;
+    const { status, user: specified } = call.query;
+    const only = (await resolveRequester(call, ask)).onlyUser('viewer');
+    const user = only ?? specified;
+    const isOthers = only !== undefined && specified !== undefined && specified !== only;
     const { items, staleMs } = isOthers
       ? { items: [] }
       : await ask(requests).page({
@@ -151,11 +151,11 @@ const getRequest = defineRoute({
   callers: ['session', 'device', 'viewer'],
   pathParameters: byId,
   answers: [{ status: 200, description: 'The request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, ...ASKERS_PROBLEMS],
+  problems: [requestProblems.request_unknown, ...REQUESTER_PROBLEMS],
   handle: async (call, { ask }) => {
-    const ofUser = (await askerOf(call, ask)).onlyUser('viewer');
-    const asked = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
-    return { status: 200, view: await ask(requests).get(asked) };
+    const ofUser = (await resolveRequester(call, ask)).onlyUser('viewer');
+    const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
+    return { status: 200, view: await ask(requests).get(lookup) };
   },
 });
 
@@ -188,7 +188,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
         : []),
     ],
     handle: async (call, { ask }) => {
-      const { as } = await askerOf(call, ask);
+      const { as } = await resolveRequester(call, ask);
       const input = {
         ...call.path,
         ...call.body,
@@ -196,7 +196,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
         roles: rolesOf(call.caller),
         ...temporaryRoles(call.caller),
       };
-      return answerOf(await ask(requests)[word](input), httpProblems.already_decided);
+      return decisionResponse(await ask(requests)[word](input), httpProblems.already_decided);
     },
   });
 }
@@ -210,32 +210,31 @@ const endRequest = defineRoute({
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...ASKERS_PROBLEMS],
+  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...REQUESTER_PROBLEMS],
   handle: async (call, { ask }) => {
-    const { as, user, onlyUser } = await askerOf(call, ask);
+    const { as, user, onlyUser } = await resolveRequester(call, ask);
     const ofUser = onlyUser('approver');
     const ended = await ask(requests).end({
       ...{ ...call.path, ...call.body, ...as },
       ...(user === undefined ? {} : { asUser: user }),
       ...(ofUser === undefined ? {} : { ofUser }),
     });
-    return answerOf(ended, requestProblems.not_in_force);
+    return decisionResponse(ended, requestProblems.not_in_force);
   },
 });
 
-/** Who asks. */
-interface Asker {
+interface Requester {
   readonly as: ByAdmin;
-  /** Undefined for an admin token, which is nobody's. */
+  /** Undefined for an admin token, which belongs to no user. */
   readonly user: string | undefined;
-  /** Whose requests alone are theirs; undefined: they have the role, and all are. */
+  /** The user that the caller is restricted to, or undefined if the caller has the role. */
   readonly onlyUser: (role: Role) => string | undefined;
 }
 
-async function askerOf(
+async function resolveRequester(
   call: Pick<Call<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
   ask: Ask,
-): Promise<Asker> {
+): Promise<Requester> {
   const party = await requesterOf(call.caller, ask);
   const by = { type: party.type, id: party.id };
   const user = party.type === 'device' ? party.user : party.type === 'user' ? party.id : undefined;
@@ -250,8 +249,8 @@ function rolesOf(caller: RouteCaller): readonly Role[] {
   return caller.kind === 'person' ? caller.roles : [];
 }
 
-/** What was done before is refused, with where the request is. */
-function answerOf(
+/** If nothing changed, throws an error that reports the request's current state. */
+function decisionResponse(
   { isDone, request, ref }: DecidedRequest,
   otherwise: typeof httpProblems.already_decided | typeof requestProblems.not_in_force,
 ): { status: number; view: RequestView; ref?: string } {

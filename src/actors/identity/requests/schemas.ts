@@ -6,7 +6,6 @@ import { pullRequest } from '../../delivery/pull-requests/proposal.js';
 /** A request's states. The last three are final, and the item can then be requested again. */
 export const STATUSES = ['pending', 'approved', 'denied', 'expired', 'ended'] as const;
 
-/** A decision on a request. */
 export const decision = fields({
   status: enums(['approved', 'denied']),
   by: name('Who approved or denied the request.'),
@@ -15,7 +14,6 @@ export const decision = fields({
   endsAt: optional(time('For an approval: when the granted access expires.')),
 });
 
-/** A request, and what became of it. */
 export const accessRequest = fields({
   id: name('The request ID.'),
   status: enums(STATUSES),

@@ -6,39 +6,37 @@ import { flag, name, wholeNumber } from '../../../policy/files/yaml-values.js';
 import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outbox/webhook.js';
 import { ROLE_KIND } from './record.js';
 
-/** An hour: what most work with more rights takes. */
+/** One hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;
-/** 30 days: who needs something for longer should have it anyway. */
+/** 30 days. Access that is needed for longer should be permanent. */
 const SECONDS_MAX = 30 * 86_400;
 
 const offer = object({
   kind: name,
   item: name,
-  /** The longest time that it is given for. */
+  /** The maximum duration of a grant. */
   seconds: defaulted(wholeNumber(1, SECONDS_MAX), SECONDS_DEFAULT),
   /** Approval also proposes permanent access. */
   pullRequest: optional(flag),
 });
-/** One thing that can be asked for. */
+/** An item that users can request. */
 export type Offer = Infer<typeof offer>;
 
 const file = object({ requests: array(offer), webhook: optional(webhook) });
 
-/** What the file says. */
 export interface RequestSettings {
   readonly offers: readonly Offer[];
-  /** Absent: nobody is told. */
+  /** If absent, no notifications are sent. */
   readonly webhook?: WebhookSettings;
 }
 
-/** The file of the access requests stream. */
 export const requestsFile: SettingsFile<RequestSettings> = {
   name: 'requests.yaml',
   onlyGrants: true,
   absent: { offers: [] },
   read: (yaml) => {
-    const { requests: offers = [], webhook: told } = yaml.read(file) ?? {};
-    if (told !== undefined) checkWebhook(yaml, told);
+    const { requests: offers = [], webhook: hook } = yaml.read(file) ?? {};
+    if (hook !== undefined) checkWebhook(yaml, hook);
     const seen = new Set<string>();
     for (const [index, { kind, item }] of offers.entries()) {
       const one = JSON.stringify([kind, item]);
@@ -54,6 +52,6 @@ export const requestsFile: SettingsFile<RequestSettings> = {
         yaml.atPath(['requests', index, 'item'], `the role must be one of ${ROLES.join(', ')}`);
       }
     }
-    return { offers, ...(told === undefined ? {} : { webhook: told }) };
+    return { offers, ...(hook === undefined ? {} : { webhook: hook }) };
   },
 };

@@ -21,16 +21,16 @@ import {
   UNDECIDED_MAX_MS,
 } from './record.js';
 
-/** The whole view; `applyRecord` alone changes it. */
+/** Only `applyRecord` changes this state. */
 export class RequestsState {
   readonly bySlot = new Map<number, AccessRequest>();
   readonly byId = new Map<string, AccessRequest>();
   readonly byUser = new MultiMap<AccessRequest>();
-  /** Ids in their order, which is that of time. */
+  /** Sorted IDs, which is also creation order. */
   readonly ids: string[] = [];
-  /** Slots, in the order in which they were written. */
+  /** Slots, least recently written first. */
   readonly byAge = new Set<number>();
-  /** Those that were approved, until it is written down that they ended. */
+  /** Approved requests whose end is not yet recorded. */
   readonly given = new Set<AccessRequest>();
   readonly directory: DirectoryState;
   readonly links: Bindings;
@@ -42,7 +42,6 @@ export class RequestsState {
   }
 }
 
-/** The transition: what one record does to the state. */
 export function applyRecord(state: RequestsState, stored: StoredRecord): void {
   const request = decodeRequest(stored.body);
   const before = state.bySlot.get(request.slot);
@@ -64,7 +63,7 @@ export function applyRecord(state: RequestsState, stored: StoredRecord): void {
   state.nextSlot = Math.max(state.nextSlot, request.slot + 1);
 }
 
-/** How many ids come before that one: usually all of them do, since it is the newest. */
+/** The ID's insertion index. The fast path covers the usual case, a new ID that sorts last. */
 export function placeOf(ids: readonly string[], id: string): number {
   let [from, to] = [0, ids.length];
   if ((ids.at(-1) ?? '') < id) return to;
@@ -77,8 +76,8 @@ export function placeOf(ids: readonly string[], id: string): number {
 }
 
 /**
- * Of those that were approved, which have ended by themselves. Who is out only because the
- * directory lacks them can come back with what they have.
+ * Grants that have permanently ended but are not yet recorded as such. A user who is blocked only
+ * for lack of SCIM provisioning keeps their grants.
  */
 export function overAt(state: RequestsState, nowMs: number): readonly AccessRequest[] {
   // An earlier release ends a grant without ending those that depend on it.
@@ -90,7 +89,6 @@ export function overAt(state: RequestsState, nowMs: number): readonly AccessRequ
   );
 }
 
-/** The request as callers see it at that time of the store's clock. */
 export function viewOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,

@@ -61,37 +61,35 @@ import {
   unprovisionedUsers,
 } from './state.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface SessionsEnvironment extends SettledEnvironment {
   readonly random: Random;
 }
 
 /**
- * Time alone ends a session: an answer within this of its end is good for one request. Front
- * threads remember for less (`CACHED_MAX_MS`).
+ * Expiration causes no broadcast, so a result this close to it must not be cached. HTTP threads
+ * cache for less than this (`CACHED_MAX_MS`).
  */
 const NEAR_END_MS = 60_000;
 
-const OVER = refusal(sessionProblems.session_over);
+const SESSION_ENDED = refusal(sessionProblems.session_over);
 const KILLED = refusal(sessionProblems.user_killed);
 const ROLES_AWAITED = refusal(sessionProblems.roles_awaited);
 
-/** The sessions actor for a host; see the head of this file. */
 export function sessionsActor(environment: SessionsEnvironment): ActorDefinition {
   return streamActor(sessions, environment, ({ clock }) => new SessionsParts(environment, clock));
 }
 
 class SessionsParts implements StreamParts<typeof sessions, SessionsState, SessionsDraft> {
-  /** One catch-up brings all of them. */
+  /** One catch-up read covers all of these streams. */
   readonly follows = [KILL_LIST_STREAM, REQUESTS_STREAM];
   readonly shares = [sessionsView, groupsView, directoryView, bindingsView];
   readonly appendsTo = [SESSIONS_STREAM, BINDINGS_STREAM];
   readonly apply = applyRecord;
   readonly writes = decideSessions;
   private readonly lastUse: LastUse;
-  /** Of the view that this incarnation makes. */
+  /** A random ID for this incarnation's view. */
   private readonly view: string;
-  /** By which roles were last told. */
+  /** The role settings at the last broadcast. A change invalidates all cached authentications. */
   private roles: RoleSettings;
 
   constructor(
@@ -174,15 +172,15 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     isUse: boolean,
   ): string | Failure | Promise<string | Failure> {
     const session = state.byDigest.get(digest);
-    if (session === undefined || isOver(state, session, nowMs)) return OVER;
+    if (session === undefined || isOver(state, session, nowMs)) return SESSION_ENDED;
     if (isUserKilled(state, session.user, nowMs)) return KILLED;
     if (isIdle(session, session.usedAtMs, nowMs))
-      return this.unlessIdle(state, session, digest, nowMs, isUse);
-    return this.letIn(state, session, digest, nowMs, isUse);
+      return this.allowUnlessIdle(state, session, digest, nowMs, isUse);
+    return this.allow(state, session, digest, nowMs, isUse);
   }
 
-  /** Another replica may have seen them. */
-  private async unlessIdle(
+  /** Checks the stored last use first, because another replica may have seen a later one. */
+  private async allowUnlessIdle(
     state: SessionsState,
     session: KnownSession,
     digest: string,
@@ -191,11 +189,11 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   ): Promise<string | Failure> {
     const usedAtMs = await this.lastUse.of(session);
     return isIdle(session, usedAtMs, nowMs)
-      ? OVER
-      : this.letIn(state, session, digest, nowMs, isUse);
+      ? SESSION_ENDED
+      : this.allow(state, session, digest, nowMs, isUse);
   }
 
-  private letIn(
+  private allow(
     state: SessionsState,
     session: KnownSession,
     digest: string,
@@ -217,7 +215,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     );
   }
 
-  /** What `roles.yaml` says, and on top of it what was granted for a time. */
+  /** The roles from `roles.yaml`, plus temporary grants. */
   private rolesAt(
     state: SessionsState,
     person: Pick<KnownSession, 'user' | 'groups'>,
@@ -276,27 +274,27 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
 
   private endedOf(state: SessionsState, user: string): Promise<number> {
     const { generation = 0, endedAtMs = 0 } = state.directory.get(user) ?? {};
-    const isOf = (session: KnownSession): boolean => session.generation === generation - 1;
-    return this.count(state, user, isOf, endedAtMs);
+    const matches = (session: KnownSession): boolean => session.generation === generation - 1;
+    return this.count(state, user, matches, endedAtMs);
   }
 
   private signedOutOf(state: SessionsState, user: string, nowMs: number): Promise<number> {
     const { generation = 0, signedOut = 0 } = state.directory.get(user) ?? {};
-    const isOf = (session: KnownSession): boolean =>
+    const matches = (session: KnownSession): boolean =>
       session.generation === generation && session.signedOut === signedOut - 1;
-    return this.count(state, user, isOf, nowMs);
+    return this.count(state, user, matches, nowMs);
   }
 
-  /** Of those, how many were in force at that time until the user's sessions were ended. */
+  /** Counts the user's matching sessions that were still active at `atMs`. */
   private async count(
     state: SessionsState,
     user: string,
-    isOf: (session: KnownSession) => boolean,
+    matches: (session: KnownSession) => boolean,
     atMs: number,
   ): Promise<number> {
     const found = state.byUser
       .of(user)
-      .filter((one) => isOf(one) && one.expiresAtMs > atMs && (one.endedAtMs ?? atMs) >= atMs);
+      .filter((one) => matches(one) && one.expiresAtMs > atMs && (one.endedAtMs ?? atMs) >= atMs);
     const used = await Promise.all(found.map((session) => this.lastUse.of(session)));
     return found.filter((session, index) => !isIdle(session, used[index] ?? 0, atMs)).length;
   }

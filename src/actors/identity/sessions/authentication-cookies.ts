@@ -3,60 +3,59 @@
 import { isWellFormedSecret, type SecretKind } from '../../../credentials/secrets.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../../../http/callers/user-callers.js';
 
-/** A cookie, and the kind of secret that counts in it. */
+/** A cookie, and the kind of secret that it must contain. */
 export interface SessionCookie {
   readonly kind: SecretKind;
-  /** Its name, with the sign behind it. */
+  /** `<name>=` */
   readonly begin: string;
-  /** The same, and how each secret begins. */
+  /** `<name>=halo_<kind>_` */
   readonly secretBegin: string;
 }
 
-/** The names, as a sign-in sets them. */
 export const COOKIE_NAMES = {
-  /** Browsers take it from this very host only, so that it comes before all others. */
+  /** Browsers accept it only from this exact host, so it takes precedence. */
   ofHost: SESSION_COOKIE,
-  /** Where browsers would refuse the other: on loopback without TLS. */
+  /** For loopback without TLS, where browsers would reject the `__Host-` cookie. */
   plain: SESSION_COOKIE_ON_LOOPBACK,
-  /** For neighbours of this host, which could also have set it. */
+  /** Shared with sibling hosts, which could also have set it. */
   ofNeighbours: '__Secure-halo_access',
 } as const;
 
-const OF_HOST = cookieNamed(COOKIE_NAMES.ofHost, 'session');
+const HOST_COOKIE = cookieNamed(COOKIE_NAMES.ofHost, 'session');
 const PLAIN = cookieNamed(COOKIE_NAMES.plain, 'session');
-const OF_NEIGHBOURS = cookieNamed(COOKIE_NAMES.ofNeighbours, 'access');
+const DOMAIN_COOKIE = cookieNamed(COOKIE_NAMES.ofNeighbours, 'access');
 
-/** A browser has one or two; whoever sends more has them from somebody who sets them for others. */
+/** A browser has one or two. More indicate cookie injection by another host. */
 const SECRETS_MAX = 8;
-/** Of a secret behind `halo_<kind>_`. */
+/** The length of a secret after `halo_<kind>_`. */
 const REST_LENGTH = 49;
 
 function cookieNamed(name: string, kind: SecretKind): SessionCookie {
   return { kind, begin: `${name}=`, secretBegin: `${name}=halo_${kind}_` };
 }
 
-/** Which cookies count, the surest first. With TLS a neighbour could set the plain one. */
+/** The accepted cookies, most trusted first. With TLS, a sibling host could set the plain one. */
 export function sessionCookies(publicUrl: string | undefined): readonly SessionCookie[] {
   const isSecure = publicUrl?.startsWith('https:') === true;
-  return isSecure ? [OF_HOST, OF_NEIGHBOURS] : [OF_HOST, PLAIN, OF_NEIGHBOURS];
+  return isSecure ? [HOST_COOKIE, DOMAIN_COOKIE] : [HOST_COOKIE, PLAIN, DOMAIN_COOKIE];
 }
 
 /**
- * What most requests have: the first secret of that cookie, found without taking the header apart;
- * '' where it takes more than a look. Its checksum was not looked at.
+ * The fast path: finds the cookie's first secret without splitting the header. Returns '' if full
+ * parsing is needed. Does not verify the checksum.
  */
 export function firstSecret(header: string, { begin, secretBegin }: SessionCookie): string {
   const at = header.indexOf(secretBegin);
-  // A space alone is no beginning: another cookie's value may have one before it.
+  // Require `; ` before the name, because another cookie's value may contain a space.
   if (at === -1 || (at > 0 && !header.startsWith('; ', at - 2))) return '';
   const end = at + secretBegin.length + REST_LENGTH;
   const isWhole = end === header.length || header[end] === ';';
   return isWhole ? header.slice(at + begin.length, end) : '';
 }
 
-/** All values of the cookies with that name, but for empty ones, which say nothing. */
+/** All non-empty values of the cookies with that name. */
 export function cookieValues(header: string, { begin }: SessionCookie): string[] {
-  // Most have but one of the names, in a header of a few KB.
+  // Skip splitting a header of several KB: most requests have only one of the names.
   if (!header.includes(begin)) return [];
   return header
     .split(';')
@@ -65,7 +64,7 @@ export function cookieValues(header: string, { begin }: SessionCookie): string[]
     .map((pair) => pair.slice(begin.length));
 }
 
-/** Secrets that somebody could have, each once. */
+/** The distinct well-formed secrets in the cookies with that name. */
 export function secretsOf(header: string, cookie: SessionCookie): string[] {
   const secrets = cookieValues(header, cookie).filter((one) =>
     isWellFormedSecret(one, cookie.kind),

@@ -1,24 +1,24 @@
 /** Forward-auth query options: required groups, or a redirect to the sign-in page. */
 
-/** The query of a question. */
+/** The parsed query of a forward-auth request. */
 export interface Wanted {
-  /** Of each of these lists a person is in one group at the least. */
+  /** The user must be in at least one group of each list. */
   readonly groups: ReadonlyArray<readonly string[]>;
-  /** Whether pages that need a sign-in are answered with the way there. */
+  /** Whether to redirect unauthenticated page navigations to the sign-in. */
   readonly redirects: boolean;
   /** Whether there is any other parameter, which may be a mistyped restriction. */
   readonly hasUnknown: boolean;
 }
 
-const NOTHING: Wanted = { groups: [], redirects: false, hasUnknown: false };
+const EMPTY_QUERY: Wanted = { groups: [], redirects: false, hasUnknown: false };
 
 /**
- * `group=a,b` and `login=redirect`. What follows `path=` is not read: Envoy appends the address of
- * the page there, with a query of its own. Groups that come twice both count, so that nobody gets
- * further by adding some.
+ * Parses `group=a,b` and `login=redirect`. Stops at `path=`, where Envoy appends the protected
+ * page's URL with its own query. Repeated `group` parameters must all match, so adding one can
+ * never widen access.
  */
 export function wantedBy(query: string): Wanted {
-  if (query === '') return NOTHING;
+  if (query === '') return EMPTY_QUERY;
   const groups: string[][] = [];
   let redirects = false;
   let hasUnknown = false;
@@ -31,7 +31,7 @@ export function wantedBy(query: string): Wanted {
   return { groups, redirects, hasUnknown };
 }
 
-/** As `x-halo-groups` has it, so that one can be copied; nobody is in a group that is no text. */
+/** Uses the encoding of `x-halo-groups`. A name that cannot be decoded matches no user. */
 function decoded(group: string): string[] {
   try {
     return [decodeURIComponent(group)];

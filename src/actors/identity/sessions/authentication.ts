@@ -23,53 +23,53 @@ import { personIn } from './contract.js';
 import { sessionProblems } from './problems.js';
 import { isPageNavigation, signInAddress } from './sign-in-address.js';
 
-/** What lets a person in; with their groups another page may be asked for at no cost. */
+/** A successful authentication. Includes the groups, so that any group check can use the cache. */
 export interface AllowedPerson extends Allowed {
   readonly groups: readonly string[];
 }
 
-/** What is kept of a request while the actor is asked. */
+/** Request state that is kept while the actor call is in flight. */
 export interface SessionCheck {
   readonly cookie: string;
   readonly wanted: Wanted;
-  /** Where to sign in, if that is what a 401 is to lead to. */
+  /** The sign-in URL, if a 401 should become a redirect. */
   readonly signIn: string | undefined;
-  /** Digests that were asked about. */
+  /** Digests already sent to the actor. */
   readonly tried: string[];
-  /** One of them is good, but for the kill list. */
+  /** Whether one of them was valid but its user is on the kill list. */
   isKilled: boolean;
 }
 
 /**
- * Proxies take 32 KB of headers from behind. Somebody with more would get in nowhere, and others
- * have them in a few hundred groups with long names.
+ * Proxies accept 32 KB of upstream headers. A user with a few hundred long group names would exceed
+ * that and be locked out everywhere, so the list is truncated.
  */
 const LISTED_LENGTH_MAX = 24_000;
 
-const MISSING = refusalOf(sessionProblems.session_missing);
-const OVER = refusalOf(sessionProblems.session_over);
-const KILLED = refusalOf(sessionProblems.user_killed);
-const QUERY_INVALID = refusalOf(sessionProblems.auth_query_invalid);
-const NOT_IN_GROUP = refusalOf(sessionProblems.group_missing);
+const MISSING = problemResponse(sessionProblems.session_missing);
+const OVER = problemResponse(sessionProblems.session_over);
+const KILLED = problemResponse(sessionProblems.user_killed);
+const QUERY_INVALID = problemResponse(sessionProblems.auth_query_invalid);
+const NOT_IN_GROUP = problemResponse(sessionProblems.group_missing);
 
-/** Session cookies. A wrong one is no failed attempt, since an office has one address. */
+/** An invalid cookie does not count as a failed attempt, because an office shares one address. */
 export class SessionCredentials implements Credentials<AllowedPerson, SessionCheck> {
   readonly paths = SESSION_AUTHENTICATION_PATHS;
   private readonly cookies: readonly SessionCookie[];
-  /** Of the request whose handler runs. */
+  /** The first digest of the request being handled. */
   private first = '';
   private wanted = wantedBy('');
   private query = '';
   private isQueryInvalid = false;
 
-  /** `publicUrl`: where browsers find this server, such as `https://halo.example.com`. */
+  /** `publicUrl` is the browser-facing origin, such as `https://halo.example.com`. */
   constructor(private readonly publicUrl: string | undefined) {
     this.cookies = sessionCookies(publicUrl);
   }
 
   digest(req: HttpRequest, known: KnownCredentials): string {
     this.readQuery(req.getQuery() ?? '');
-    // Below the route's own path, the path and the query are those of the protected page.
+    // On a subpath, the path and the query belong to the protected page.
     this.isQueryInvalid = this.wanted.hasUnknown && req.getUrl() === this.paths[0];
     this.first = this.isQueryInvalid ? '' : this.firstDigest(noted.cookie, known);
     return this.first;
@@ -77,29 +77,29 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
 
   asked(method: string, req: HttpRequest): SessionCheck {
     const { wanted, publicUrl } = this;
-    const isSent = wanted.redirects && method === 'GET' && isPageNavigation(req);
-    const signIn = isSent ? signInAddress(publicUrl, req) : undefined;
+    const shouldRedirect = wanted.redirects && method === 'GET' && isPageNavigation(req);
+    const signIn = shouldRedirect ? signInAddress(publicUrl, req) : undefined;
     return { cookie: noted.cookie, wanted, signIn, tried: [this.first], isKilled: false };
   }
 
   refusal(): ProblemResponse {
     if (this.isQueryInvalid) return QUERY_INVALID;
-    const isThere = this.cookies.some((cookie) => cookieValues(noted.cookie, cookie).length > 0);
-    return isThere ? OVER : MISSING;
+    const hasCookie = this.cookies.some((cookie) => cookieValues(noted.cookie, cookie).length > 0);
+    return hasCookie ? OVER : MISSING;
   }
 
   allowed(packed: string): AllowedPerson {
     const { id, user, groups, roles } = personIn(packed);
     const named = {
       'x-halo-user': headerEncoded(user),
-      'x-halo-groups': listed(groups),
-      'x-halo-roles': listed(roles),
+      'x-halo-groups': headerList(groups),
+      'x-halo-roles': headerList(roles),
     };
     const body = JSON.stringify({ session: { id, user, groups, roles } });
     return { ...allowedAnswer(named, body), groups };
   }
 
-  /** Any good cookie counts, so that the next one is asked about; not while the store is away. */
+  /** Any valid cookie is enough, so returns the next digest to try. Other errors are final. */
   afterDenial(asked: SessionCheck, refusal: ProblemResponse): ProblemResponse | string {
     const { problem } = refusal;
     if (problem === sessionProblems.user_killed) asked.isKilled = true;
@@ -125,7 +125,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return status === 401 ? signIn : undefined;
   }
 
-  /** A proxy asks the same for all requests to one place. */
+  /** Caches the last parse, because a proxy sends the same query for a whole location. */
   private readQuery(query: string): void {
     if (query === this.query) return;
     this.query = query;
@@ -133,8 +133,8 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 
   /**
-   * A sure cookie comes before one that a neighbour could have set, even if it costs a question.
-   * Of several with one name, one that was good a moment ago costs least.
+   * Prefers a host-only cookie over one that a sibling host could have set, even if that costs an
+   * actor call. Among cookies with the same name, prefers a cached one.
    */
   private firstDigest(header: string, known: KnownCredentials): string {
     for (const cookie of this.cookies) {
@@ -150,12 +150,12 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 }
 
-function refusalOf(problem: Problem): ProblemResponse {
+function problemResponse(problem: Problem): ProblemResponse {
   return { problem, extras: problem.detail === undefined ? {} : { detail: problem.detail } };
 }
 
-/** With commas between them, as many as fit; one within a name is encoded. */
-function listed(names: readonly string[]): string {
+/** Joins as many names as fit. Commas within a name are percent-encoded. */
+function headerList(names: readonly string[]): string {
   const all = names.map((name) => headerEncoded(name).replaceAll(',', '%2C')).join(',');
   if (all.length <= LISTED_LENGTH_MAX) return all;
   return all.slice(0, all.lastIndexOf(',', LISTED_LENGTH_MAX));

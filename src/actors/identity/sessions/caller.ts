@@ -2,9 +2,9 @@
 import type { UserCaller } from '../../../http/routes/route.js';
 import { personIn } from './contract.js';
 
-/** Made of the answer to `authenticate`; undefined for a secret of neighbours. */
-export function callerIn(answer: string): UserCaller | undefined {
-  const { id, user, roles, isNeighbor, temporary } = personIn(answer);
+/** Converts the result of `authenticate`. Undefined for a sibling-host secret. */
+export function callerIn(packed: string): UserCaller | undefined {
+  const { id, user, roles, isNeighbor, temporary } = personIn(packed);
   if (isNeighbor) return undefined;
   return { kind: 'person', user, roles, session: id, ...(temporary && { temporary }) };
 }

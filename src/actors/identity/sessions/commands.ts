@@ -11,7 +11,7 @@ import { revokedSessions, session } from './schemas.js';
 
 type Session = Received<typeof session>;
 
-/** The most that one page of the API holds. */
+/** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
 const COLUMNS: ReadonlyArray<Column<Session>> = [
@@ -23,7 +23,7 @@ const COLUMNS: ReadonlyArray<Column<Session>> = [
   timeColumn('ENDS', ({ expiresAt }) => expiresAt),
 ];
 
-/** In the order of the help. */
+/** In help order. */
 export const SESSION_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

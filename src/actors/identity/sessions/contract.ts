@@ -13,122 +13,121 @@ import type { PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { session } from './schemas.js';
 
-/** A session as callers see it. */
 export type SessionView = View<typeof session>;
 
-/** Where a sign-in came from: with it the provider can end it too. */
+/** Identifies the provider's session, so that a provider logout can end ours. */
 export interface ProviderSession {
   readonly issuer: string;
-  /** The provider's name of the person. */
+  /** The provider's user ID (`sub`). */
   readonly subject: string;
-  /** The provider's name of its own session (`sid`). */
+  /** The provider's session ID (`sid`). */
   readonly session?: string;
-  /** Of the ID token, on the provider's clock. */
+  /** The ID token's `iat`, on the provider's clock. */
   readonly issuedAtMs: number;
-  /** The ID token, sealed: the provider wants it back at the sign-out. */
+  /** The encrypted ID token, kept for `id_token_hint` at sign-out. */
   readonly sealedIdToken: string;
 }
 
 /**
- * Makes a session of a sign-in that somebody else has checked. Codes: `login_state_invalid` for an
- * attempt that has made one before, `user_inactive`, `user_killed`, `identity_conflict`.
+ * Creates a session for a sign-in that the caller has verified. Codes: `login_state_invalid` if the
+ * attempt was already used, `user_inactive`, `user_killed`, `identity_conflict`.
  */
 export interface SignIn {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Names the attempt, on whichever replica its answer arrives: it makes one session. */
+  /** Identifies the attempt across replicas, so that it creates only one session. */
   readonly attempt: string;
   readonly idleMs: number;
   readonly maxMs: number;
-  /** Whether neighbours of this host are to be let in with a secret of their own. */
+  /** Whether to issue a second secret for sibling hosts in the cookie domain. */
   readonly withNeighbors: boolean;
-  /** Absent: nobody has to be told of its end. */
+  /** Absent for a sign-in without a provider. */
   readonly provider?: ProviderSession;
 }
 
-/** The secrets in the clear, here and never again. */
+/** The only time that the plaintext secrets are returned. */
 export interface SignedIn {
   readonly session: SessionView;
-  /** Good everywhere at this host. */
+  /** Valid for every route on this host. */
   readonly secret: string;
-  /** Good only where proxies ask whether somebody is signed in. */
+  /** For sibling hosts. Valid only for forward auth. */
   readonly neighbourSecret?: string;
 }
 
 /**
- * Ends the sessions with these secrets, be they for neighbours: a browser at a neighbour's host has
- * no other. A session that is over changes nothing.
+ * Ends the sessions with these secret digests. Sibling-host secrets count, because a browser on
+ * such a host has no other. Ended sessions are ignored.
  */
 export interface SignOut {
   readonly digests: readonly string[];
 }
 
-/** What the provider has to be told. */
+/** The encrypted ID token, for signing out at the provider. */
 export interface SignedOut {
   readonly sealedIdToken?: string;
 }
 
-/** The provider says that somebody has signed out there: OpenID Connect Back-Channel Logout 1.0. */
+/** A logout at the provider (OpenID Connect Back-Channel Logout 1.0). */
 export interface SignOutByProvider {
   readonly issuer: string;
-  /** Its session; also one whose sign-in is still under way. */
+  /** The provider's session ID. Also cancels a sign-in that is still in progress. */
   readonly session?: string;
-  /** Without `session`: all of that person's whose ID token is not newer than `issuedAtMs`. */
+  /** Without `session`, ends this user's sessions whose ID token is no newer than `issuedAtMs`. */
   readonly subject?: string;
   readonly issuedAtMs: number;
 }
 
-/** Ends one session, whoever's it is. Code: `session_not_found`. */
+/** Ends one session. Code: `session_not_found`. */
 export interface RevokeSession extends ByAdmin {
   readonly id: string;
-  /** Only if it is a session of this user. */
+  /** If set, the session must belong to this user. */
   readonly ofUser?: string;
 }
 
-/** How many sessions it ended, and the ref of the evidence; absent: none was left. */
+/** The number of sessions ended, and the audit record's ref if there were any. */
 export interface Revoked {
   readonly revoked: number;
   readonly ref?: string;
 }
 
-/** One page of the sessions in force, or of one user's. */
+/** A page of the active sessions, optionally of one user. */
 export interface ListSessions {
   readonly limit: number;
-  /** What `next` of the page before said; 0 for the first page. */
+  /** The previous page's `next`; 0 for the first page. */
   readonly after: number;
   readonly user?: string;
 }
 
-/** A page, and the history whose places it names: a cursor is good only within its epoch. */
+/** The cursor is valid only within `epoch`. */
 export interface SessionPage {
   readonly items: readonly SessionView[];
-  /** Where to go on; absent on the last page. */
+  /** Absent on the last page. */
   readonly next?: number;
   readonly epoch: string;
 }
 
-/** Who a secret lets in. */
+/** The user that a session secret authenticates. */
 export interface SignedInPerson {
   readonly id: string;
   readonly user: string;
   readonly groups: readonly string[];
   readonly roles: readonly Role[];
-  /** A secret for neighbours: it says who somebody is, and lets nobody act here. */
+  /** Set for a sibling-host secret, which identifies the user but grants no access to Halos. */
   readonly isNeighbor: boolean;
   readonly temporary?: TemporaryRoles;
 }
 
-/** The answer to `authenticate`, as one string. */
+/** Packs the result of `authenticate` into one string. */
 export function packPerson(person: SignedInPerson, holds: 'once' | 'lasting' = 'once'): string {
   return packAuthentication(JSON.stringify(person), holds);
 }
 
-/** Who is in a packed answer. */
+/** The inverse of `packPerson`. */
 export function personIn(text: string): SignedInPerson {
   return JSON.parse(unpackAuthentication(text)) as SignedInPerson;
 }
 
-/** When sessions were last used, as front threads asked for them: by id, on the store's clock. */
+/** Last-use times by session ID, on the storage clock. */
 export interface NoteUse {
   readonly usedAtMs: ReadonlyMap<string, number>;
 }
@@ -141,14 +140,14 @@ export interface UserAccess {
   readonly sessions: number;
 }
 
-/** The calls of the sessions actor. Whatever ends a session may use the operators' reserve. */
+/** Calls that end sessions may use the queue capacity that is reserved for operators. */
 export const sessions = actor(
   'sessions',
   { place: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /**
-     * The hot path: a secret's digest in, `SignedInPerson` out, as `packPerson` packs it, or
-     * `session_over`, `user_killed`, `roles_awaited`.
+     * The hot path. Maps a secret's digest to a packed `SignedInPerson`. Codes: `session_over`,
+     * `user_killed`, `roles_awaited`.
      */
     authenticate: read<string, string>(),
     /** Like `authenticate`, but does not count as use of the session. */
@@ -159,16 +158,16 @@ export const sessions = actor(
     userNames: read<PrefixPage, readonly string[]>(),
     /** In the order of the given names. */
     accessOf: read<readonly string[], readonly UserAccess[]>(),
-    /** Whether whoever was let in, and not forgotten since, still is. */
+    /** Confirms that cached authentications which were not invalidated are still valid. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
     list: read<ListSessions, SessionPage>(),
     /** How many sessions of that user their last deprovisioning ended. */
     endedOf: read<string, number>(),
     /** Whether a session of that user is stored, active or not. */
     knows: read<string, boolean>(),
-    /** Users with sessions whom no directory service has. */
+    /** Users who have sessions but are not provisioned through SCIM. */
     unprovisioned: read<void, readonly string[]>(),
-    /** How many sessions of that user the last sign-out of all of them ended. */
+    /** How many of the user's sessions their last sign-out everywhere ended. */
     signedOutOf: read<string, number>(),
     signIn: write<SignIn, SignedIn>(),
     signOut: write<SignOut, SignedOut>({ operator: true, revokes: true }),
@@ -180,5 +179,4 @@ export const sessions = actor(
   },
 );
 
-/** The sessions actor, as those see it who ask. */
 export type SessionsClient = Client<typeof sessions>;

@@ -26,19 +26,19 @@ import { useKvKey } from './last-use.js';
 import { sessionProblems } from './problems.js';
 import { nameOfPerson, nameOfSession, type Session } from './state.js';
 
-/** Of one person at once; with more, the oldest ends. Far above their browsers. */
+/** Active sessions per user, far more than a user has browsers. Beyond it, the oldest ends. */
 const OF_ONE_USER_MAX = 100;
-/** Longer than a sign-in may take. */
+/** Exceeds the maximum duration of a sign-in. */
 const ATTEMPT_KEPT_MS = 24 * 3600 * 1000;
 
-type HowEnded = 'signed-out' | 'revoked' | 'at-the-provider' | 'too-many';
+type EndReason = 'signed-out' | 'revoked' | 'at-the-provider' | 'too-many';
 
-/** The row by which an attempt makes one session. */
+/** The key of the row that limits a sign-in attempt to one session. */
 function attemptKvKey(attempt: string): string {
   return `sign-in/${attempt}`;
 }
 
-/** The row that says up to which ID token a provider has ended something. */
+/** The key of the row with the latest ID token time that a provider logout covers. */
 function endedKvKey(name: string): string {
   return `provider-ended/${hash('sha256', name, 'base64url')}`;
 }
@@ -49,7 +49,7 @@ function endedKvKeys({ issuer, subject, session }: ProviderSession): readonly st
   return names.map(endedKvKey);
 }
 
-/** The rows that a sign-in is judged by. */
+/** The KV rows that a sign-in must read. */
 export function signInKvKeys({ attempt, provider }: SignIn): readonly string[] {
   return [attemptKvKey(attempt), ...(provider === undefined ? [] : endedKvKeys(provider))];
 }
@@ -58,7 +58,7 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   const { unit, nowMs, random } = draft;
   const { user, groups, provider, idleMs } = input;
   const attemptKey = attemptKvKey(input.attempt);
-  if (unit.values.get(attemptKey) !== undefined || isEndedThere(draft, provider)) {
+  if (unit.values.get(attemptKey) !== undefined || isEndedAtProvider(draft, provider)) {
     throw refused(sessionProblems.login_state_invalid);
   }
   const { active, generation, signedOut } = draft.directoryUser(user);
@@ -102,8 +102,11 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   };
 }
 
-/** Signed out at the provider while the sign-in here was still under way. */
-function isEndedThere({ unit }: SessionsDraft, provider: ProviderSession | undefined): boolean {
+/** Whether the user signed out at the provider while this sign-in was in progress. */
+function isEndedAtProvider(
+  { unit }: SessionsDraft,
+  provider: ProviderSession | undefined,
+): boolean {
   if (provider === undefined) return false;
   const upToMs = endedKvKeys(provider).map((key) => Number(unit.values.get(key)?.value ?? -1));
   return provider.issuedAtMs <= Math.max(...upToMs);
@@ -121,7 +124,7 @@ function sessionsOf(draft: SessionsDraft, user: string): readonly Session[] {
   return draft.inForce(draft.state.byUser.of(user), (session) => session.user === user);
 }
 
-function end(draft: SessionsDraft, session: Session, by: Party, how: HowEnded): string {
+function end(draft: SessionsDraft, session: Session, by: Party, how: EndReason): string {
   const data = { session: session.id, user: session.user, how };
   const ref = draft.unit.evidence.record({ kind: 'session.ended', by, data });
   draft.put({ ...session, endedAtMs: draft.nowMs });
@@ -133,36 +136,36 @@ function idTokenKey({ digest }: { readonly digest: string }): { kind: string; id
 }
 
 function signOut(draft: SessionsDraft, { digests }: SignOut): SignedOut {
-  let told: SignedOut = {};
+  let result: SignedOut = {};
   for (const digest of digests) {
     const known = draft.state.byDigest.get(digest);
-    const isMeant = (session: Session): boolean =>
+    const matches = (session: Session): boolean =>
       session.digest === digest || session.neighbourDigest === digest;
-    const [session] = draft.inForce(known === undefined ? [] : [known], isMeant);
+    const [session] = draft.inForce(known === undefined ? [] : [known], matches);
     if (session !== undefined) end(draft, session, userParty(session.user), 'signed-out');
     const key = idTokenKey({ digest });
     const sealedIdToken = draft.unit.document(key);
     if (sealedIdToken === undefined) continue;
     draft.unit.deleteDocument(key);
-    told = { sealedIdToken };
+    result = { sealedIdToken };
   }
-  return told;
+  return result;
 }
 
 function signOutByProvider(draft: SessionsDraft, input: SignOutByProvider): Revoked {
   const { issuer, subject = '', session: name, issuedAtMs } = input;
   const ended = name === undefined ? nameOfPerson(issuer, subject) : nameOfSession(issuer, name);
-  // A session's name is never used again, so that its sign-in may have any time.
+  // Provider session IDs are never reused, so the logout applies regardless of issue time.
   const upToMs = name === undefined ? issuedAtMs : Number.MAX_SAFE_INTEGER;
   const expiresAtMs = draft.nowMs + ATTEMPT_KEPT_MS;
   const key = endedKvKey(ended);
   draft.unit.values.change({ op: 'raise', key, to: upToMs, expiresAtMs });
-  const isMeant = (session: Session): boolean =>
+  const matches = (session: Session): boolean =>
     session.issuer === issuer &&
     (name === undefined ? session.subject === subject : session.providerSession === name) &&
     session.issuedAtMs <= upToMs;
   const by = { type: 'identity-provider', id: issuer };
-  return endAll(draft, draft.inForce(draft.state.byProvider.of(ended), isMeant), by);
+  return endAll(draft, draft.inForce(draft.state.byProvider.of(ended), matches), by);
 }
 
 function endAll(draft: SessionsDraft, all: readonly Session[], by: Party): Revoked {
@@ -173,9 +176,9 @@ function endAll(draft: SessionsDraft, all: readonly Session[], by: Party): Revok
 
 function revoke(draft: SessionsDraft, { id, by, ofUser }: RevokeSession): Revoked {
   const known = draft.state.byId.get(id);
-  const isMeant = (session: Session): boolean =>
+  const matches = (session: Session): boolean =>
     session.id === id && (ofUser === undefined || session.user === ofUser);
-  const [session] = draft.inForce(known === undefined ? [] : [known], isMeant);
+  const [session] = draft.inForce(known === undefined ? [] : [known], matches);
   if (session === undefined) throw refused(sessionProblems.session_not_found);
   return { revoked: 1, ref: end(draft, session, by, 'revoked') };
 }
@@ -189,7 +192,6 @@ function noteUse({ state, unit }: SessionsDraft, { usedAtMs }: NoteUse): void {
   }
 }
 
-/** The decision for each write of the contract. */
 export const decideSessions: Writes<typeof sessions, SessionsDraft> = {
   signIn,
   signOut: {

@@ -9,12 +9,12 @@ import { userIn } from '../directory/state.js';
 import { isOver, type Session, type SessionsState, sessionRecord } from './state.js';
 
 /**
- * A session that is over keeps its slot for so long: the receipt of a deprovisioning counts it, and
- * a sign-out that comes late finds it.
+ * How long an ended session keeps its slot, so that a deprovisioning receipt can count it and a
+ * late sign-out can find it.
  */
 export const KEPT_MS = 24 * 3600 * 1000;
 
-/** Methods that look something up prefer what the same batch has changed. */
+/** Lookups see the batch's own changes. */
 export class SessionsDraft {
   private readonly changed = new Map<string, Session>();
   private readonly slots: Slots;
@@ -39,15 +39,15 @@ export class SessionsDraft {
     return userIn(this.state.directory, user);
   }
 
-  /** Those that are in force, but for want of use, of the ones that `known` and this batch made. */
-  inForce(known: readonly Session[], isMeant: (session: Session) => boolean): readonly Session[] {
-    const made = [...this.changed.values()].filter(({ id }) => !this.state.byId.has(id));
-    return [...known.map((session) => this.changed.get(session.id) ?? session), ...made].filter(
-      (session) => isMeant(session) && !isOver(this.state, session, this.nowMs),
+  /** The matching active sessions among `known` and this batch's. Ignores the idle timeout. */
+  inForce(known: readonly Session[], matches: (session: Session) => boolean): readonly Session[] {
+    const created = [...this.changed.values()].filter(({ id }) => !this.state.byId.has(id));
+    return [...known.map((session) => this.changed.get(session.id) ?? session), ...created].filter(
+      (session) => matches(session) && !isOver(this.state, session, this.nowMs),
     );
   }
 
-  /** Of a session that has been over for long, or a new one. */
+  /** Reuses the slot of a long-ended session, or allocates a new one. */
   takeSlot(): number {
     return this.slots.take();
   }

@@ -8,22 +8,21 @@ import { RowReader } from '../../../writes/row-reader.js';
 import type { NoteUse } from './contract.js';
 import type { KnownSession } from './state.js';
 
-/** How often what was noted is written. */
-const WRITTEN_EVERY_MS = 5_000;
+/** How often recorded uses are written. */
+const WRITE_INTERVAL_MS = 5_000;
 /**
- * A session is noted again only after this: with the pause between two writes, and the time for
- * which front threads remember who was let in, `lastUsedAt` is exact to a minute.
+ * The minimum time between two recorded uses of a session. Together with the write interval and the
+ * HTTP threads' cache, it keeps `lastUsedAt` accurate to a minute.
  */
-const NOTED_EVERY_MS = 30_000;
-/** Uses in one commit: keeps it in the tens of milliseconds. */
-const WRITTEN_AT_ONCE_MAX = 2_000;
+const RECORD_INTERVAL_MS = 30_000;
+/** Uses per commit. Keeps a commit in the tens of milliseconds. */
+const WRITE_BATCH_MAX = 2_000;
 
-/** The row that says when a session was last used. */
 export function useKvKey(id: string): string {
   return `session-use/${id}`;
 }
 
-/** What one replica has noted. A crash loses what was not written yet. */
+/** This replica's unwritten uses. A crash loses them. */
 export class LastUse {
   private readonly noted = new Map<string, number>();
   private readonly rows: RowReader;
@@ -36,22 +35,22 @@ export class LastUse {
   /** On the hot path: no I/O, and most calls only compare two numbers. */
   note(session: KnownSession, storeTimeMs: number): void {
     session.usedAtMs = Math.max(session.usedAtMs, storeTimeMs);
-    if (storeTimeMs - session.notedAtMs < NOTED_EVERY_MS) return;
+    if (storeTimeMs - session.notedAtMs < RECORD_INTERVAL_MS) return;
     session.notedAtMs = storeTimeMs;
     this.noted.set(session.id, storeTimeMs);
   }
 
-  /** What is to be written now, and is not noted any more. */
+  /** Removes and returns the uses that are due to be written. */
   take(storeTimeMs: number): NoteUse | undefined {
     const sinceMs = Math.abs(storeTimeMs - this.takenAtMs);
-    if (this.noted.size === 0 || sinceMs < WRITTEN_EVERY_MS) return undefined;
+    if (this.noted.size === 0 || sinceMs < WRITE_INTERVAL_MS) return undefined;
     this.takenAtMs = storeTimeMs;
-    const taken = new Map([...this.noted].slice(0, WRITTEN_AT_ONCE_MAX));
+    const taken = new Map([...this.noted].slice(0, WRITE_BATCH_MAX));
     for (const id of taken.keys()) this.noted.delete(id);
     return { usedAtMs: taken };
   }
 
-  /** As all replicas know it. */
+  /** The last use across all replicas. */
   async of(session: KnownSession): Promise<number> {
     const row = await this.rows.get(useKvKey(session.id));
     session.usedAtMs = Math.max(session.usedAtMs, Number(row?.value ?? 0));

@@ -38,11 +38,11 @@ const listSessions = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
-    const user = userAskedFor(call.caller, call.query.user);
+    const user = targetUser(call.caller, call.query.user);
     const { limit, after: from } = pages.asked(call.query);
     if (from?.id !== undefined) throw cursorInvalid();
-    const asked = { limit, after: from?.after ?? 0, ...(user === undefined ? {} : { user }) };
-    const { items, next, epoch } = await ask(sessions).list(asked);
+    const request = { limit, after: from?.after ?? 0, ...(user === undefined ? {} : { user }) };
+    const { items, next, epoch } = await ask(sessions).list(request);
     if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
     const last = next === undefined ? undefined : { epoch, after: next };
     const own = call.caller.kind === 'person' ? call.caller.session : undefined;
@@ -84,16 +84,16 @@ const revokeSessions = defineRoute({
       const { revoked, ref } = await ask(sessions).revoke({ id, ...own, ...by });
       return { status: 200, body: { revoked, ref }, ...(ref === undefined ? {} : { ref }) };
     }
-    const whose = userAskedFor(call.caller, user) ?? '';
-    const { ref } = await ask(directory).signOut({ user: whose, ...by });
-    // After the commit, so that a sign-in that raced it is either counted or newer.
-    const revoked = await ask(sessions).signedOutOf(whose);
+    const target = targetUser(call.caller, user) ?? '';
+    const { ref } = await ask(directory).signOut({ user: target, ...by });
+    // Count after the commit, so that a concurrent sign-in is either counted or newer.
+    const revoked = await ask(sessions).signedOutOf(target);
     return { status: 200, body: { revoked, ref }, ref };
   },
 });
 
-/** Who is not an administrator asks for themselves, and need not say so. */
-function userAskedFor(caller: RouteCaller, user: string | undefined): string | undefined {
+/** Non-administrators may address only themselves, which is also their default. */
+function targetUser(caller: RouteCaller, user: string | undefined): string | undefined {
   const only = onlyUser(caller);
   if (only === undefined) return user;
   if (user !== undefined && user !== only) throw roleMissing('admin');
@@ -112,7 +112,7 @@ export async function seedSessionBindings(ask: Ask): Promise<void> {
   while (hasMore) hasMore = await ask(sessions).seedBindings();
 }
 
-/** For the question whom the directory lacks. */
+/** For listing the users that SCIM has not provisioned. */
 export const unprovisionedWithSessions: ListUsers = (ask) => ask(sessions).unprovisioned();
 
 export const sessionRoutes: readonly Route[] = [listSessions, revokeSessions];

@@ -4,7 +4,7 @@ import { array, boolean, enums, optional } from 'superstruct';
 import { ROLES } from '../../../credentials/roles.js';
 import { count, fields, name, time, userName } from '../../../http/schema/schema.js';
 
-/** A session, without what lets its holder in. */
+/** A session, without its secrets. */
 export const session = fields({
   id: name('The session ID.'),
   user: userName(),
@@ -16,7 +16,7 @@ export const session = fields({
   expiresAt: time('When it expires, regardless of activity.'),
 });
 
-/** Whom a session cookie lets in. */
+/** The forward-auth response body. */
 export const allowedSession = fields({
   session: fields({
     id: session.schema.id,

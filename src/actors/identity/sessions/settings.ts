@@ -9,25 +9,24 @@ const holders = optional(object({ groups: optional(array(name)), users: optional
 const file = object({ viewer: holders, auditor: holders, approver: holders, admin: holders });
 type Holders = NonNullable<Infer<typeof holders>>;
 
-/** Which roles each group and each user has. */
 export interface RoleSettings {
   readonly ofGroups: ReadonlyMap<string, readonly Role[]>;
-  /** By canonical name. */
+  /** By canonical user name. */
   readonly ofUsers: ReadonlyMap<string, readonly Role[]>;
 }
 
-/** The file of the sessions stream. Groups are compared as the provider writes them. */
+/** Group names are compared exactly as the provider sends them. */
 export const rolesFile: SettingsFile<RoleSettings> = {
   name: 'roles.yaml',
   onlyGrants: true,
   absent: { ofGroups: new Map(), ofUsers: new Map() },
   read: (yaml) => {
-    const said = yaml.read(file);
-    if (said === undefined) return undefined;
+    const parsed = yaml.read(file);
+    if (parsed === undefined) return undefined;
     const held = (names: (holders: Holders) => readonly string[] | undefined) => {
       const roles = new Map<string, readonly Role[]>();
       for (const role of ROLES) {
-        const holders = said[role];
+        const holders = parsed[role];
         for (const one of (holders && names(holders)) ?? []) {
           roles.set(one, [...new Set([...(roles.get(one) ?? []), role])]);
         }
@@ -41,7 +40,7 @@ export const rolesFile: SettingsFile<RoleSettings> = {
   },
 };
 
-/** All roles of a person, in the order of `ROLES`. */
+/** All roles of a user, in the order of `ROLES`. */
 export function rolesOf(
   { ofGroups, ofUsers }: RoleSettings,
   { user, groups }: { readonly user: string; readonly groups: readonly string[] },

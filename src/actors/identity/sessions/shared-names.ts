@@ -4,14 +4,14 @@
  */
 import { BoundedCache } from '../../../runtime/collections/bounded-cache.js';
 
-/** Far above the groups of a company. Beyond it names are collected anew, and nothing is lost. */
+/** Far more than a company has groups. Eviction only costs some sharing. */
 const NAMES_MAX = 100_000;
 
-/** Of one view. */
+/** One per view. */
 export class SharedNames {
   private readonly names = new BoundedCache<string, string>(NAMES_MAX);
 
-  /** The same texts, each as it was first seen. */
+  /** Returns the interned copy of each name. */
   of(names: readonly string[]): readonly string[] {
     return names.map((name) => {
       const known = this.names.get(name);

@@ -3,12 +3,12 @@
  */
 import type { HttpRequest } from '../../../http/front/front-library.js';
 
-/** Encoded it may be three times as long, and proxies take a few KB of headers from behind. */
+/** Encoding can triple the length, and proxies accept only a few KB of upstream headers. */
 const RETURN_LENGTH_MAX = 2_000;
 
-/** Whether a person is waiting for a page, whom a redirect helps; scripts need the 401. */
+/** Only page navigations are redirected. Scripts need the 401. */
 export function isPageNavigation(req: HttpRequest): boolean {
-  // Traefik and Caddy ask with GET, whatever they were asked with.
+  // Traefik and Caddy always send GET, and pass the original method in this header.
   const method = req.getHeader('x-forwarded-method');
   if (method !== '' && method !== 'GET') return false;
   const mode = req.getHeader('sec-fetch-mode');
@@ -16,27 +16,27 @@ export function isPageNavigation(req: HttpRequest): boolean {
 }
 
 /**
- * Where the sign-in is. It judges `return` itself: here it only has to be one value that breaks
- * nothing, whatever the client has made the proxy say.
+ * The sign-in URL. The sign-in route validates `return`, so here the untrusted value only has to be
+ * bounded and encoded.
  */
 export function signInAddress(publicUrl: string | undefined, req: HttpRequest): string {
   const home = publicUrl?.replace(/\/+$/, '') ?? '';
   const { origin, path } = originalAddress(req);
-  // Without a public URL the sign-in is where the page is. There a path is enough, and is let
-  // through where no neighbours share the sign-in.
-  const isHere = home === '' || origin.toLowerCase() === home.toLowerCase();
-  const page = isHere ? path : origin + path;
-  const isSaid = page !== '' && page.length <= RETURN_LENGTH_MAX;
-  return `${home}/auth/login${isSaid ? `?return=${encodeURIComponent(page)}` : ''}`;
+  // Without a public URL, the sign-in is on the page's own host. There a path is enough, and unlike
+  // a full URL it is accepted without `--cookie-domain`.
+  const isSameHost = home === '' || origin.toLowerCase() === home.toLowerCase();
+  const page = isSameHost ? path : origin + path;
+  const hasReturn = page !== '' && page.length <= RETURN_LENGTH_MAX;
+  return `${home}/auth/login${hasReturn ? `?return=${encodeURIComponent(page)}` : ''}`;
 }
 
 interface Address {
-  /** '' where nobody says it, as in `path`. */
+  /** '' if the proxy does not send it; the same holds for `path`. */
   readonly origin: string;
   readonly path: string;
 }
 
-/** Of ingress-nginx and its like, or of Traefik and Caddy. */
+/** Reads `x-original-url` (ingress-nginx and similar) or `x-forwarded-*` (Traefik, Caddy). */
 function originalAddress(req: HttpRequest): Address {
   const whole = /^(https?:\/\/[^/?#]*)(.*)$/i.exec(req.getHeader('x-original-url'));
   if (whole !== null) return { origin: whole[1] ?? '', path: whole[2] || '/' };

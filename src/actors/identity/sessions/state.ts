@@ -34,43 +34,42 @@ import { Grants } from '../requests/grants.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
 import { SharedNames } from './shared-names.js';
 
-/** The stream that this actor appends to. It follows what else bears on people as well. */
 export const SESSIONS_STREAM = 'sessions';
 
-/** A session as it is stored. When it was last used is no part of it: see `last-use.ts`. */
+/** A stored session. Its last use is stored separately; see `last-use.ts`. */
 export interface Session {
-  /** From 1. */
+  /** Starts at 1. */
   readonly slot: number;
   readonly id: string;
   readonly user: string;
-  /** The user's when they signed in; see `directory/state.ts`. */
+  /** The user's generation at sign-in; see `directory/state.ts`. */
   readonly generation: number;
   readonly signedOut: number;
   readonly groups: readonly string[];
-  /** Of the secret that is good everywhere at this host. */
+  /** Digest of the secret for this host. */
   readonly digest: string;
-  /** Of the one for neighbours. */
+  /** Digest of the secret for sibling hosts. */
   readonly neighbourDigest: string | undefined;
   readonly signedInAtMs: number;
-  /** Not used for so long, it is over. */
+  /** The idle timeout. */
   readonly idleMs: number;
   readonly expiresAtMs: number;
-  /** Somebody ended it before. */
+  /** Set if the session was ended before it expired. */
   readonly endedAtMs: number | undefined;
-  /** Of a sign-in through an identity provider; else ''. */
+  /** '' for a sign-in without an identity provider. */
   readonly issuer: string;
   readonly subject: string;
-  /** The provider's name of its own session; '' where it has none. */
+  /** The provider's session ID, or ''. */
   readonly providerSession: string;
-  /** Of the ID token, on the provider's clock. */
+  /** The ID token's `iat`, on the provider's clock. */
   readonly issuedAtMs: number;
 }
 
-/** A session in the view, with what this view alone remembers of it; never stored. */
+/** A session plus in-memory fields that are never stored. */
 export interface KnownSession extends Session {
-  /** As far as this replica knows; another one may know of a later use. */
+  /** The last use known to this replica. Another may know of a later one. */
   usedAtMs: number;
-  /** When a use was noted last to be written. */
+  /** When a use was last queued for writing. */
   notedAtMs: number;
 }
 
@@ -78,15 +77,15 @@ export interface KnownSession extends Session {
 export class SessionRecords {
   readonly bySlot: (KnownSession | undefined)[] = [undefined];
   readonly byId = new Map<string, KnownSession>();
-  /** Both secrets. */
+  /** Indexed by both secrets. */
   readonly byDigest = new Map<string, KnownSession>();
   readonly byUser = new MultiMap<KnownSession>();
   /** Every user seen since the replay, including those whose sessions are gone. */
   readonly seenUsers = new Set<string>();
   readonly userIndex = new KeyIndex(this.seenUsers);
-  /** By what the provider calls the session, and by what it calls the person. */
+  /** By the keys from `providerNames`. */
   readonly byProvider = new MultiMap<KnownSession>();
-  /** Slots, in the order in which they were written. */
+  /** Slots, least recently written first. */
   readonly byAge = new Set<number>();
   readonly groupNames = new SharedNames();
 }
@@ -140,12 +139,11 @@ export class SessionsState extends SessionRecords {
   }
 }
 
-/** Whose groups are whose at this moment: all that hinges on groups asks here. */
+/** The user's current groups. Every group check must go through here. */
 export function groupsOf({ peopleGroups }: SessionsState, session: Session): readonly string[] {
   return peopleGroups.of(session);
 }
 
-/** The transition: what one record does to the state. */
 export function applyRecord(state: SessionsState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
     const change = applyKillRecord(state.kills, stored);
@@ -172,7 +170,7 @@ function applySession(state: SessionRecords, stored: StoredRecord): SessionChang
   const groups = state.groupNames.of(session.groups);
   const known = { ...session, groups, usedAtMs: session.signedInAtMs, notedAtMs: 0 };
   if (before?.id === session.id) known.usedAtMs = before.usedAtMs;
-  // Filled up to its place: an array with wide gaps would become a hash table.
+  // Pad the array, because V8 turns one with large holes into a hash table.
   while (state.bySlot.length < session.slot) state.bySlot.push(undefined);
   state.bySlot[session.slot] = known;
   state.byAge.add(session.slot);
@@ -204,7 +202,7 @@ function secretsOf({ digest, neighbourDigest }: Session): readonly string[] {
   return neighbourDigest === undefined ? [digest] : [digest, neighbourDigest];
 }
 
-/** Under what a provider can speak of a session. */
+/** The index keys under which a provider logout can find the session. */
 export function providerNames({
   issuer,
   subject,
@@ -215,17 +213,16 @@ export function providerNames({
   return providerSession === '' ? names : [...names, nameOfSession(issuer, providerSession)];
 }
 
-/** No issuer contains a blank, since each is a URL. */
+/** Unambiguous, because an issuer is a URL and contains no space. */
 export function nameOfPerson(issuer: string, subject: string): string {
   return `person ${issuer} ${subject}`;
 }
 
-/** See `nameOfPerson`. */
 export function nameOfSession(issuer: string, session: string): string {
   return `session ${issuer} ${session}`;
 }
 
-/** Whether it was over at that time, whoever or whatever ended it, but for want of use. */
+/** Whether the session had ended at that time, for any reason except the idle timeout. */
 export function isOver(
   { directory }: { readonly directory: Pick<DirectoryState, 'get'> },
   session: Session,
@@ -237,7 +234,7 @@ export function isOver(
   return user !== undefined && (isBlocked(user, generation) || signedOut < user.signedOut);
 }
 
-/** Users with sessions in force, whom no directory service has. */
+/** Users who have active sessions but are not provisioned through SCIM. */
 export function unprovisionedUsers(state: SessionsState, atMs: number): readonly string[] {
   const { named } = state.directory;
   const found = new Set<string>();
@@ -248,14 +245,13 @@ export function unprovisionedUsers(state: SessionsState, atMs: number): readonly
   return [...found];
 }
 
-/** Whether the user is on the kill list at that time of the store's clock. */
 export function isUserKilled({ kills }: SessionsState, user: string, storeTimeMs: number): boolean {
   if (kills.entries.size === 0) return false;
   const entry = kills.find('user', user);
   return entry !== undefined && isInForce(entry, storeTimeMs);
 }
 
-/** In their order in a record. */
+/** In record order. */
 const FIELDS = [
   'slot',
   'id',
@@ -275,7 +271,6 @@ const FIELDS = [
   'issuedAtMs',
 ] as const satisfies readonly (keyof Session)[];
 
-/** The record as it is stored, in the format that the store names. */
 export function sessionRecord(session: Session, format: Format): Append {
   const fields = Object.fromEntries(FIELDS.map((name) => [name, session[name] ?? null]));
   const body = encodeFields(format, 'session', fields);

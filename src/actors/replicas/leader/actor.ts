@@ -37,7 +37,6 @@ import { leaderProblems } from './problems.js';
 import { publishStatus, readReplicas } from './replica-status.js';
 import { termsKey, termsOf, withTerm } from './state.js';
 
-/** What the actor is given: its thread's store and terms, and the leases of the process. */
 export interface LeaderEnvironment {
   readonly store: Store;
   readonly clock: Clock;
@@ -46,10 +45,10 @@ export interface LeaderEnvironment {
   readonly evidence: EvidenceRecorder;
 }
 
-/** The store could not be written when a term began. */
-const AGAIN_MS = 500;
-/** An elector that could not ask for so long has lost its lease anyhow. */
-const ASKED_FOR_MS = 600_000;
+/** The retry delay if the start of a term cannot be stored. */
+const RETRY_MS = 500;
+/** How long a step-down request is kept. A holder that is silent for longer has lost its lease. */
+const STEP_DOWN_TTL_MS = 600_000;
 /** Requests are rare, so batches are small. */
 const BOUNDS = {
   readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
@@ -58,7 +57,6 @@ const BOUNDS = {
   writeBatchMax: 1,
 } satisfies ActorDefinition['bounds'];
 
-/** The leader for a host; see the head of this file. */
 export function leaderActor(environment: LeaderEnvironment): ActorDefinition {
   const histories = new Histories(environment);
   return {
@@ -69,32 +67,32 @@ export function leaderActor(environment: LeaderEnvironment): ActorDefinition {
   };
 }
 
-/** What follows the terms of a thread, and outlives an incarnation of the actor. */
+/** Records the thread's terms. Survives an actor restart. */
 class Histories {
-  private ends: readonly (() => Promise<void>)[] = [];
+  private unfollows: readonly (() => Promise<void>)[] = [];
 
   constructor(private readonly environment: LeaderEnvironment) {}
 
   begin(): void {
     const { terms, leases } = this.environment;
-    this.ends = leases.map((lease) => terms.follow(lease, (term) => this.began(term)));
+    this.unfollows = leases.map((lease) => terms.follow(lease, (term) => this.recordTerm(term)));
   }
 
   async end(): Promise<void> {
-    const { ends } = this;
-    this.ends = [];
-    await Promise.all(ends.map((end) => end()));
+    const { unfollows } = this;
+    this.unfollows = [];
+    await Promise.all(unfollows.map((end) => end()));
   }
 
-  /** See `TermWork`. Rejects with `fenced` alone. */
-  private async began(term: ActiveTerm): Promise<void> {
+  /** See `TermWork`. Rejects only with `fenced`. */
+  private async recordTerm(term: ActiveTerm): Promise<void> {
     while (!term.signal.aborted) {
       try {
         await this.write(term);
         return;
       } catch (error) {
         if (error instanceof CodedError && error.code === FENCED) throw error;
-        await delay(this.environment.clock, AGAIN_MS);
+        await delay(this.environment.clock, RETRY_MS);
       }
     }
   }
@@ -125,25 +123,25 @@ class Leader implements ActorHandlers {
   }
 
   refresh(): void {
-    // Nothing is answered from memory.
+    // No state is cached.
   }
 
   read(kind: string, payload: unknown): unknown {
     if (kind === 'replicas') return readReplicas(this.environment.store).catch(toFailure);
-    const answer = kind === 'terms' ? this.terms(payload as string) : this.leases();
-    return answer.catch(toFailure);
+    const result = kind === 'terms' ? this.terms(payload as string) : this.leases();
+    return result.catch(toFailure);
   }
 
   async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
-    const answers: unknown[] = [];
+    const results: unknown[] = [];
     for (const { kind, payload } of batch) {
-      const answer =
+      const result =
         kind === 'publishStatus'
           ? publishStatus(this.environment.store, payload as PublishStatus)
           : this.stepDown(payload as StepDown);
-      answers.push(await answer.catch(toFailure));
+      results.push(await result.catch(toFailure));
     }
-    return answers;
+    return results;
   }
 
   close(): Promise<void> {
@@ -164,28 +162,28 @@ class Leader implements ActorHandlers {
     return termsOf(document);
   }
 
-  /** The row that the holder's next claim looks at, and a hint that it should ask now. */
-  private async stepDown(asked: StepDown): Promise<unknown> {
-    const { lease, by } = asked;
+  /** Writes the row that the holder's next renewal checks, and notifies it to renew now. */
+  private async stepDown(request: StepDown): Promise<unknown> {
+    const { lease, by } = request;
     let ref: string | undefined;
     const { store, evidence } = this.environment;
     const { holder, token, remainingMs } = await this.leaseNamed(lease);
     if (remainingMs === 0) throw refused(leaderProblems.lease_not_held);
     const position = await store.position();
     await store.commit({ streams: [], position }, ({ storeTimeMs }) => {
-      const acts = new BatchEvidence(evidence, storeTimeMs);
-      // Whatever is called a token is masked.
+      const audit = new BatchEvidence(evidence, storeTimeMs);
+      // Named `term`, because masking would hide a field named `token`.
       const data = { lease, holder, term: token };
-      ref = acts.record({ kind: 'leader.step-down-asked', by, data });
-      const expiresAtMs = storeTimeMs + ASKED_FOR_MS;
+      ref = audit.record({ kind: 'leader.step-down-asked', by, data });
+      const expiresAtMs = storeTimeMs + STEP_DOWN_TTL_MS;
       const key = STEP_DOWN_PREFIX + lease;
       return {
         kv: [{ op: 'put', key, value: String(token), expiresAtMs }],
         hints: [LEASES_HINT],
-        evidence: acts.events,
+        evidence: audit.events,
       };
     });
-    return withAuditRef(asked, { lease, holder, token } satisfies StepDownRequested, ref);
+    return withAuditRef(request, { lease, holder, token } satisfies StepDownRequested, ref);
   }
 
   private async leaseNamed(lease: string): Promise<LeaseFacts> {

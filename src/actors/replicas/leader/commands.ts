@@ -28,7 +28,7 @@ const TERMS: readonly Column<Received<typeof begunTerm>>[] = [
   { heading: 'BEGAN', value: ({ beganAt }) => beganAt },
 ];
 
-/** In the order of the help. */
+/** In help order. */
 export const LEADER_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

@@ -4,13 +4,12 @@ import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { begunTerm, endingTerm, lease, replicaStatus } from './schemas.js';
 
-/** See `schemas.ts`. */
 export type LeaseFacts = View<typeof lease>;
 export type TermFacts = View<typeof begunTerm>;
 export type StepDownRequested = View<typeof endingTerm>;
 export type ReplicaStatus = View<typeof replicaStatus>;
 
-/** Asks whoever has the lease to give it back. */
+/** Asks the holder to release the lease. */
 export interface StepDown {
   readonly lease: string;
   readonly by: Party;
@@ -22,16 +21,15 @@ export interface PublishStatus {
   readonly ttlMs: number;
 }
 
-/** The calls of the leader actor. */
 export const leader = actor(
   'leader',
   { place: 6 },
   {
-    /** In the order of their names. */
+    /** Sorted by name. */
     leases: read<void, readonly LeaseFacts[]>(),
-    /** Of one lease: newest first, `TERMS_KEPT` at most. */
+    /** One lease's terms, newest first, at most `TERMS_KEPT`. */
     terms: read<string, readonly TermFacts[]>(),
-    /** Answered when it is asked for; the holder ends its term when it hears of it. */
+    /** Returns once the request is stored. The holder steps down asynchronously. */
     stepDown: write<StepDown, StepDownRequested>(),
     /** The unexpired status documents of all replicas, by ID. */
     replicas: read<void, readonly ReplicaStatus[]>(),

@@ -9,10 +9,10 @@ export interface LeaseStatus {
   readonly lease: string;
   /** Whether this replica holds it. */
   readonly isLeader: boolean;
-  /** The holder's id, which begins with its replica's; '' while nobody is known. */
+  /** The holder's ID, which starts with its replica ID; '' if unknown. */
   readonly holder: string;
   readonly token: number;
-  /** What was left of it when this replica last heard, less what has passed since; ms. */
+  /** The remaining time at the last storage response, minus the time elapsed since. */
   readonly remainingMs: number;
 }
 
@@ -31,7 +31,6 @@ export function leaderStatus(
   return { leader: leases.find(({ lease }) => lease === CONTROLLER_LEASE) ?? null, leases };
 }
 
-/** `halo_leader` and `halo_leader_changes_total`, a sample for each lease. */
 export function leaseFamilies(views: readonly LeaseView[]): MetricFamily[] {
   return [
     {

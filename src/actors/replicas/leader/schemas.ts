@@ -12,17 +12,17 @@ const term = {
   token: count('The term’s fencing token.'),
 };
 
-/** One lease as the store has it now; the same on whatever replica is asked. */
+/** A lease as currently stored. Every replica reports the same. */
 export const lease = fields({
   lease: leaseName,
   ...term,
   remainingMs: count('Time until the lease expires unless it is renewed; 0 if it has no holder.'),
 });
 
-/** One term that has begun. It ended before the next one did, at the latest. */
+/** A term's end is not stored; it ended no later than the next one started. */
 export const begunTerm = fields({ ...term, beganAt: time('When the term started.') });
 
-/** The term that was asked to end. */
+/** The term whose holder was asked to step down. */
 export const endingTerm = fields({ lease: leaseName, ...term });
 
 export const leaseList = fields({ items: array(lease) });

@@ -3,12 +3,11 @@ import type { Fence } from '../../../runtime/leases/lease.js';
 import type { DocumentKey, StoredDocument } from '../../../storage/store.js';
 import type { TermFacts } from './contract.js';
 
-/** The kind of the documents; their ids are the names of the leases. */
+/** The document kind. A document's ID is the lease name. */
 export const TERM_KIND = 'term';
-/** Enough to see a lease that changes hands all the time. */
+/** Enough to reveal a flapping lease. */
 export const TERMS_KEPT = 50;
 
-/** Where a lease's terms are kept. */
 export function termsKey(lease: string): DocumentKey {
   return { kind: TERM_KIND, id: lease };
 }
@@ -19,7 +18,7 @@ export function termsOf(document: StoredDocument | undefined): readonly TermFact
   return (JSON.parse(document.body) as { readonly terms: readonly TermFacts[] }).terms;
 }
 
-/** With one more; as it is when it is there already, as after a commit that was not answered. */
+/** Prepends a term. Idempotent, because a commit with an unknown outcome is retried. */
 export function withTerm(
   terms: readonly TermFacts[],
   { token, holder }: Fence,

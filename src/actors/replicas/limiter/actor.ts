@@ -35,7 +35,6 @@ import { type LimiterFacts, limiter, WITHIN_BUDGET } from './contract.js';
 import { SharedBudget } from './shared-budget.js';
 import { BLOCK_MS, FAILURE_BURST, LocalBudget } from './state.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface LimiterEnvironment {
   readonly store: Pick<Store, 'count'>;
   readonly clock: Clock;
@@ -43,8 +42,8 @@ export interface LimiterEnvironment {
 }
 
 /**
- * It may share its thread with the devices actor, and a flood of guesses must not hold that up: the
- * longest turn is a full read lane of look-ups, or the counts of one write batch, both a few ms.
+ * The limiter may share a thread with the devices actor, which a brute-force flood must not delay.
+ * A full read queue of lookups, or one write batch, takes a few milliseconds.
  */
 const LIMITER_BOUNDS = {
   readLane: { depthMax: 8_192, operatorReserve: 0 },
@@ -53,7 +52,6 @@ const LIMITER_BOUNDS = {
   writeBatchMax: 512,
 } satisfies ActorDefinition['bounds'];
 
-/** The limiter for a host; see the head of this file. */
 export function limiterActor(environment: LimiterEnvironment): ActorDefinition {
   return {
     name: limiter.name,
@@ -63,10 +61,10 @@ export function limiterActor(environment: LimiterEnvironment): ActorDefinition {
   };
 }
 
-/** One failure of a batch, after the local budget has judged it. */
-interface Authenticated {
+/** A failure in a batch, after the local budget was applied. */
+interface CountedFailure {
   readonly key: string;
-  /** Which of the batch's counted failures of its key it is, from 1; 0: it was blocked already. */
+  /** Its position, from 1, among the batch's counted failures of its key; 0 if already blocked. */
   readonly nth: number;
 }
 
@@ -87,15 +85,15 @@ class Limiter implements ActorHandlers {
 
   constructor(private readonly environment: LimiterEnvironment) {
     const { store, clock, log } = environment;
-    this.shared = new SharedBudget(store, clock, log, (counts) => this.blockUsedUp(counts));
+    this.shared = new SharedBudget(store, clock, log, (counts) => this.blockExhausted(counts));
   }
 
   async open(): Promise<void> {
-    // Nothing is replayed, so that it works before the store does.
+    // There is no replay, so the limiter works before storage is available.
   }
 
   refresh(): void {
-    // What it knows of other replicas, the writes bring back.
+    // Other replicas' counts arrive only as the results of writes.
   }
 
   read(_kind: string, payload: unknown): unknown {
@@ -109,20 +107,23 @@ class Limiter implements ActorHandlers {
 
   async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
     const counted = new Map<string, number>();
-    const judged = batch.map((ask) => this.judge(ask.payload as FailedAttempt, counted));
+    const attempts = batch.map((ask) => this.countLocally(ask.payload as FailedAttempt, counted));
     const totals = counted.size === 0 ? counted : await this.shared.count(counted);
-    this.blockUsedUp(totals);
+    this.blockExhausted(totals);
     const nowMs = this.environment.clock.monotonicMs();
-    return judged.map(({ key, nth }) => {
+    return attempts.map(({ key, nth }) => {
       const total = totals.get(key);
       const inBatch = counted.get(key) ?? 0;
-      const isOver = nth === 0 || (total !== undefined && total - inBatch + nth > FAILURE_BURST);
-      return isOver ? tooMany(this.local.blockedForMs(key, nowMs) || BLOCK_MS) : WITHIN_BUDGET;
+      const isOverBudget =
+        nth === 0 || (total !== undefined && total - inBatch + nth > FAILURE_BURST);
+      return isOverBudget
+        ? tooMany(this.local.blockedForMs(key, nowMs) || BLOCK_MS)
+        : WITHIN_BUDGET;
     });
   }
 
   async close(): Promise<void> {
-    // What is counted is in the store already, or only for this replica.
+    // Nothing to flush: counts are already stored, or are local only.
   }
 
   inspect(): Readonly<Record<string, unknown>> {
@@ -138,7 +139,7 @@ class Limiter implements ActorHandlers {
     return { ...facts };
   }
 
-  private judge(attempt: FailedAttempt, counted: Map<string, number>): Authenticated {
+  private countLocally(attempt: FailedAttempt, counted: Map<string, number>): CountedFailure {
     const key = keyOf(attempt);
     const nowMs = this.environment.clock.monotonicMs();
     this.failures[attempt.class] += 1;
@@ -149,7 +150,7 @@ class Limiter implements ActorHandlers {
     return { key, nth };
   }
 
-  private blockUsedUp(totals: ReadonlyMap<string, number>): void {
+  private blockExhausted(totals: ReadonlyMap<string, number>): void {
     const nowMs = this.environment.clock.monotonicMs();
     for (const [key, total] of totals) if (total >= FAILURE_BURST) this.local.block(key, nowMs);
   }

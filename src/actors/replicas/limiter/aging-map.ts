@@ -4,19 +4,19 @@
  * which costs 90 µs with a churn of 100,000 entries.
  */
 
-/** What a key stands for, and when that is over on the monotonic clock. */
+/** `endsAtMs` is the expiration time on the monotonic clock. */
 export interface Aging {
   readonly key: string;
   readonly endsAtMs: number;
 }
 
-/** Entries of the queue that may be of no use before it is made anew; a short queue stays. */
+/** Stale entries tolerated before the queue is rebuilt, so that a short queue never is. */
 const SPARE_MAX = 1_024;
 
-/** Every call costs the same on average, however many entries there are. */
+/** All operations take amortized constant time. */
 export class AgingMap<Entry extends Aging> {
   private readonly entries = new Map<string, Entry>();
-  /** Every entry in the order of their ends; those that were removed since are still in it. */
+  /** Entries in expiration order, including ones already removed from the map. */
   private queue: Entry[] = [];
   private head = 0;
 
@@ -28,7 +28,7 @@ export class AgingMap<Entry extends Aging> {
     return this.entries.get(key);
   }
 
-  /** Adds an entry that ends after all that are there. There must be none with its key. */
+  /** The entry must expire after all existing ones, and its key must be new. */
   add(entry: Entry): void {
     this.entries.set(entry.key, entry);
     this.queue.push(entry);
@@ -41,7 +41,7 @@ export class AgingMap<Entry extends Aging> {
     this.entries.delete(key);
   }
 
-  /** Removes whatever is over. */
+  /** Removes the expired entries. */
   removeEnded(nowMs: number): void {
     for (let oldest = this.oldest(); oldest !== undefined; oldest = this.oldest()) {
       if (oldest.endsAtMs > nowMs) return;
@@ -49,7 +49,7 @@ export class AgingMap<Entry extends Aging> {
     }
   }
 
-  /** Removes the entry that would end first; false when there is none. */
+  /** Removes the entry that expires first. Returns false if the map is empty. */
   removeOldest(): boolean {
     const oldest = this.oldest();
     return oldest !== undefined && this.entries.delete(oldest.key);

@@ -2,35 +2,34 @@
 import type { FailedAttempt, FailureClass } from '../../../http/callers/failure-classes.js';
 import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
 
-/** The answer while the budget lasts: the attempt is refused for what it is. */
+/** The address is not rate-limited, so the caller returns the attempt's original error. */
 export const WITHIN_BUDGET = 'within_budget';
 
-/** What the limiter says of itself, as status and as metrics; counted since it last started. */
+/** The limiter's status and metrics. Counters reset when the actor restarts. */
 export interface LimiterFacts {
-  /** Addresses that are refused now, counted once for each class. */
+  /** Currently blocked addresses, counted once per class. */
   readonly blocked: number;
-  /** Addresses that it remembers, the blocked ones among them. */
+  /** Tracked addresses, including blocked ones. */
   readonly tracked: number;
-  /** Addresses forgotten before their time because there were too many. */
+  /** Addresses evicted early because the table was full. */
   readonly evicted: number;
   readonly failures: Readonly<Record<FailureClass, number>>;
-  /** Counts that the store failed to take, or not in time. */
+  /** Counter updates that failed or timed out. */
   readonly storeErrors: number;
-  /** Addresses counted by this replica alone: above the cap on writes, or without the store. */
+  /** Addresses counted only locally, because of the write cap or unavailable storage. */
   readonly writesDropped: number;
 }
 
-/** The calls of the limiter, which is asked only after an attempt has failed. */
+/** The limiter is called only after an attempt has failed. */
 export const limiter = actor(
   'limiter',
   { place: 5 },
   {
-    /** Counts one failure: `WITHIN_BUDGET`, or `too_many_failures` with the time that is left. */
+    /** Counts a failure. Returns `WITHIN_BUDGET`, or `too_many_failures` with the retry delay. */
     failed: read<FailedAttempt, typeof WITHIN_BUDGET>(),
-    /** The actor's own: what a failure becomes that is not answered from memory. */
+    /** Internal: `failed` escalates to this unless the address is already blocked. */
     count: write<FailedAttempt, typeof WITHIN_BUDGET>(),
   },
 );
 
-/** The limiter, as those see it who ask. */
 export type LimiterClient = Client<typeof limiter>;

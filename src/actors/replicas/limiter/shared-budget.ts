@@ -9,37 +9,36 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
 import { FAILURE_WINDOW_MS } from './state.js';
 
-/** How long a refusal waits for the store: many round trips, and less than a person notices. */
+/** How long an error response waits for storage: many round trips, but hardly noticeable. */
 export const STORE_WAIT_MAX_MS = 300;
-/** After an error the store is left alone for so long, so that refusals do not all wait for it. */
+/** Storage is skipped for this long after an error, so that responses do not all wait for it. */
 export const STORE_REST_MS = 1_000;
 /**
- * Keys that one replica writes in a second, at most. An address has up to ten a minute, so this is
- * a hundred addresses that guess as fast as they may, and more than people mistype; attackers with
- * ever new addresses cost the store no more than this, and the sweeper deletes faster.
+ * Counter writes per replica and second. An address causes at most ten per minute, so this is far
+ * more than typos produce. It caps what an attacker with many addresses costs storage, at a rate
+ * below the sweeper's.
  */
 export const SHARED_KEYS_PER_SECOND_MAX = 1_000;
 
-/** Begins the names of the limiter's counters in the store. */
 const COUNTER_PREFIX = 'auth-failures/';
 
 type Failures = readonly [key: string, failures: number];
 
-const NOTHING: ReadonlyMap<string, number> = new Map();
+const NO_COUNTS: ReadonlyMap<string, number> = new Map();
 
-/** One for each incarnation of the actor. Never more than one call to the store at a time. */
+/** One per incarnation of the actor. At most one storage call is in flight. */
 export class SharedBudget {
   /** Calls that failed or took too long. */
   errors = 0;
-  /** Keys whose failures only this replica knows: above the cap, or while the store rests. */
+  /** Keys counted only locally, because of the write cap or a pause after an error. */
   dropped = 0;
   private running = false;
   private failing = false;
-  private restsUntilMs = 0;
+  private pausedUntilMs = 0;
   private allowance = SHARED_KEYS_PER_SECOND_MAX;
   private allowanceAtMs: number;
 
-  /** `onLate` is given counts that came after `count` had stopped waiting. */
+  /** `onLate` receives counts that arrive after `count` has timed out. */
   constructor(
     private readonly store: Pick<Store, 'count'>,
     private readonly clock: Clock,
@@ -50,15 +49,15 @@ export class SharedBudget {
   }
 
   /**
-   * Adds the failures of each key; resolves with what each key then has on all replicas together,
-   * without those that could not be counted in time. Never rejects.
+   * Adds each key's failures and resolves with the cluster-wide totals. Omits keys that could not
+   * be counted in time. Never rejects.
    */
   count(failures: ReadonlyMap<string, number>): Promise<ReadonlyMap<string, number>> {
     const nowMs = this.clock.monotonicMs();
-    const resting = this.running || nowMs < this.restsUntilMs;
-    const allowed = resting ? 0 : this.allow(failures.size, nowMs);
+    const isPaused = this.running || nowMs < this.pausedUntilMs;
+    const allowed = isPaused ? 0 : this.allow(failures.size, nowMs);
     this.dropped += failures.size - allowed;
-    if (allowed === 0) return Promise.resolve(NOTHING);
+    if (allowed === 0) return Promise.resolve(NO_COUNTS);
     return this.bounded([...failures].slice(0, allowed));
   }
 
@@ -68,7 +67,7 @@ export class SharedBudget {
       const timer = this.clock.schedule(() => {
         late = true;
         this.failed('The storage request timed out.');
-        resolve(NOTHING);
+        resolve(NO_COUNTS);
       }, STORE_WAIT_MAX_MS);
       this.running = true;
       void this.write(failures)
@@ -80,7 +79,7 @@ export class SharedBudget {
           },
           (error: unknown) => {
             if (!late) this.failed(describe(error));
-            resolve(NOTHING);
+            resolve(NO_COUNTS);
           },
         )
         .finally(() => {
@@ -103,7 +102,7 @@ export class SharedBudget {
     );
   }
 
-  /** How many of these keys may be written now; the allowance grows back over a second. */
+  /** A token bucket that refills in one second. Returns how many keys may be written now. */
   private allow(keys: number, nowMs: number): number {
     const grown = ((nowMs - this.allowanceAtMs) * SHARED_KEYS_PER_SECOND_MAX) / 1000;
     this.allowance = Math.min(SHARED_KEYS_PER_SECOND_MAX, this.allowance + grown);
@@ -115,7 +114,7 @@ export class SharedBudget {
 
   private failed(error: string): void {
     this.errors += 1;
-    this.restsUntilMs = this.clock.monotonicMs() + STORE_REST_MS;
+    this.pausedUntilMs = this.clock.monotonicMs() + STORE_REST_MS;
     if (this.failing) return;
     this.failing = true;
     this.log.warn({ error }, 'Failed attempts are temporarily counted on this replica only.');

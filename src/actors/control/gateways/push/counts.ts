@@ -1,25 +1,24 @@
 /** Push counters of one HTTP thread. They cross threads as plain data, `PushSnapshot`. */
 
-/** Counts since the thread started, and how things are now. */
+/** Current gauges, and counters since the thread started. */
 export interface PushSnapshot {
   readonly streams: number;
   readonly gateways: number;
-  /** Gateways of which a stream has not acknowledged the version that is served here. */
+  /** Gateways with a connection that has not acknowledged this thread's version. */
   readonly gatewaysBehind: number;
   readonly version: number;
-  /** How long ago the list was last known to be current, on the monotonic clock. */
+  /** Time since the list was last confirmed current, on the monotonic clock. */
   readonly silentMs: number;
   readonly opened: number;
-  /** Of those opened: streams of clients that held a version already. */
+  /** Opened connections whose client already had a version. */
   readonly resumed: number;
   readonly framesSent: number;
   readonly bytesSent: number;
   readonly framesReceived: number;
-  /** By close code; `silent` for peers that gave no sign of life. */
+  /** By close code. `silent` counts unresponsive peers. */
   readonly closed: Readonly<Record<string, number>>;
 }
 
-/** The counters of one front thread. */
 export class PushMetrics {
   received = 0;
   private openedCount = 0;
@@ -38,8 +37,8 @@ export class PushMetrics {
     this.bytes += bytes;
   }
 
-  closed(why: string): void {
-    this.closes[why] = (this.closes[why] ?? 0) + 1;
+  closed(reason: string): void {
+    this.closes[reason] = (this.closes[reason] ?? 0) + 1;
   }
 
   snapshot(

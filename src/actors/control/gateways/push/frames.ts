@@ -3,34 +3,36 @@ import type { KillEntry } from '../../kill-list/contract.js';
 import { entryOnTheWire } from '../../kill-list/wire-entry.js';
 import type { KillListDelta } from './kill-list-mirror.js';
 
-/** The only subprotocol that is spoken; a client has to ask for it. */
+/** The only supported subprotocol. Clients must request it. */
 export const SUBPROTOCOL = 'halo.kill-list.v1';
 
-/** Why a stream is closed by the server, as a WebSocket close code (RFC 6455 §7.4). */
+/** WebSocket close codes that the server sends (RFC 6455 §7.4). */
 export const CLOSE = {
-  /** The client broke the protocol: no JSON, an unknown type, too long, an ack of the future. */
+  /**
+   * Protocol violation: invalid JSON, unknown type, oversized frame, or ack of an unsent version.
+   */
   protocol: 1008,
-  /** This replica goes away, or the history of the store changed: connect again. */
+  /** This replica is shutting down, or the epoch changed. Reconnect. */
   restart: 1012,
-  /** This replica cannot say what the list is, or is behind the client: try another one. */
+  /** This replica has no current list, or is behind the client. Try another one. */
   tryLater: 1013,
-  /** The token does not work any more. */
+  /** The token is no longer valid. */
   shutOut: 4403,
-  /** The client does not read as fast as it is written to. */
+  /** The client reads too slowly. */
   slow: 4408,
 } as const;
 export type CloseCode = (typeof CLOSE)[keyof typeof CLOSE];
 
 /**
- * The library copies pieces above 16 KB and sends them eight times slower; what is left is room for
- * the frame around the entries.
+ * The library copies messages above 16 KB and sends them eight times slower. The remaining kilobyte
+ * is for the envelope.
  */
 const PAGE_ENTRIES_BYTES_MAX = 15 * 1024;
 
-/** What a client may send is an acknowledgement of some forty bytes. */
+/** Clients send only acknowledgments, of about 40 bytes. */
 export const CLIENT_FRAME_BYTES_MAX = 256;
 
-/** A page, or more of them, that together are the list at one version. */
+/** The list at one version, as one or more pages. */
 export interface Snapshot {
   readonly version: number;
   readonly pages: readonly Buffer[];
@@ -60,15 +62,14 @@ export function snapshotOf(
   return { version, pages };
 }
 
-/** The net change after a version. */
 export function deltaFrame({ from, version, set, lift }: KillListDelta): Buffer {
   const frame = { type: 'delta', from, version, set: set.map(entryOnTheWire), lift };
   return Buffer.from(JSON.stringify(frame), 'utf8');
 }
 
 /**
- * Where the list is, and when it was known to be so: on the store's clock, and as the time that has
- * passed since, which a client needs no clock of ours for.
+ * `asOfMs` is the storage time at which `version` was last confirmed. `ageMs` is the time since, so
+ * that clients need no synchronized clock.
  */
 export function heartbeatFrame(version: number, asOfMs: number, ageMs: number): Buffer {
   const asOf = new Date(asOfMs).toISOString();
@@ -76,7 +77,7 @@ export function heartbeatFrame(version: number, asOfMs: number, ageMs: number): 
   return Buffer.from(JSON.stringify(frame), 'utf8');
 }
 
-/** The version that a client acknowledges; undefined when the frame is no acknowledgement. */
+/** Undefined if the frame is not a valid acknowledgment. */
 export function acknowledgedVersion(frame: ArrayBuffer, isBinary: boolean): number | undefined {
   if (isBinary || frame.byteLength > CLIENT_FRAME_BYTES_MAX) return undefined;
   let message: unknown;
@@ -91,7 +92,7 @@ export function acknowledgedVersion(frame: ArrayBuffer, isBinary: boolean): numb
   return version as number;
 }
 
-/** What a client may hold already, as `since` says it; undefined when it is not of that form. */
+/** Parses `<epoch>.<version>`. Undefined if it is malformed. */
 export function parseSince(text: string): { epoch: string; version: number } | undefined {
   const found = /^([0-9a-f]{16})\.(0|[1-9][0-9]{0,14})$/.exec(text);
   return found ? { epoch: found[1] as string, version: Number(found[2]) } : undefined;
@@ -102,7 +103,7 @@ export function requestsSubprotocol(header: string): boolean {
   return header.split(',').some((name) => name.trim() === SUBPROTOCOL);
 }
 
-/** A close reason that says when to come back; a reason may have 123 bytes. */
+/** A close reason with the reconnect delay. Reasons are limited to 123 bytes. */
 export function retryReason(retryAfterMs: number): string {
   return JSON.stringify({ retryAfterMs: Math.round(retryAfterMs) });
 }

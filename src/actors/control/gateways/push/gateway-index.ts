@@ -2,7 +2,7 @@
 import type { GatewayStreams } from '../contract.js';
 import type { KillStream } from './kill-stream.js';
 
-/** The streams of one front thread, by what they were opened with. */
+/** One HTTP thread's connections, by token digest. */
 export class GatewayIndex {
   private readonly byCredential = new Map<string, Set<KillStream>>();
 
@@ -26,7 +26,7 @@ export class GatewayIndex {
     return [...this.byCredential.keys()];
   }
 
-  /** For each gateway its streams, and the least version that any of them has acknowledged. */
+  /** Each gateway's connection count and lowest acknowledged version. */
   report(): GatewayStreams[] {
     const found = new Map<string, { gateway: string; connections: number; ackVersion: number }>();
     for (const streams of this.byCredential.values()) {

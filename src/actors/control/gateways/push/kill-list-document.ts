@@ -10,12 +10,11 @@ import type { KillListFeed } from './kill-list-feed.js';
 
 declare module '../../../../http/routes/route.js' {
   interface RouteContext {
-    /** The kill list after a catch-up that began after this call. */
+    /** The kill list, including every change committed before this call. */
     readonly killList: () => Promise<KillListResponse>;
   }
 }
 
-/** The list at the moment of one answer. */
 export interface KillListResponse {
   /** `"<epoch>.<version>"`, quotes included; the same on every replica. */
   readonly entityTag: string;
@@ -23,19 +22,19 @@ export interface KillListResponse {
   body(): Buffer;
 }
 
-/** One for each front thread. */
+/** One per HTTP thread. */
 export class KillListDocument {
-  private written: { readonly entityTag: string; readonly entries: Buffer } | undefined;
+  private cached: { readonly entityTag: string; readonly entries: Buffer } | undefined;
 
   constructor(private readonly feed: Pick<KillListFeed, 'caughtUp' | 'mirror'>) {}
 
   /**
-   * The list after a catch-up that began after this call. Rejects with a `CodedError` when there is
-   * none to be had.
+   * Includes every change committed before this call. Rejects with a `CodedError` if the list is
+   * unavailable.
    */
   async current(): Promise<KillListResponse> {
     await this.feed.caughtUp();
-    // Of one moment, tag and entries: another answer of the actor may move the mirror on.
+    // Read the tag and the entries synchronously, so that both are from the same version.
     const { mirror } = this.feed;
     const { position, asOfMs } = mirror;
     if (position === undefined) {
@@ -43,11 +42,11 @@ export class KillListDocument {
     }
     const { epoch, version } = position;
     const entityTag = `"${epoch}.${version}"`;
-    if (this.written?.entityTag !== entityTag) {
+    if (this.cached?.entityTag !== entityTag) {
       const entries = JSON.stringify(mirror.list().map(entryOnTheWire));
-      this.written = { entityTag, entries: Buffer.from(`${entries}}`, 'utf8') };
+      this.cached = { entityTag, entries: Buffer.from(`${entries}}`, 'utf8') };
     }
-    const { entries } = this.written;
+    const { entries } = this.cached;
     const asOf = new Date(asOfMs).toISOString();
     const head = `{"epoch":"${epoch}","version":${version},"asOf":"${asOf}","entries":`;
     return { entityTag, body: () => Buffer.concat([Buffer.from(head, 'latin1'), entries]) };

@@ -9,30 +9,29 @@ import { type Clock, delay } from '../../../../runtime/time/clock.js';
 import type { KillListBroadcast, KillListClient } from '../../kill-list/contract.js';
 import { KillListMirror, type MirrorOutcome } from './kill-list-mirror.js';
 
-/** Between two asks for the list while it cannot be had: one poll of the actor. */
+/** Retry delay while the list is unavailable. Equals the actor's poll interval. */
 const LIST_RETRY_MS = 200;
 
-/** Whole lists that one catch-up asks for; the second began after the version was known. */
-const LISTS_ASKED_MAX = 2;
+/** List requests per catch-up. The second starts after the version is known, so it suffices. */
+const LIST_REQUESTS_MAX = 2;
 
-/** What the feed tells its streams; never within a call of the feed's `caughtUp`. */
+/** Never called synchronously from `caughtUp`. */
 export interface FeedListener {
-  /** The list is at a newer version of the same epoch, or is there for the first time. */
+  /** The list was first loaded, or reached a newer version in the same epoch. */
   changed(): void;
-  /** The epoch is over: nothing that a stream was told holds any more. */
+  /** The epoch changed, so everything sent to clients so far is invalid. */
   replaced(): void;
 }
 
-/** Where the mirror is. */
 export type KillListPosition = NonNullable<KillListMirror['position']>;
 
-/** One for each front thread. */
+/** One per HTTP thread. */
 export class KillListFeed {
   readonly mirror = new KillListMirror();
-  private heardAtMs: number;
+  private confirmedAtMs: number;
   private listing: Promise<void> | undefined;
   private catchingUp: Promise<KillListPosition> | undefined;
-  private asking = false;
+  private isLoading = false;
   private stopped = false;
 
   constructor(
@@ -40,36 +39,35 @@ export class KillListFeed {
     private readonly clock: Clock,
     private readonly listener: FeedListener,
   ) {
-    this.heardAtMs = clock.monotonicMs();
+    this.confirmedAtMs = clock.monotonicMs();
   }
 
-  /** Asks for the first list, until it is there or the feed is stopped. */
+  /** Requests the first list, and retries until it arrives or the feed is stopped. */
   start(): void {
-    void this.askUntilListed();
+    void this.loadWithRetry();
   }
 
   stop(): void {
     this.stopped = true;
   }
 
-  /** How long ago the list was last known to be current, on the monotonic clock. */
+  /** Time since the list was last confirmed current, on the monotonic clock. */
   get silentMs(): number {
-    return this.clock.monotonicMs() - this.heardAtMs;
+    return this.clock.monotonicMs() - this.confirmedAtMs;
   }
 
-  /** News of the actor, in order with its answers. */
+  /** Broadcasts arrive in order with the actor's responses. */
   hear(broadcast: KillListBroadcast): void {
-    this.took(this.mirror.hear(broadcast));
+    this.handleOutcome(this.mirror.hear(broadcast));
   }
 
   /**
-   * Resolves when the mirror holds everything that was committed before this call, with where it is
-   * then. All calls of one turn share one ask. Rejects with a `CodedError` when the actor cannot
-   * say.
+   * Resolves with the mirror's position once it has everything committed before this call. Calls in
+   * one event-loop iteration share one request. Rejects with a `CodedError` if the actor fails.
    */
   caughtUp(): Promise<KillListPosition> {
     if (this.catchingUp !== undefined) return this.catchingUp;
-    // Before the ask, so that it is over when the ask leaves at the end of this turn.
+    // Scheduled first, so that no caller can join after the request is sent at iteration end.
     this.clock.afterTurn(() => {
       this.catchingUp = undefined;
     });
@@ -79,49 +77,49 @@ export class KillListFeed {
 
   private async catchUp(): Promise<KillListPosition> {
     const now = await this.kills.version();
-    // A list that was asked for earlier may be older than that version: then one more.
+    // A list request that was already in flight may return an older version, so try twice.
     for (let tries = 0; ; tries += 1) {
       const { position } = this.mirror;
       if (position?.epoch === now.epoch && position.version >= now.version) {
-        this.took(this.mirror.hear({ type: 'unchanged', ...now }));
+        this.handleOutcome(this.mirror.hear({ type: 'unchanged', ...now }));
         return position;
       }
-      if (tries === LISTS_ASKED_MAX) break;
-      await this.askForList();
+      if (tries === LIST_REQUESTS_MAX) break;
+      await this.requestList();
     }
     throw refused(httpProblems.store_unavailable, 'The kill list is not fully loaded yet.');
   }
 
-  /** One ask in flight. */
-  private askForList(): Promise<void> {
+  /** Concurrent callers share one request. */
+  private requestList(): Promise<void> {
     this.listing ??= this.kills
       .list()
-      .then((view) => this.took(this.mirror.replace(view)))
+      .then((view) => this.handleOutcome(this.mirror.replace(view)))
       .finally(() => {
         this.listing = undefined;
       });
     return this.listing;
   }
 
-  private async askUntilListed(): Promise<void> {
-    if (this.asking) return;
-    this.asking = true;
+  private async loadWithRetry(): Promise<void> {
+    if (this.isLoading) return;
+    this.isLoading = true;
     while (!this.stopped && this.mirror.position === undefined) {
       try {
-        await this.askForList();
+        await this.requestList();
       } catch {
-        // The actor logs why; whoever wants a stream is refused until it is there.
+        // The actor logs the cause. New connections are rejected until the list is loaded.
         await delay(this.clock, LIST_RETRY_MS);
       }
     }
-    this.asking = false;
+    this.isLoading = false;
   }
 
-  private took(outcome: MirrorOutcome): void {
-    if (outcome !== 'old' && outcome !== 'gap') this.heardAtMs = this.clock.monotonicMs();
+  private handleOutcome(outcome: MirrorOutcome): void {
+    if (outcome !== 'old' && outcome !== 'gap') this.confirmedAtMs = this.clock.monotonicMs();
     if (outcome === 'changed') this.listener.changed();
     if (outcome === 'other-epoch') this.listener.replaced();
-    if (this.mirror.position === undefined) void this.askUntilListed();
-    else if (outcome === 'gap') this.askForList().catch(() => undefined);
+    if (this.mirror.position === undefined) void this.loadWithRetry();
+    else if (outcome === 'gap') this.requestList().catch(() => undefined);
   }
 }

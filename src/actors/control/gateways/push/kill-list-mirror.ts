@@ -13,25 +13,25 @@ import type {
 } from '../../kill-list/contract.js';
 
 /**
- * Changes that are kept for streams that come back: more than a gateway misses in an outage of
- * minutes. Beyond them a snapshot is hardly longer than the changes would be.
+ * Changes retained for reconnecting clients: more than a gateway misses in an outage of minutes.
+ * Beyond that, a snapshot is hardly larger than the delta.
  */
 export const CHANGES_KEPT_MAX = 1_024;
 
-/** What a piece of news, or a list, came to. */
+/** The result of applying a broadcast or a full list. */
 export type MirrorOutcome =
   /** The list is at a newer version. */
   | 'changed'
-  /** The list is what it was, known to be so at a later time. */
+  /** The list is unchanged, and confirmed as of a later time. */
   | 'confirmed'
-  /** Older than what is known. */
+  /** The input is older than the mirror. */
   | 'old'
-  /** Something is missing in between, or nothing is known yet: the whole list is needed. */
+  /** Versions are missing, or the mirror is empty. The full list is needed. */
   | 'gap'
-  /** It belongs to another epoch: the mirror is empty now, and the whole list is needed. */
+  /** The epoch changed. After a broadcast, the mirror is empty and needs the full list. */
   | 'other-epoch';
 
-/** The net change after one version up to another. */
+/** The net change between two versions. */
 export interface KillListDelta {
   readonly from: number;
   readonly version: number;
@@ -41,7 +41,7 @@ export interface KillListDelta {
 
 /** One change of one entry. */
 interface Step {
-  /** The version before; several steps share it when they came out of two whole lists. */
+  /** The previous version. Steps derived from a diff of two full lists share it. */
   readonly from: number;
   readonly version: number;
   readonly name: string;
@@ -50,7 +50,7 @@ interface Step {
   readonly after: KillEntry | undefined;
 }
 
-/** One for each front thread. Versions and epochs are the actor's. */
+/** One per HTTP thread. */
 export class KillListMirror {
   private entries = new Map<string, KillEntry>();
   private steps: Step[] = [];
@@ -66,17 +66,17 @@ export class KillListMirror {
     return this.known?.version ?? -1;
   }
 
-  /** The store's clock when the list was last known to be this; 0 while there is no list. */
+  /** The storage time at which the list was last confirmed; 0 while there is no list. */
   get asOfMs(): number {
     return this.known?.asOfMs ?? 0;
   }
 
-  /** The entries at `version`, in no order. */
+  /** The entries at `version`, unordered. */
   list(): KillEntry[] {
     return [...this.entries.values()];
   }
 
-  /** Takes what the actor told; in order, on the port on which it also answers. */
+  /** Applies a broadcast. Broadcasts and responses share a port, so they arrive in order. */
   hear(broadcast: KillListBroadcast): MirrorOutcome {
     const { known } = this;
     if (known === undefined) return 'gap';
@@ -98,10 +98,10 @@ export class KillListMirror {
     return 'changed';
   }
 
-  /** Takes the whole list, as the actor answers it. */
+  /** Applies a full list. */
   replace(view: KillListView): MirrorOutcome {
     const { known } = this;
-    const entries = new Map(view.entries.map((entry) => [nameOf(entry), entry]));
+    const entries = new Map(view.entries.map((entry) => [targetKey(entry), entry]));
     if (known === undefined || known.epoch !== view.epoch) {
       this.entries = entries;
       this.steps = [];
@@ -112,15 +112,12 @@ export class KillListMirror {
     const before = known.version;
     this.advance(view.version, view.asOfMs);
     if (view.version === before) return 'confirmed';
-    this.leap(before, entries);
+    this.applyDiff(before, entries);
     this.trim();
     return 'changed';
   }
 
-  /**
-   * The net change after `since`; undefined when `since` is not a version that this mirror has seen
-   * recently, or is the newest.
-   */
+  /** The net change after `since`. Undefined if that version is the newest or is not retained. */
   deltaFrom(since: number): KillListDelta | undefined {
     const first = this.steps.findIndex((step) => step.from === since);
     if (first < 0 || since >= this.version) return undefined;
@@ -145,7 +142,7 @@ export class KillListMirror {
     this.steps = [];
   }
 
-  /** News come in order, so that a time that goes back is a clock that was put right. */
+  /** Updates arrive in order, so an earlier `asOfMs` is a clock correction and is accepted. */
   private advance(version: number, asOfMs: number): void {
     const { known } = this;
     if (known === undefined) return;
@@ -159,10 +156,10 @@ export class KillListMirror {
     this.advance(change.version, this.known?.asOfMs ?? 0);
   }
 
-  /** What changed between two whole lists, as one step for all that lies between them. */
-  private leap(from: number, entries: ReadonlyMap<string, KillEntry>): void {
+  /** Records the diff between two full lists as a single version jump. */
+  private applyDiff(from: number, entries: ReadonlyMap<string, KillEntry>): void {
     for (const before of [...this.entries.values()]) {
-      if (!entries.has(nameOf(before))) this.step(from, this.version, before, undefined);
+      if (!entries.has(targetKey(before))) this.step(from, this.version, before, undefined);
     }
     for (const [name, after] of entries) {
       const before = this.entries.get(name);
@@ -170,9 +167,9 @@ export class KillListMirror {
         this.step(from, this.version, after, after);
       }
     }
-    // Kills and lifts that undid each other leave no entry, but a version to come from.
+    // Changes that cancel out leave no diff, but clients must still be able to resume.
     if (this.steps.at(-1)?.version !== this.version) {
-      this.steps.push({ ...NOTHING, from, version: this.version });
+      this.steps.push({ ...EMPTY_STEP, from, version: this.version });
     }
   }
 
@@ -182,14 +179,14 @@ export class KillListMirror {
     { kind, id }: KillTarget,
     after: KillEntry | undefined,
   ): void {
-    const name = nameOf({ kind, id });
+    const name = targetKey({ kind, id });
     const before = this.entries.get(name);
     this.steps.push({ from, version, name, target: { kind, id }, before, after });
     if (after === undefined) this.entries.delete(name);
     else this.entries.set(name, after);
   }
 
-  /** Drops the oldest, and with it whatever shares its version: half a change helps nobody. */
+  /** Drops the oldest steps, a whole version at a time, because a partial version is unusable. */
   private trim(): void {
     if (this.steps.length <= CHANGES_KEPT_MAX) return;
     const cut = this.steps[this.steps.length - CHANGES_KEPT_MAX - 1];
@@ -199,15 +196,15 @@ export class KillListMirror {
   }
 }
 
-const NOTHING = {
+const EMPTY_STEP = {
   name: '',
   target: { kind: '', id: '' },
   before: undefined,
   after: undefined,
 } as const;
 
-/** The entry's place in maps; a kind is a word and cannot contain the slash. */
-function nameOf({ kind, id }: KillTarget): string {
+/** A map key. Unambiguous, because a kind contains no slash. */
+function targetKey({ kind, id }: KillTarget): string {
   return `${kind}/${id}`;
 }
 

@@ -3,41 +3,41 @@ import type { WebSocket } from '../../../../http/front/front-library.js';
 import type { Snapshot } from './frames.js';
 
 /**
- * Frames that a client may send ahead of ours: each frame of ours earns it one more, so that
- * whoever acknowledges everything is never refused, and nobody keeps a thread busy by talking.
+ * A client's initial frame allowance. Each frame we send adds one, so a client can acknowledge
+ * everything but cannot keep the thread busy by flooding it.
  */
 const FRAMES_AHEAD_MAX = 64;
-/** What can be earned: an outage of acknowledgements is made up for in one go. */
+/** Caps the allowance, but lets a client send a backlog of acknowledgments in one burst. */
 const FRAMES_EARNED_MAX = 1_024;
 
-/** A client that looks for life pings every few seconds; each ping is answered with a write. */
+/** Token bucket for pings. Clients ping every few seconds, and each ping costs a write. */
 const PINGS_PER_SECOND = 2;
 const PINGS_AT_ONCE_MAX = 64;
 
 /**
- * What the library keeps with a socket. It copies the properties of this object and drops its
- * class, so the stream is one property of it.
+ * The socket's user data. The library copies own properties and drops the prototype, so the class
+ * instance must be nested.
  */
 export interface StreamSocketData {
   readonly stream: KillStream;
 }
 
-/** Made before the upgrade; `socket` is there from `open` to `close`. */
+/** Created before the upgrade. `socket` is set from `open` until `close`. */
 export class KillStream {
   socket: WebSocket<StreamSocketData> | undefined;
-  /** The version that everything sent so far amounts to; -1 before the first snapshot's end. */
+  /** The version sent so far; -1 until the first snapshot is complete. */
   version = -1;
-  /** The newest version that the client says it holds. */
+  /** The newest version that the client has acknowledged. */
   acknowledged = 0;
-  /** The pages that are still to be sent, and where they begin. */
+  /** The snapshot being sent, and the index of its next page. */
   snapshot: (Snapshot & { next: number }) | undefined;
-  /** A heartbeat is owed even if nothing changed: to a client that was up to date when it came. */
+  /** Set if the client was already up to date on connecting: it gets an immediate heartbeat. */
   greet = false;
-  /** Which heartbeats it shares. */
+  /** Its heartbeat slot. */
   slot = 0;
   /** Monotonic time at which the client last sent anything, a pong included. */
   heardAtMs = 0;
-  /** Monotonic time at which it last took a page of its snapshot. */
+  /** Monotonic time at which the client last made progress reading its snapshot. */
   progressAtMs = 0;
   private allowance = FRAMES_AHEAD_MAX;
   private pings = PINGS_AT_ONCE_MAX;
@@ -45,24 +45,24 @@ export class KillStream {
 
   constructor(
     readonly gateway: string,
-    /** Digest of the token that it was opened with. */
+    /** Digest of the token that opened the connection. */
     readonly credential: string,
-    /** What the client held when it came; undefined: nothing. */
+    /** The client's version when it connected, if it had one. */
     readonly since: { readonly epoch: string; readonly version: number } | undefined,
   ) {}
 
-  /** A frame was sent to it. */
+  /** Call after sending a frame. */
   earn(): void {
     if (this.allowance < FRAMES_EARNED_MAX) this.allowance += 1;
   }
 
-  /** A frame came from it; false when it is one too many. */
+  /** Call for each received frame. Returns false if the allowance is exceeded. */
   spend(): boolean {
     this.allowance -= 1;
     return this.allowance >= 0;
   }
 
-  /** A ping came from it; false when it is one too many. */
+  /** Call for each received ping. Returns false if the rate limit is exceeded. */
   spendPing(nowMs: number): boolean {
     const earned = ((nowMs - this.pingedAtMs) / 1_000) * PINGS_PER_SECOND;
     this.pings = Math.min(PINGS_AT_ONCE_MAX, this.pings + earned) - 1;

@@ -26,36 +26,32 @@ import type { KillListFeed } from './kill-list-feed.js';
 import type { KillListMirror } from './kill-list-mirror.js';
 import type { KillStream, StreamSocketData } from './kill-stream.js';
 
-/** Every stream gets a heartbeat this often. */
 export const HEARTBEAT_PERIOD_MS = 5_000;
-/** A fiftieth of a heartbeat's period apart, so that they do not all fall into one turn. */
+/** Spreads heartbeats over the period, so that they do not fall into one event-loop iteration. */
 const HEARTBEAT_SLOTS = 50;
-/** How often it is looked which slots are due. */
+/** Each tick serves one heartbeat slot. */
 export const TICK_MS = HEARTBEAT_PERIOD_MS / HEARTBEAT_SLOTS;
-/** Frames of one turn: about four milliseconds of sending. */
+/** Frames per event-loop iteration: about 4 ms of sending. */
 const TURN_FRAMES_MAX = 512;
-/** Pages of one stream in one turn: the others come in between. */
+/** Snapshot pages per connection and iteration, so that other connections are interleaved. */
 const TURN_PAGES_MAX = 8;
-/** What may wait in a stream's buffer before more pages of a snapshot are put into it. */
+/** A snapshot pauses while the socket has more than this buffered. */
 const PAGE_BUFFER_BYTES_MAX = 64 * 1024;
-/**
- * What may wait in a stream's buffer before its client counts as slow. A client that reads at all
- * has megabytes in the kernel before a byte waits here.
- */
+/** A client is too slow above this. The kernel buffers megabytes before anything queues here. */
 export const BUFFER_BYTES_MAX = 1024 * 1024;
-/** A client that takes no page of its snapshot for so long does not read. */
+/** A client that reads no snapshot page for this long is disconnected. */
 const SNAPSHOT_STALL_MAX_MS = 15_000;
-/** A client is asked for a sign of life with every third heartbeat … */
+/** Every third heartbeat includes a ping. */
 const PING_HEARTBEATS = 3;
-/** … and is dead when it missed two of them. */
+/** A client that misses two pings is considered dead. */
 export const PEER_SILENT_MAX_MS = 40_000;
 /**
- * Clients that lost their stream come back spread over this time: a handshake costs about a tenth
- * of a millisecond, so ten thousand of them take half a thread for two seconds.
+ * Jitter for reconnects. A handshake costs about 0.1 ms, so 10,000 of them use half a thread for
+ * two seconds.
  */
 export const RECONNECT_SPREAD_MS = 2_000;
 
-/** One for each front thread. */
+/** One per HTTP thread. */
 export class KillStreams {
   readonly gateways = new GatewayIndex();
   private readonly all = new Set<KillStream>();
@@ -83,13 +79,12 @@ export class KillStreams {
     return this.feed.mirror;
   }
 
-  /** The socket of any stream. */
   anySocket(): WebSocket<StreamSocketData> | undefined {
     const [stream] = this.all;
     return stream?.socket;
   }
 
-  /** The socket is there: says where the stream begins, and lets it be served. */
+  /** Registers an upgraded socket and schedules its first frames. */
   open(socket: WebSocket<StreamSocketData>): void {
     const { stream } = socket.getUserData();
     stream.socket = socket;
@@ -104,7 +99,7 @@ export class KillStreams {
     this.begin(stream);
   }
 
-  /** The library says that the socket is gone; nothing may be sent any more. */
+  /** Called when the socket has closed. Nothing may be sent on it afterward. */
   closed(stream: KillStream): void {
     stream.socket = undefined;
     stream.snapshot = undefined;
@@ -114,7 +109,7 @@ export class KillStreams {
     this.gateways.remove(stream);
   }
 
-  /** A frame of the client: an acknowledgement, or the end of the stream. */
+  /** Handles a client frame. Anything but a valid acknowledgment closes the connection. */
   received(stream: KillStream, frame: ArrayBuffer, isBinary: boolean): void {
     stream.heardAtMs = this.clock.monotonicMs();
     this.metrics.received += 1;
@@ -128,14 +123,14 @@ export class KillStreams {
     else if (version > stream.acknowledged) stream.acknowledged = version;
   }
 
-  /** The library answers each ping, so that a flood of them keeps its thread busy. */
+  /** Rate-limits pings: the library responds to each, so a flood would keep the thread busy. */
   pinged(stream: KillStream): void {
     const nowMs = this.clock.monotonicMs();
     stream.heardAtMs = nowMs;
     if (!stream.spendPing(nowMs)) this.end(stream, CLOSE.protocol, 'too many pings');
   }
 
-  /** The buffer of a socket has room again. */
+  /** Resumes a snapshot when the socket's buffer has drained. */
   drained(stream: KillStream): void {
     if (stream.snapshot === undefined) return;
     stream.progressAtMs = this.clock.monotonicMs();
@@ -143,7 +138,7 @@ export class KillStreams {
     this.pump();
   }
 
-  /** The mirror is at a newer version. */
+  /** Called when the mirror reaches a newer version. */
   changed(): void {
     this.deltas.clear();
     this.cachedSnapshot = undefined;
@@ -151,7 +146,7 @@ export class KillStreams {
     this.pump();
   }
 
-  /** Heartbeats for the streams whose turn it is; to be called every `TICK_MS`. */
+  /** Sends the next slot's heartbeats. Call every `TICK_MS`. */
   beat(): void {
     const slot = this.slots[this.nextSlot];
     this.nextSlot = (this.nextSlot + 1) % HEARTBEAT_SLOTS;
@@ -174,7 +169,7 @@ export class KillStreams {
     return heartbeatFrame(mirror.version, mirror.asOfMs, silentMs);
   }
 
-  /** In one write with the ping, if there is one: writes are what a heartbeat costs. */
+  /** Corks the heartbeat and the ping into one write, because writes dominate the cost. */
   private heartbeat(stream: KillStream, frame: Buffer, pinging: boolean): void {
     if (!pinging) this.send(stream, frame);
     else {
@@ -184,7 +179,7 @@ export class KillStreams {
     }
   }
 
-  /** This process stood still for so long: its clients could not be heard meanwhile. */
+  /** Extends client deadlines after a process stall, during which nothing could be received. */
   stoodStill(forMs: number): void {
     for (const stream of this.all) {
       stream.heardAtMs += forMs;
@@ -192,7 +187,7 @@ export class KillStreams {
     }
   }
 
-  /** Ends the streams that were opened with these tokens. */
+  /** Closes the connections that were opened with these tokens. */
   endCredentials(credentials: readonly string[]): void {
     for (const credential of credentials) {
       for (const stream of [...this.gateways.withCredential(credential)]) {
@@ -201,13 +196,13 @@ export class KillStreams {
     }
   }
 
-  /** Ends the streams that were opened with any other token than these. */
+  /** Closes the connections that were opened with any other token. */
   endOthers(credentials: readonly string[]): void {
     const live = new Set(credentials);
     this.endCredentials(this.gateways.credentials().filter((known) => !live.has(known)));
   }
 
-  /** Ends all streams, a bounded number in each turn; resolves when all are ended. */
+  /** Closes all connections, a bounded number per event-loop iteration. */
   async endAll(code: CloseCode): Promise<void> {
     const streams = [...this.all];
     for (let at = 0; at < streams.length; at += TURN_FRAMES_MAX) {
@@ -229,7 +224,7 @@ export class KillStreams {
       this.end(stream, CLOSE.tryLater, retryReason(RECONNECT_SPREAD_MS));
     } else if (since.version === position.version || this.delta(since.version) !== undefined) {
       stream.version = since.version;
-      // Whoever comes back with a version says that it holds it.
+      // Resuming from a version implicitly acknowledges it.
       stream.acknowledged = since.version;
       stream.greet = since.version === position.version;
     } else {
@@ -262,7 +257,7 @@ export class KillStreams {
     });
   }
 
-  /** Sends what is due, as far as it may in one turn; returns the number of frames. */
+  /** Sends one iteration's share of the pending frames, and returns about how many. */
   private serve(stream: KillStream): number {
     const pages = this.servePages(stream);
     if (stream.snapshot !== undefined || !this.serveChanges(stream)) return pages + 1;
@@ -292,13 +287,13 @@ export class KillStreams {
     return sent;
   }
 
-  /** Brings the stream to the mirror's version; false when it is over. */
+  /** Brings the connection up to the mirror's version. Returns false if it is closed. */
   private serveChanges(stream: KillStream): boolean {
     if (stream.socket === undefined) return false;
     if (stream.version === this.mirror.version) return true;
     const frame = this.delta(stream.version);
     if (frame === undefined) {
-      // Further behind than the changes that are kept: it begins again with a snapshot.
+      // The client is behind the retained changes, so it must reconnect for a snapshot.
       this.end(stream, CLOSE.restart, retryReason(this.random.fraction() * RECONNECT_SPREAD_MS));
       return false;
     }
@@ -307,7 +302,7 @@ export class KillStreams {
     return true;
   }
 
-  /** Made once for all streams that are at the same version. */
+  /** Serialized once for all connections at the same version. */
   private delta(since: number): Buffer | undefined {
     const cached = this.deltas.get(since);
     if (cached !== undefined) return cached;
@@ -318,7 +313,7 @@ export class KillStreams {
     return frame;
   }
 
-  /** False when the stream is over: it was, or its buffer is past its bound. */
+  /** Returns false if the connection was already closed, or is closed now for being slow. */
   private send(stream: KillStream, frame: Buffer): boolean {
     const { socket } = stream;
     if (socket === undefined) return false;
@@ -337,7 +332,7 @@ export class KillStreams {
     }
   }
 
-  /** Nobody is there any more, so there is nobody to say goodbye to. */
+  /** Closes without a close frame, because the peer is gone. */
   private drop(stream: KillStream): void {
     this.metrics.closed('silent');
     stream.socket?.close();

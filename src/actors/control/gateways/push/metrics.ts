@@ -2,15 +2,15 @@
 import type { MetricFamily, Sample } from '../../../../http/metrics/families.js';
 import type { PushSnapshot } from './counts.js';
 
-/** Empty when no front thread has said anything yet. */
+/** Empty until an HTTP thread has reported. */
 export function pushFamilies(
-  fronts: ReadonlyArray<{ readonly push: PushSnapshot }>,
+  threads: ReadonlyArray<{ readonly push: PushSnapshot }>,
 ): MetricFamily[] {
-  const pushes = fronts.map(({ push }) => push);
+  const pushes = threads.map(({ push }) => push);
   if (pushes.length === 0) return [];
   const sum = (of: (push: PushSnapshot) => number): number =>
     pushes.reduce((total, push) => total + of(push), 0);
-  const most = (of: (push: PushSnapshot) => number): number => Math.max(...pushes.map(of));
+  const max = (of: (push: PushSnapshot) => number): number => Math.max(...pushes.map(of));
   return [
     one(
       'gauge',
@@ -34,13 +34,13 @@ export function pushFamilies(
       'gauge',
       'halo_kill_list_age_seconds',
       'Time since the kill list was last confirmed current; the maximum across HTTP threads.',
-      most(({ silentMs }) => silentMs) / 1000,
+      max(({ silentMs }) => silentMs) / 1000,
     ),
     one(
       'gauge',
       'halo_kill_list_version',
       'The kill list version being served; the minimum across HTTP threads, or -1 without a list.',
-      -most(({ version }) => -version),
+      -max(({ version }) => -version),
     ),
     opened(pushes),
     one(
@@ -69,7 +69,7 @@ function one(type: 'counter' | 'gauge', name: string, help: string, value: numbe
   return { name, help, type, samples: [{ labels: {}, value }] };
 }
 
-/** Reconnects are those that resumed: their client held a version already. */
+/** A connection counts as resumed if its client already had a version. */
 function opened(pushes: readonly PushSnapshot[]): MetricFamily {
   const all = pushes.reduce((total, push) => total + push.opened, 0);
   const resumed = pushes.reduce((total, push) => total + push.resumed, 0);

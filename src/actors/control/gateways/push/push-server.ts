@@ -21,42 +21,41 @@ import { KillStreams, TICK_MS } from './kill-streams.js';
 import { STREAM_PATH } from './routes.js';
 import { StreamUpgrade } from './stream-upgrade.js';
 
-/** A replica that has not refreshed for so long closes its streams. */
+/** A replica closes its connections when its list has not been confirmed for this long. */
 export const SILENT_MAX_MS = 10_000;
-/** A tick that comes this late says that the process stood still: news wait to be heard first. */
+/** A tick this late means that the process stalled, so queued broadcasts must be read first. */
 const TICK_LATE_MAX_MS = 1_000;
-/** How often acknowledgements are reported (issue 4: one batched upsert per second). */
+/** How often acknowledgments are reported to the gateways actor. */
 const REPORT_PERIOD_MS = 1_000;
 /**
- * What the library takes of one message. More than is allowed, so that a frame that is too long can
- * be answered by a close with a reason; beyond this the library cuts the connection.
+ * The library drops the connection above this message size. It exceeds the protocol's limit, so
+ * that an oversized frame can get a close frame with a reason.
  */
 const MESSAGE_BYTES_MAX = 4 * 1024;
-/** Beyond our own pings: for sockets that get no heartbeat, such as those in a snapshot. */
+/** A fallback for sockets that get no heartbeats, such as those receiving a snapshot. */
 const IDLE_TIMEOUT_SECONDS = 60;
 /**
- * A backstop far above `BUFFER_BYTES_MAX`, at which a stream is closed with a code: the library
- * would drop the close frame as well.
+ * A backstop far above `BUFFER_BYTES_MAX`, where we close the connection with a code. At its own
+ * limit, the library would drop the close frame too.
  */
 const LIBRARY_BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What the push needs of its front server. */
 export interface PushServices {
   readonly host: ExchangeHost;
   readonly ask: Ask;
   readonly random: Random;
   readonly failures: FailureCounter;
-  /** See `UpgradeServices`. */
+  /** Maximum connections on this HTTP thread. */
   readonly streamsMax: number;
 }
 
-/** One for each front server. Order: `register`, `start`, `end`, `stop`. */
+/** One per HTTP thread. Call order: `register`, `start`, `end`, `stop`. */
 export class PushServer {
   private readonly feed: KillListFeed;
   private readonly streams: KillStreams;
   private readonly metrics = new PushMetrics();
   private readonly document: KillListDocument;
-  /** Tells the gateways actor which front thread reports. */
+  /** Identifies this HTTP thread in reports to the gateways actor. */
   private readonly front: string;
   private tickTimer: Timer | undefined;
   private tickedAtMs = 0;
@@ -75,7 +74,7 @@ export class PushServer {
     this.streams = new KillStreams(this.feed, host.clock, random, this.metrics);
   }
 
-  /** Before any route that would take the path. */
+  /** Call before registering any other route that matches the path. */
   register(app: TemplatedApp): void {
     const { feed, streams } = this;
     const { host, ask, failures, streamsMax } = this.services;
@@ -102,19 +101,19 @@ export class PushServer {
     });
   }
 
-  /** Asks for the list and begins to beat. */
+  /** Requests the list and starts the heartbeat timer. */
   start(): void {
     this.tickedAtMs = this.services.host.clock.monotonicMs();
     this.feed.start();
     this.tickTimer = repeat(this.services.host.clock, TICK_MS, () => this.tick());
   }
 
-  /** The list for whoever polls; see `KillListDocument.current`. */
+  /** For gateways that poll. */
   killList(): Promise<KillListResponse> {
     return this.document.current();
   }
 
-  /** News of an actor, in order with its answers; those of others are ignored. */
+  /** Handles broadcasts of the kill-list and gateways actors, and ignores all others. */
   hear(actor: string, message: unknown): void {
     if (actor === killList.name) this.feed.hear(message as BroadcastOf<typeof killList>);
     if (actor !== gateways.name) return;
@@ -123,14 +122,14 @@ export class PushServer {
     else this.streams.endOthers(broadcast.credentials);
   }
 
-  /** The server shuts down: no new streams, and a goodbye to those that are open. */
+  /** Graceful shutdown: rejects new connections and closes the open ones. */
   async end(): Promise<void> {
     this.ending = true;
     await this.streams.endAll(CLOSE.restart);
     this.report();
   }
 
-  /** Idempotent, and safe before `start`. Nothing is sent any more. */
+  /** Idempotent, and safe before `start`. Nothing is sent afterward. */
   stop(): void {
     this.ending = true;
     this.feed.stop();
@@ -138,7 +137,7 @@ export class PushServer {
     this.tickTimer = undefined;
   }
 
-  /** Streams that are open. */
+  /** The number of open connections. */
   get size(): number {
     return this.streams.size;
   }

@@ -8,10 +8,9 @@ import { httpProblems } from '../../../../http/problems/problems.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import { fields, opaque } from '../../../../http/schema/schema.js';
 
-/** The path, as it stands in logs and metrics. */
 export const STREAM_PATH = '/api/v1/kill-list/stream';
 
-/** As long as a head may be: whatever is not `<epoch>.<version>` is held to be nothing. */
+/** The header size limit, because a malformed `since` is ignored instead of rejected. */
 const SINCE_LENGTH_MAX = 4_096;
 
 const followKillList = defineRoute({

@@ -34,27 +34,26 @@ import { STREAM_PATH } from './routes.js';
 import { type Handshake, UpgradeBatch } from './upgrade-batch.js';
 
 /**
- * Streams of one token on one front thread: a gateway of a hundred processes may share one, and a
- * token that leaked cannot take all the sockets that a thread has.
+ * Connections per token and HTTP thread. A hundred gateway processes can share a token, but a
+ * leaked token cannot exhaust a thread's sockets.
  */
 export const STREAMS_PER_TOKEN_MAX = 100;
-/** Streams of one front thread: five times what it is measured with, far below its memory. */
+/** Connections per HTTP thread: five times the load-tested number, and well within memory. */
 export const STREAMS_MAX = 50_000;
 
-/** What an upgrade needs beside the request. */
 export interface UpgradeServices {
   readonly host: ExchangeHost;
   readonly feed: KillListFeed;
   readonly streams: KillStreams;
   readonly gateways: GatewaysClient;
   readonly failures: FailureCounter;
-  /** Whether streams are not begun any more, since the list is too old or the server ends. */
+  /** True while the list is stale or the server is shutting down. */
   readonly refusing: () => boolean;
-  /** Of one front thread. Default: `STREAMS_MAX`. */
+  /** Maximum connections on this HTTP thread. Default: `STREAMS_MAX`. */
   readonly streamsMax?: number;
 }
 
-/** Handles the upgrade requests of one front server. */
+/** One per HTTP thread. */
 export class StreamUpgrade {
   private readonly upgrades: UpgradeBatch;
 
@@ -92,7 +91,7 @@ export class StreamUpgrade {
   /** Never rejects. */
   private async begin(exchange: Exchange, res: HttpResponse, handshake: Handshake): Promise<void> {
     try {
-      const since = askedFor(exchange);
+      const since = parseHandshake(exchange);
       const credential = bearerCredential(exchange.header('authorization') ?? '');
       if (credential === undefined) throw new HttpProblem(httpProblems.credential_missing);
       this.checkOpen();
@@ -101,7 +100,7 @@ export class StreamUpgrade {
       const digest = digestOf(credential);
       this.services.gateways.authenticate(digest, {
         answered: (answer, freshSinceMs) => {
-          const gateway = this.admitted(exchange, answer, freshSinceMs, digest);
+          const gateway = this.authorize(exchange, answer, freshSinceMs, digest);
           if (gateway === undefined) return;
           const stream = new KillStream(gateway, digest, since);
           exchange.switched();
@@ -109,7 +108,7 @@ export class StreamUpgrade {
         },
       });
     } catch (error) {
-      this.refuse(exchange, error);
+      this.reject(exchange, error);
     }
   }
 
@@ -120,8 +119,8 @@ export class StreamUpgrade {
       throw refused(httpProblems.overloaded, 'Too many WebSocket connections.');
   }
 
-  /** The gateway's id; undefined when the request was refused, or its client went away. */
-  private admitted(
+  /** Returns the gateway ID, or undefined if the request was rejected or the client left. */
+  private authorize(
     exchange: Exchange,
     answer: unknown,
     freshSinceMs: number,
@@ -147,15 +146,15 @@ export class StreamUpgrade {
       }
       return answer as string;
     } catch (error) {
-      this.refuse(exchange, error);
+      this.reject(exchange, error);
       return undefined;
     }
   }
 
-  private refuse(exchange: Exchange, error: unknown): void {
-    const answer = (refusal: ReturnType<typeof problemOf>): void => {
+  private reject(exchange: Exchange, error: unknown): void {
+    const answer = (response: ReturnType<typeof problemOf>): void => {
       try {
-        exchange.refuse(refusal, error);
+        exchange.refuse(response, error);
       } catch (fault) {
         this.services.host.log.error(
           { error: describe(fault) },
@@ -163,24 +162,25 @@ export class StreamUpgrade {
         );
       }
     };
-    const refusal = problemOf(error, this.services.host.catalog);
-    const failureClass = failureClassOf(refusal.problem, error);
-    if (failureClass === undefined) answer(refusal);
-    else countFailure(this.services.failures, failureClass, exchange.client, refusal, answer);
+    const response = problemOf(error, this.services.host.catalog);
+    const failureClass = failureClassOf(response.problem, error);
+    if (failureClass === undefined) answer(response);
+    else countFailure(this.services.failures, failureClass, exchange.client, response, answer);
   }
 }
 
-/** Of anything else nobody can say here how many bytes it had. */
+/** Only for ASCII does the string length equal the header's length in bytes. */
 const ASCII = /^[\t -~]*$/;
 
-/** Whether all that a header names is this one word, however often. */
+/** Whether the header lists `word`, possibly repeated, and nothing else. */
 function isOnly(words: readonly string[], word: string): boolean {
   return words.length > 0 && words.every((each) => each === word);
 }
 
 /**
- * The library upgrades whatever has a key. One that it is told to close it closes in the middle of
- * that, which ends the process; and for `close` it takes any first `Connection` of five bytes.
+ * The library upgrades any request with a key. If the request also asks to close, the library
+ * closes it mid-upgrade and crashes the process. It treats any first `Connection` header of five
+ * bytes as `close`.
  */
 function isUpgrade(exchange: Exchange): boolean {
   const first = exchange.header('connection') ?? '';
@@ -195,8 +195,8 @@ function isUpgrade(exchange: Exchange): boolean {
   );
 }
 
-/** What the client holds already. Throws the problem of a request that asks for something else. */
-function askedFor(exchange: Exchange): KillStream['since'] {
+/** Validates the handshake and returns the client's `since`. Throws `HttpProblem`. */
+function parseHandshake(exchange: Exchange): KillStream['since'] {
   if (!isUpgrade(exchange)) {
     throw new HttpProblem(httpProblems.upgrade_required, {
       detail:
@@ -211,7 +211,7 @@ function askedFor(exchange: Exchange): KillStream['since'] {
   let since: KillStream['since'];
   for (const [name, value] of decodedQuery(exchange.query)) {
     if (name !== 'since') throw fieldProblem('query', '', 'accepts only `since`');
-    // What cannot be read is as what is not known: a snapshot puts either right.
+    // A malformed value is treated like an unknown version: the client gets a snapshot.
     since = parseSince(value);
   }
   return since;

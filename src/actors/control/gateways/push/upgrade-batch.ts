@@ -17,7 +17,7 @@ import type {
 import { SUBPROTOCOL } from './frames.js';
 import type { StreamSocketData } from './kill-stream.js';
 
-/** What the library needs of the request, copied while it could be read. */
+/** Copied from the request, which uWebSockets.js invalidates when its handler returns. */
 export interface Handshake {
   readonly key: string;
   readonly extensions: string;
@@ -27,28 +27,27 @@ export interface Handshake {
 /** Nothing is ever published to it. */
 const TOPIC = 'upgrade';
 
-/** One for each front server. */
+/** One per HTTP thread. */
 export class UpgradeBatch {
   private waiting: (() => void)[] = [];
-  /** How many of them came with each token, by its digest. */
+  /** Pending upgrades by token digest. */
   private readonly byCredential = new Map<string, number>();
 
-  /** `helper` is any stream that is open; undefined when none is. */
+  /** `helper` returns any open connection, or undefined if there is none. */
   constructor(private readonly helper: () => WebSocket<StreamSocketData> | undefined) {}
 
-  /** Responses that are to be upgraded in this turn: streams already, as far as limits go. */
+  /** The number of pending upgrades. They already count toward the connection limits. */
   get size(): number {
     return this.waiting.length;
   }
 
-  /** Those of them that came with this token. */
   sizeOf(credential: string): number {
     return this.byCredential.get(credential) ?? 0;
   }
 
   /**
-   * Upgrades the response before any other callback of the library, or of a port, can run. Then
-   * `open` is called. Nothing may be written to the response any more.
+   * Upgrades the response in a microtask, before any other socket or message port callback can run.
+   * The library then calls `open`. The caller must not write to the response again.
    */
   add(res: HttpResponse, { key, extensions, context }: Handshake, data: StreamSocketData): void {
     if (this.waiting.length === 0) queueMicrotask(() => this.flush());
@@ -59,7 +58,7 @@ export class UpgradeBatch {
     });
   }
 
-  /** The library's `subscription` handler, which it calls within `subscribe`. */
+  /** The library's `subscription` handler, which it calls synchronously from `subscribe`. */
   subscribed(): void {
     const upgrades = this.waiting;
     this.waiting = [];
@@ -72,7 +71,7 @@ export class UpgradeBatch {
     const helper = this.helper();
     helper?.subscribe(TOPIC);
     helper?.unsubscribe(TOPIC);
-    // Those that nobody helped, since the first one was closed at once.
+    // Upgrade the rest directly if the first connection closed immediately and left no helper.
     this.subscribed();
   }
 }

@@ -4,23 +4,23 @@
  * else that a SCIM client sends is ignored, in particular passwords.
  */
 
-/** Of RFC 7643. */
+/** Schema URNs from RFC 7643. */
 export const CORE_USER = 'urn:ietf:params:scim:schemas:core:2.0:User';
 export const ENTERPRISE_USER = 'urn:ietf:params:scim:schemas:extension:enterprise:2.0:User';
 export const CORE_GROUP = 'urn:ietf:params:scim:schemas:core:2.0:Group';
 
-/** One attribute, as `/Schemas` tells of it. */
+/** An attribute definition, as published in `/Schemas`. */
 export interface Attribute {
   readonly name: string;
   readonly type: 'string' | 'boolean' | 'complex';
   readonly description: string;
-  /** A list of them. */
+  /** Multi-valued. */
   readonly isMany?: true;
-  /** Of a complex one. */
+  /** The sub-attributes of a complex attribute. */
   readonly parts?: readonly Attribute[];
   readonly isRequired?: true;
   readonly isUnique?: true;
-  /** Only this server sets it. */
+  /** Read-only for clients. */
   readonly isFixed?: true;
 }
 
@@ -39,7 +39,6 @@ function many(name: string, description: string, parts: readonly Attribute[]): A
   return { name, type: 'complex', description, isMany: true, parts: [...parts, kind, PRIMARY] };
 }
 
-/** By name. */
 export const PERSON_ATTRIBUTES: readonly Attribute[] = [
   {
     name: 'name',
@@ -80,7 +79,6 @@ export const PERSON_ATTRIBUTES: readonly Attribute[] = [
   ]),
 ];
 
-/** Of the enterprise extension. */
 export const ENTERPRISE_ATTRIBUTES: readonly Attribute[] = [
   text('employeeNumber', 'The employee number.'),
   text('costCenter', 'The cost center.'),
@@ -95,16 +93,16 @@ export const ENTERPRISE_ATTRIBUTES: readonly Attribute[] = [
   },
 ];
 
-/** An attribute by its name in any case (RFC 7643 §2.1). */
+/** Attribute names are case-insensitive (RFC 7643 §2.1). */
 export function attributeOf(all: readonly Attribute[], name: string): Attribute | undefined {
   const wanted = name.toLowerCase();
   return all.find((one) => one.name.toLowerCase() === wanted);
 }
 
-/** Kept attributes as they are worked with: those of the extension are below its URN. */
+/** Parsed stored attributes. Extension attributes are nested under their URN. */
 export type Kept = Record<string, unknown>;
 
-/** The e-mail addresses in kept attributes, in lower case. */
+/** The lowercase email addresses in stored attributes. */
 export function addressesIn(attributes: string): readonly string[] {
   if (!attributes.includes('"emails"')) return [];
   const { emails } = JSON.parse(attributes) as { emails?: readonly { value?: string }[] };

@@ -4,7 +4,7 @@ import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
 import type { NewPerson, PersonChange } from './http/parse-user.js';
 
-/** What people and groups look like from outside. */
+/** The fields that users and groups share. */
 export interface EntryView {
   readonly id: string;
   readonly writtenName: string;
@@ -13,15 +13,14 @@ export interface EntryView {
   readonly changedAtMs: number;
 }
 
-/** A group or a member, by name. */
+/** A reference to a group or a member. */
 export interface NamedEntry {
   readonly id: string;
   readonly name: string;
 }
 
-/** A person, as the directory has them now. */
 export interface PersonView extends EntryView {
-  /** As it counts: an administrator may have shut them out. */
+  /** The effective status: false also if an administrator deprovisioned the user. */
   readonly active: boolean;
   /** JSON; see `attributes.ts`. */
   readonly attributes: string;
@@ -30,72 +29,68 @@ export interface PersonView extends EntryView {
   readonly hasOtherNames?: true;
 }
 
-/** A group, as the directory has it now. */
 export interface GroupView extends EntryView {
-  /** Absent where nobody wants them. */
+  /** Absent unless requested. */
   readonly members?: readonly NamedEntry[];
 }
 
-/** Some of those that meet all conditions. */
+/** A page of the entries that meet all conditions. */
 export interface FindEntries {
   readonly conditions: readonly Condition[];
-  /** How many are left out first. */
+  /** The offset of the page. */
   readonly skip: number;
   readonly limit: number;
 }
 
-/** As `FindEntries`, for groups. */
 export interface FindGroups extends FindEntries {
   readonly withMembers: boolean;
 }
 
-/** One group. */
 export interface GetGroup {
   readonly id: string;
   readonly withMembers: boolean;
 }
 
-/** A page of what was looked for. */
 export interface Found<View> {
-  /** Of all that meet them. */
+  /** The number of matches across all pages. */
   readonly total: number;
   readonly items: readonly View[];
 }
 
-/** What every write of a directory service has. */
-interface ByService {
+/** `by` is the SCIM client. */
+interface ByScimClient {
   readonly by: Party;
 }
 
 /** Codes: `user_name_taken`, `directory_value_invalid`. */
-export interface CreatePerson extends ByService {
-  /** What they get, unless they come back. */
+export interface CreatePerson extends ByScimClient {
+  /** The ID for a new user. A reactivated user keeps their old one. */
   readonly id: string;
   readonly person: NewPerson;
 }
 
 /** Codes: those of `CreatePerson`, and `directory_entry_not_found`. */
-export interface ChangePerson extends ByService {
+export interface ChangePerson extends ByScimClient {
   readonly id: string;
   readonly change: PersonChange;
 }
 
 /** Deletes a person or a group. Code: `directory_entry_not_found`. */
-export interface DeleteEntry extends ByService {
+export interface DeleteEntry extends ByScimClient {
   readonly id: string;
 }
 
 /** Codes: `group_name_taken`, `directory_value_invalid`. */
-export interface CreateGroup extends ByService {
+export interface CreateGroup extends ByScimClient {
   readonly id: string;
   readonly group: NewGroup;
   readonly withMembers: boolean;
 }
 
 /** Codes: those of `CreateGroup`, and `directory_entry_not_found`. */
-export interface ChangeGroup extends ByService {
+export interface ChangeGroup extends ByScimClient {
   readonly id: string;
   readonly change: GroupChange;
-  /** Whether the answer names them. */
+  /** Whether the response lists the members. */
   readonly withMembers: boolean;
 }

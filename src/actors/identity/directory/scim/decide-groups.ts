@@ -11,10 +11,10 @@ import type { KnownGroup, KnownPerson } from './records.js';
 import { formerNames } from './user-groups.js';
 import { viewOfGroup } from './views.js';
 
-/** People named in one record of evidence: one of a whole company would be megabytes. */
-const NAMED_AT_ONCE = 100;
+/** Users per audit record. One record for a whole company would take megabytes. */
+const USERS_PER_EVENT = 100;
 
-/** Its name must be free, and its members be there. */
+/** The name must be unused, and all members must exist. */
 export function createGroup(
   draft: CombinedDraft,
   { id, group, withMembers, by }: CreateGroup,
@@ -22,7 +22,7 @@ export function createGroup(
   const { scim, unit } = draft;
   const name = canonicalUser(group.displayName);
   if (scim.groups.named(name) !== undefined) throw refused(scimProblems.group_name_taken);
-  const edits = known(draft, group.members, false);
+  const edits = resolveMembers(draft, group.members, false);
   const { nowMs } = unit;
   const stored: KnownGroup = {
     ordinal: scim.groups.takeOrdinal(),
@@ -41,25 +41,25 @@ export function createGroup(
   return viewOfGroup(scim, stored, withMembers);
 }
 
-/** All of the change or nothing. */
+/** Atomic. */
 export function changeGroup(
   draft: CombinedDraft,
   { id, change, withMembers, by }: ChangeGroup,
 ): GroupView {
   const { scim, unit } = draft;
-  const before = found(scim.groups.get(id));
+  const before = requireGroup(scim.groups.get(id));
   const { displayName: writtenName = before.writtenName, externalId = before.externalId } = change;
   const name = canonicalUser(writtenName);
   const holder = scim.groups.named(name);
   if (holder !== undefined && holder.id !== id) throw refused(scimProblems.group_name_taken);
   const removes = change.members?.some(({ op }) => op !== 'add') ?? false;
-  const edits = known(draft, change.members, removes);
+  const edits = resolveMembers(draft, change.members, removes);
   const after = { ...before, name, writtenName, externalId, changedAtMs: unit.nowMs };
   if (writtenName !== before.writtenName) {
     const data = { group: writtenName, id, before: before.writtenName };
     unit.evidence.record({ kind: 'directory-group.renamed', by, data });
   }
-  giveUp(draft, before, after);
+  retireNames(draft, before, after);
   const hasOtherMembers = changeMembers(draft, after, edits, by);
   if (!hasOtherMembers && writtenName === before.writtenName && externalId === before.externalId) {
     return viewOfGroup(scim, before, withMembers);
@@ -69,23 +69,23 @@ export function changeGroup(
   return viewOfGroup(scim, after, withMembers);
 }
 
-/** Nobody is in it any more, whatever a sign-in said. */
+/** Also ends the memberships that earlier sign-ins claimed. */
 export function deleteGroup(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, unit } = draft;
-  const group = found(scim.groups.get(id));
+  const group = requireGroup(scim.groups.get(id));
   const data = { group: group.writtenName, id };
   unit.evidence.record({ kind: 'directory-group.deleted', by, data });
-  giveUp(draft, group);
+  retireNames(draft, group);
   scim.groups.forget(group);
   scim.append('group-deleted', { ordinal: group.ordinal, atMs: unit.nowMs });
 }
 
-/** Whoever was taken out of the group must not be in it again by what an old sign-in said. */
-function giveUp({ scim, unit }: CombinedDraft, before: KnownGroup, after?: KnownGroup): void {
+/** Records dropped names, so that an old sign-in's claims cannot restore a removed membership. */
+function retireNames({ scim, unit }: CombinedDraft, before: KnownGroup, after?: KnownGroup): void {
   for (const name of formerNames(before, after, unit.nowMs)) scim.append('former-name', name);
 }
 
-/** An edit with the people that it names. */
+/** An edit with its IDs resolved to users. */
 interface KnownEdit {
   readonly op: MembersEdit['op'];
   readonly people: readonly KnownPerson[];
@@ -95,7 +95,7 @@ interface KnownEdit {
  * An unknown id, such as a deleted user or a nested group, is rejected only in a request that
  * removes no one. Skipping it loses nothing: ids are assigned here, so it never becomes a user's.
  */
-function known(
+function resolveMembers(
   { scim }: CombinedDraft,
   edits: GroupChange['members'] = [],
   skipsUnknown: boolean,
@@ -142,8 +142,8 @@ function changeMembers(
     if (name !== undefined) changed[isIn ? 'added' : 'removed'].push(name);
   }
   for (const [what, all] of Object.entries(changed)) {
-    for (let at = 0; at < all.length; at += NAMED_AT_ONCE) {
-      const named = all.slice(at, at + NAMED_AT_ONCE);
+    for (let at = 0; at < all.length; at += USERS_PER_EVENT) {
+      const named = all.slice(at, at + USERS_PER_EVENT);
       const [added, removed] = what === 'added' ? [named, []] : [[], named];
       const data = { group: group.writtenName, id: group.id, added, removed };
       unit.evidence.record({ kind: 'directory-group.members-changed', by, data });
@@ -152,7 +152,7 @@ function changeMembers(
   return changed.added.length + changed.removed.length > 0;
 }
 
-function found(group: KnownGroup | undefined): KnownGroup {
+function requireGroup(group: KnownGroup | undefined): KnownGroup {
   if (group === undefined) throw refused(scimProblems.directory_entry_not_found);
   return group;
 }

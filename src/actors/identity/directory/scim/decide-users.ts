@@ -14,12 +14,12 @@ import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 import { viewOfPerson } from './views.js';
 
-/** A megabyte for each of a hundred thousand people is more than a server has. */
+/** Attributes are kept in memory for up to 100,000 users, so each user's must be small. */
 const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
 
 /**
- * Somebody whom the service had deactivated comes back under the id that they had: so does whoever
- * is assigned again at Okta.
+ * A user whom the SCIM client deactivated is reactivated under their old ID, as happens when Okta
+ * reassigns a user.
  */
 export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonView {
   const { scim, users, unit } = draft;
@@ -28,8 +28,8 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
   const isNew = known === undefined;
   if (!isNew) {
     const user = users.get(name);
-    const comesBack = !user.active && !isByAdministrator(user) && person.active !== false;
-    if (!comesBack) throw refused(scimProblems.user_name_taken);
+    const isReactivation = !user.active && !isByAdministrator(user) && person.active !== false;
+    if (!isReactivation) throw refused(scimProblems.user_name_taken);
   }
   requireBounded(person.attributes);
   const { nowMs } = unit;
@@ -53,10 +53,10 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
   return { ...put(draft, stored, isActive, by), ...bound };
 }
 
-/** All of the change or nothing; another `userName` is another user of Halos. */
+/** Atomic. A new `userName` is a different Halos user, so the old name is deprovisioned. */
 export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonView {
   const { scim, unit } = draft;
-  const before = found(scim.people.get(id));
+  const before = requirePerson(scim.people.get(id));
   const writtenName = change.userName ?? before.writtenName;
   const name = canonicalUser(writtenName);
   const holder = scim.people.named(name);
@@ -93,7 +93,7 @@ function leaveGroups({ scim, unit }: CombinedDraft, { after, by }: Claim): void 
   }
 }
 
-/** What was issued under the old name ends, in the same commit. */
+/** Revokes everything issued under the old name, in the same commit. */
 function rename(
   { users, unit }: CombinedDraft,
   before: KnownPerson,
@@ -109,10 +109,10 @@ function rename(
   else users.keepOut(name, user, by, 'Out under the name that they had before.');
 }
 
-/** Shuts them out, and forgets what was kept of them. */
+/** Deprovisions the user and deletes their SCIM record. */
 export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, users, unit } = draft;
-  const person = found(scim.people.get(id));
+  const person = requirePerson(scim.people.get(id));
   const wasActive = person.removedAtMs === null;
   if (wasActive) scim.noteRemoval();
   seedPerson(draft, person);
@@ -122,7 +122,7 @@ export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): voi
   scim.append('person-deleted', { ordinal: person.ordinal, atMs: unit.nowMs, wasActive });
 }
 
-/** Stores the person, and lets them in or shuts them out if the service says so. */
+/** Stores the user, and reinstates or deprovisions them if `active` is given. */
 function put(
   draft: CombinedDraft,
   person: KnownPerson,
@@ -153,7 +153,7 @@ function withChangeTime(before: KnownPerson | undefined, after: KnownPerson): Kn
   return isSame ? { ...after, changedAtMs: before.changedAtMs } : after;
 }
 
-function found(person: KnownPerson | undefined): KnownPerson {
+function requirePerson(person: KnownPerson | undefined): KnownPerson {
   if (person === undefined) throw refused(scimProblems.directory_entry_not_found);
   return person;
 }

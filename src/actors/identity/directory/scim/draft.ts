@@ -12,12 +12,11 @@ import {
 import { ResourcesDraft } from './resources.js';
 import { REMOVALS_WITHIN_MS, type ScimState } from './state.js';
 
-/** Of fewer people nobody is surprised that some leave at once. */
-const MANY_PEOPLE = 50;
-/** A tenth of them. */
+/** Below this many users, no removal counts as a mass removal. */
+const MASS_REMOVAL_USERS_MIN = 50;
+/** The share of active users above which removals are reported. */
 const MASS_SHARE = 0.1;
 
-/** Of the stream `scim`. */
 export class ScimDraft {
   readonly people: ResourcesDraft<KnownPerson>;
   readonly groups: ResourcesDraft<KnownGroup>;
@@ -37,12 +36,12 @@ export class ScimDraft {
     this.unit.append(scimRecord({ type, data } as ScimRecord, this.unit.format));
   }
 
-  /** The service has removed somebody who was active. */
+  /** Call when the SCIM client removes an active user. */
   noteRemoval(): void {
     this.removed += 1;
   }
 
-  /** Once for a batch: says that very many are removed, and not again for as long as is counted. */
+  /** Called once per batch. Records a mass removal at most once per `REMOVALS_WITHIN_MS`. */
   reportRemovals(): void {
     if (this.removed === 0) return;
     const { state, unit } = this;
@@ -50,7 +49,7 @@ export class ScimDraft {
     if ((state.lastMassRemoval?.atMs ?? 0) > sinceMs) return;
     const removed = state.removals.filter((atMs) => atMs > sinceMs).length + this.removed;
     const of = state.activeCount + removed - this.removed;
-    if (of < MANY_PEOPLE || removed <= of * MASS_SHARE) return;
+    if (of < MASS_REMOVAL_USERS_MIN || removed <= of * MASS_SHARE) return;
     unit.evidence.record({ kind: 'directory.mass-removal', by: SERVER, data: { removed, of } });
     this.append('mass-removal', { atMs: unit.nowMs, removed, of });
   }

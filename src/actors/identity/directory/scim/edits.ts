@@ -4,26 +4,26 @@ import { ENTERPRISE_USER, type Kept } from './attributes.js';
 import { requireShortList } from './http/values.js';
 import { scimProblems } from './problems.js';
 
-/** A member of a list is meant that has these values: `type eq "work"`. */
+/** Selects list members by sub-attribute values, as in `type eq "work"`. */
 export type Where = Readonly<Record<string, unknown>>;
 
-/** One change of one attribute, already checked. */
+/** A validated change to one attribute. */
 export interface Edit {
-  /** `add` puts to a list and replaces all else. */
+  /** `add` appends to a list, and replaces any other value. */
   readonly op: 'add' | 'replace' | 'remove';
   readonly isEnterprise: boolean;
   readonly name: string;
   readonly isMany: boolean;
-  /** Of a list: only members that have these. */
+  /** For a list, the members to change. */
   readonly where?: Where;
   readonly part?: string;
-  /** As it is kept; absent: it is removed. */
+  /** The normalized value. If absent, the target is removed. */
   readonly value?: unknown;
 }
 
 type Member = Record<string, unknown>;
 
-/** The attributes after all edits, in their order. The given ones stay as they are. */
+/** Applies the edits in order, and returns the new JSON. */
 export function edited(attributes: string, edits: readonly Edit[]): string {
   if (edits.length === 0) return attributes;
   const kept = JSON.parse(attributes) as Kept;
@@ -46,7 +46,7 @@ function apply(kept: Kept, edit: Edit): void {
     : part === undefined
       ? edit.value
       : withPart((before ?? {}) as Member, part, edit.value);
-  // Each edit looks at all of the list: thousands that add to it would hold up everybody.
+  // Check after each edit: edits scan the list, so thousands of adds would block the actor.
   if (Array.isArray(value)) requireShortList(name, value);
   if (value === undefined || isEmpty(value)) delete kept[name];
   else kept[name] = value;
@@ -104,7 +104,7 @@ function withMember(members: readonly Member[], added: Member): readonly Member[
   return withOnePrimary(members.with(at, { ...members[at], ...added }), at);
 }
 
-/** Of several primary ones the one that was changed counts (RFC 7644 §3.5.2). */
+/** If the changed member is primary, the others stop being so (RFC 7644 §3.5.2). */
 function withOnePrimary(members: readonly Member[], changed: number): readonly Member[] {
   if (members[changed]?.['primary'] !== true) return members;
   return members.map((member, at) =>

@@ -24,7 +24,7 @@ type Searches<One> = Readonly<Record<string, (condition: Condition) => Matcher<O
 
 const EMAIL_PARTS = attributeOf(PERSON_ATTRIBUTES, 'emails')?.parts ?? [];
 
-/** Members that a page of groups has at most, whatever was asked for: some megabytes. */
+/** Caps the members in a page of groups at a few megabytes, regardless of `count`. */
 const MEMBERS_OF_PAGE_MAX = 50_000;
 
 function ofAll<One extends Resource>(all: Resources<One>, name: string): Searches<One> {
@@ -96,8 +96,8 @@ function byMember({ scim }: DirectoryView, condition: Condition): Matcher<KnownG
   };
 }
 
-/** People that meet all conditions, in the order in which they were created. */
-export function findPeople(view: DirectoryView, asked: FindEntries): Found<PersonView> {
+/** The users that meet all conditions, in creation order. */
+export function findPeople(view: DirectoryView, query: FindEntries): Found<PersonView> {
   const { scim } = view;
   const isActive = ({ name }: KnownPerson): boolean => userIn(view.users, name).active;
   const emails = (condition: Condition) => byEmail(view, condition);
@@ -115,27 +115,27 @@ export function findPeople(view: DirectoryView, asked: FindEntries): Found<Perso
       return { matches: (one) => isActive(one) === (word === 'true') };
     },
   };
-  const { total, page } = pageOf(scim.people, searches, asked);
+  const { total, page } = pageOf(scim.people, searches, query);
   return { total, items: page.map((one) => viewOfPerson(scim, one, isActive(one))) };
 }
 
 /** As `findPeople`; a page with very many members has fewer groups. */
-export function findGroups(view: DirectoryView, asked: FindGroups): Found<GroupView> {
+export function findGroups(view: DirectoryView, query: FindGroups): Found<GroupView> {
   const { scim } = view;
   const members = (condition: Condition) => byMember(view, condition);
   const searches = { ...ofAll(scim.groups, 'displayname'), members, 'members.value': members };
-  const { total, page } = pageOf(scim.groups, searches, asked);
+  const { total, page } = pageOf(scim.groups, searches, query);
   const items: GroupView[] = [];
   let listed = 0;
   for (const group of page) {
-    listed += asked.withMembers ? scim.memberships.peopleIn(group.ordinal).size : 0;
+    listed += query.withMembers ? scim.memberships.peopleIn(group.ordinal).size : 0;
     if (items.length > 0 && listed > MEMBERS_OF_PAGE_MAX) break;
-    items.push(viewOfGroup(scim, group, asked.withMembers));
+    items.push(viewOfGroup(scim, group, query.withMembers));
   }
   return { total, items };
 }
 
-/** All are counted; only those of the page are kept. */
+/** Counts all matches, but collects only the requested page. */
 function pageOf<One extends Resource>(
   all: Resources<One>,
   searches: Searches<One>,

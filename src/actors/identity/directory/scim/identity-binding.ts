@@ -44,7 +44,8 @@ export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   const own = before && bindings.ofName(before.name);
   if (own !== undefined && isRevivedAsAnother(own, claim)) throw taken();
   const named = bindings.ofName(name);
-  const isVacated = named !== undefined && named !== own && judgeName(draft, named, own, after);
+  const isVacated =
+    named !== undefined && named !== own && validateNameClaim(draft, named, own, after);
   const previous = previousBinding(draft, externalId);
   const parts = distinct(own, isVacated ? undefined : named, previous);
   const names = mergedNames(parts, name);
@@ -74,7 +75,7 @@ function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation 
  * Throws unless `person` may take a name of `named`. Returns whether the name has to be detached
  * first, because its SCIM user still exists under another name.
  */
-function judgeName(
+function validateNameClaim(
   { scim }: CombinedDraft,
   named: Binding,
   own: Binding | undefined,

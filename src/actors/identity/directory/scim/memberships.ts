@@ -1,18 +1,18 @@
 /** Group memberships, indexed by ordinal, so that a change takes constant time in any group. */
 
-const NOBODY: ReadonlySet<number> = new Set();
+const EMPTY: ReadonlySet<number> = new Set();
 
-/** Of one view. */
+/** One per view. */
 export class Memberships {
   private readonly byGroup = new Map<number, Set<number>>();
   private readonly byPerson = new Map<number, Set<number>>();
 
   peopleIn(group: number): ReadonlySet<number> {
-    return this.byGroup.get(group) ?? NOBODY;
+    return this.byGroup.get(group) ?? EMPTY;
   }
 
   groupsOf(person: number): ReadonlySet<number> {
-    return this.byPerson.get(person) ?? NOBODY;
+    return this.byPerson.get(person) ?? EMPTY;
   }
 
   set(group: number, person: number, isIn: boolean): void {
@@ -47,9 +47,9 @@ function remove(sets: Map<number, Set<number>>, of: number, one: number): void {
   if (known?.delete(one) && known.size === 0) sets.delete(of);
 }
 
-/** The same as a batch has them so far. */
+/** `Memberships` plus a batch's uncommitted changes. */
 export class MembershipsDraft {
-  /** By group, whom the batch has let in or taken out. */
+  /** By group, the users that the batch added (true) or removed (false). */
   private readonly changed = new Map<number, Map<number, boolean>>();
 
   constructor(private readonly known: Memberships) {}
@@ -63,7 +63,7 @@ export class MembershipsDraft {
     return [...groups].filter((group) => this.has(group, person));
   }
 
-  /** All of a group; costs as much as there are. */
+  /** Takes time proportional to the group's size. */
   *peopleIn(group: number): Generator<number> {
     const changed = this.changed.get(group);
     for (const person of this.known.peopleIn(group)) {

@@ -11,56 +11,55 @@ import {
 import type { Append, StoredRecord } from '../../../../storage/store.js';
 import { StoreError } from '../../../../storage/store-error.js';
 
-/** Written by the directory actor alone; the sessions actor follows it for people's groups. */
+/** Only the directory actor writes it. The sessions actor follows it for group memberships. */
 export const SCIM_STREAM = 'scim';
 
-/** What people and groups have in common. */
+/** The fields that users and groups share. */
 export interface Resource {
-  /** Its place in lists, which no other ever gets. */
+  /** The position in listings. Never reused. */
   readonly ordinal: number;
-  /** By which the service knows it. */
+  /** The SCIM `id`. */
   readonly id: string;
-  /** As it is compared: no two have the same. */
+  /** The canonical name, which is unique. */
   readonly name: string;
-  /** `userName` or `displayName`, as the service writes it. */
+  /** `userName` or `displayName`, as the SCIM client sent it. */
   readonly writtenName: string;
-  /** What the service calls it itself; null: it does not say. */
+  /** The SCIM client's own ID, if it sent one. */
   readonly externalId: string | null;
   readonly createdAtMs: number;
   readonly changedAtMs: number;
 }
 
-/** A person; `name` is their canonical name everywhere in Halos. */
+/** A SCIM user. `name` is their user name throughout Halos. */
 export interface KnownPerson extends Resource {
-  /** All else that is kept, as JSON: see `attributes.ts`. */
+  /** The other stored attributes, as JSON; see `attributes.ts`. */
   readonly attributes: string;
-  /** When the service last deactivated them; null while it says that they are active. */
+  /** When the SCIM client last deactivated the user. Null while it has them as active. */
   readonly removedAtMs: number | null;
 }
 
-/** A group, without its members. */
+/** A group. Its members are separate records. */
 export type KnownGroup = Resource;
 
-/** A person is in a group, or not any more. Both are named by their ordinals. */
+/** Adds or removes a member. `group` and `person` are ordinals. */
 export interface Membership {
   readonly group: number;
   readonly person: number;
   readonly isIn: boolean;
 }
 
-/** It is gone, and its memberships with it. */
+/** Deletes a resource and its memberships. */
 export interface Deletion {
   readonly ordinal: number;
   readonly atMs: number;
 }
 
-/** Of a person. */
 export interface PersonDeletion extends Deletion {
-  /** Whether the service had them as active until then. */
+  /** Whether the SCIM client had the user as active until then. */
   readonly wasActive: boolean;
 }
 
-/** Under this name there is no group any more, since that time. */
+/** A group name that went out of use at `atMs`. */
 export interface FormerName {
   readonly name: string;
   readonly atMs: number;
@@ -68,15 +67,14 @@ export interface FormerName {
   readonly isId?: boolean;
 }
 
-/** Very many people were removed at once. */
+/** A large share of the users was removed within a short time. */
 export interface MassRemoval {
   readonly atMs: number;
   readonly removed: number;
-  /** Of how many. */
+  /** The number of active users before the removals. */
   readonly of: number;
 }
 
-/** Each type of record. */
 export interface ScimRecords {
   readonly person: KnownPerson;
   readonly group: KnownGroup;
@@ -87,7 +85,6 @@ export interface ScimRecords {
   readonly 'mass-removal': MassRemoval;
 }
 
-/** A record by its type. */
 export type ScimRecord = {
   readonly [Type in keyof ScimRecords]: { readonly type: Type; readonly data: ScimRecords[Type] };
 }[keyof ScimRecords];
@@ -102,7 +99,7 @@ const RESOURCE = [
   'changedAtMs',
 ] as const;
 
-/** In their order in a record: new ones go last. */
+/** In record order: new fields go last. */
 const FIELDS: { readonly [Type in keyof ScimRecords]: readonly (keyof ScimRecords[Type])[] } = {
   person: [...RESOURCE, 'attributes', 'removedAtMs'],
   group: RESOURCE,
@@ -113,7 +110,7 @@ const FIELDS: { readonly [Type in keyof ScimRecords]: readonly (keyof ScimRecord
   'mass-removal': ['atMs', 'removed', 'of'],
 };
 
-/** A later record of the same key replaces it. */
+/** A later record with the same key replaces the earlier one. */
 function keyOf({ type, data }: ScimRecord): string {
   switch (type) {
     case 'person':
@@ -131,7 +128,6 @@ function keyOf({ type, data }: ScimRecord): string {
   }
 }
 
-/** The record as it is stored, in the format that the store names. */
 export function scimRecord(record: ScimRecord, format: Format): Append {
   const data = record.data as unknown as Readonly<Record<string, unknown>>;
   const fields = Object.fromEntries(FIELDS[record.type].map((name) => [name, data[name]]));
@@ -139,7 +135,7 @@ export function scimRecord(record: ScimRecord, format: Format): Append {
   return { stream: SCIM_STREAM, key: keyOf(record), body };
 }
 
-/** Throws `StoreError` `incompatible` for a record that is not known. */
+/** Throws `StoreError` `incompatible` for an unknown record. */
 export function readScimRecord({ body }: StoredRecord): ScimRecord {
   const envelope = decodeEnvelope(body);
   if (!Object.hasOwn(FIELDS, envelope.type)) {

@@ -4,7 +4,7 @@ import type { OverlaidMap } from '../../../../runtime/collections/overlaid-map.j
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import type { Resource } from './records.js';
 
-/** Of one view. */
+/** One per view. */
 export class Resources<One extends Resource> {
   readonly byId = new Map<string, One>();
   readonly byName = new Map<string, One>();
@@ -19,7 +19,7 @@ export class Resources<One extends Resource> {
     return this.byOrdinal[ordinal];
   }
 
-  /** In the order in which they were created. */
+  /** In creation order. */
   *all(): Generator<One> {
     for (const one of this.byOrdinal) if (one !== undefined) yield one;
   }
@@ -32,22 +32,22 @@ export class Resources<One extends Resource> {
     if (one.externalId !== null) this.byExternalId.add(one.externalId, one);
   }
 
-  /** Its place stays empty. */
+  /** The ordinal is not reused. */
   forget(ordinal: number): One | undefined {
-    // Filled up to its place: an array with wide gaps would become a hash table.
+    // Pad the array, because V8 turns one with large holes into a hash table.
     while (this.byOrdinal.length <= ordinal) this.byOrdinal.push(undefined);
     const one = this.byOrdinal[ordinal];
     if (one === undefined) return undefined;
     this.byOrdinal[ordinal] = undefined;
     this.byId.delete(one.id);
-    // Another one may have the name already: a replay brings them in the order of their changes.
+    // Another resource may already have the name, because a replay is ordered by last change.
     if (this.byName.get(one.name) === one) this.byName.delete(one.name);
     if (one.externalId !== null) this.byExternalId.remove(one.externalId, one);
     return one;
   }
 }
 
-/** The same as a batch has them so far. */
+/** `Resources` plus a batch's uncommitted changes. */
 export class ResourcesDraft<One extends Resource> {
   private readonly byId: OverlaidMap<string, One>;
   private readonly byName: OverlaidMap<string, One>;

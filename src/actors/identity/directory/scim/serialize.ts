@@ -2,9 +2,9 @@
 import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type Kept } from './attributes.js';
 import type { EntryView, Found, GroupView, PersonView } from './calls.js';
 
-/** Answers with the attributes that the caller wants, and with the ones that all have. */
+/** The attribute selection for a response. */
 export interface Wanted {
-  /** In lower case; undefined: all. */
+  /** Lowercase names. Undefined selects all. */
   readonly only: ReadonlySet<string> | undefined;
   readonly without: ReadonlySet<string>;
 }
@@ -12,15 +12,15 @@ export interface Wanted {
 /** Where SCIM is served, such as `https://halo.example.com/scim/v2`. */
 export type Base = string;
 
-type CommandOutput = Readonly<Record<string, unknown>>;
+type ScimDocument = Readonly<Record<string, unknown>>;
 
-function shown(
+function serializeResource(
   base: Base,
   kind: 'User' | 'Group',
   { id, externalId, createdAtMs, changedAtMs }: EntryView,
   schemas: readonly string[],
-  own: CommandOutput,
-): CommandOutput {
+  own: ScimDocument,
+): ScimDocument {
   return {
     schemas,
     id,
@@ -35,16 +35,14 @@ function shown(
   };
 }
 
-/** The address of one of them. */
 export function locationOf(base: Base, kind: 'User' | 'Group', id: string): string {
   return `${base}/${kind}s/${id}`;
 }
 
-/** A resource of type `User`. */
-export function serializeUser(base: Base, person: PersonView): CommandOutput {
+export function serializeUser(base: Base, person: PersonView): ScimDocument {
   const kept = JSON.parse(person.attributes) as Kept;
   const extensions = Object.hasOwn(kept, ENTERPRISE_USER) ? [ENTERPRISE_USER] : [];
-  return shown(base, 'User', person, [CORE_USER, ...extensions], {
+  return serializeResource(base, 'User', person, [CORE_USER, ...extensions], {
     userName: person.writtenName,
     active: person.active,
     ...kept,
@@ -57,10 +55,9 @@ export function serializeUser(base: Base, person: PersonView): CommandOutput {
   });
 }
 
-/** A resource of type `Group`, with its members where they are known. */
-export function serializeGroup(base: Base, group: GroupView): CommandOutput {
+export function serializeGroup(base: Base, group: GroupView): ScimDocument {
   const { writtenName, members } = group;
-  return shown(base, 'Group', group, [CORE_GROUP], {
+  return serializeResource(base, 'Group', group, [CORE_GROUP], {
     displayName: writtenName,
     ...(members === undefined
       ? {}
@@ -75,11 +72,8 @@ export function serializeGroup(base: Base, group: GroupView): CommandOutput {
   });
 }
 
-/** `id` and `schemas` are always there. */
-export function selectAttributes(
-  resource: CommandOutput,
-  { only, without }: Wanted,
-): CommandOutput {
+/** Always includes `id` and `schemas`. */
+export function selectAttributes(resource: ScimDocument, { only, without }: Wanted): ScimDocument {
   if (only === undefined && without.size === 0) return resource;
   const isWanted = (name: string): boolean =>
     name === 'id' ||
@@ -88,12 +82,11 @@ export function selectAttributes(
   return Object.fromEntries(Object.entries(resource).filter(([name]) => isWanted(name)));
 }
 
-/** A page, which begins after so many. */
 export function serializePage<View>(
   { total, items }: Found<View>,
   skipped: number,
-  show: (view: View) => CommandOutput,
-): CommandOutput {
+  show: (view: View) => ScimDocument,
+): ScimDocument {
   return {
     schemas: ['urn:ietf:params:scim:api:messages:2.0:ListResponse'],
     totalResults: total,

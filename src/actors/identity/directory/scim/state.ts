@@ -7,19 +7,19 @@ import { Memberships } from './memberships.js';
 import { type KnownGroup, type KnownPerson, type MassRemoval, readScimRecord } from './records.js';
 import { Resources } from './resources.js';
 
-/** Removals of so long are looked at together. */
+/** The window for detecting mass removals. */
 export const REMOVALS_WITHIN_MS = 10 * 60 * 1000;
 
-/** Of one view. */
+/** One per view. */
 export class ScimState {
   readonly people = new Resources<KnownPerson>();
   readonly groups = new Resources<KnownGroup>();
   readonly memberships = new Memberships();
-  /** People by their e-mail addresses in lower case. */
+  /** Users by lowercase email address. */
   private addresses: MultiMap<KnownPerson> | undefined;
-  /** Whom the service has as active. */
+  /** The number of users that the SCIM client has as active. */
   activeCount = 0;
-  /** When people were removed, the last of them last. */
+  /** The times of recent removals, oldest first. */
   readonly removals: number[] = [];
   lastMassRemoval: MassRemoval | undefined;
   /** Ids of users that may have no binding yet. */
@@ -61,7 +61,7 @@ export class ScimState {
     }
   }
 
-  /** Of a user, by their canonical name. */
+  /** `user` must be canonical. */
   groupNamesOf(user: string): readonly string[] {
     const person = this.people.byName.get(user);
     const groups = person === undefined ? [] : [...this.memberships.groupsOf(person.ordinal)];
@@ -76,7 +76,7 @@ export class ScimState {
     this.indexAddresses(person, 'add');
     this.activeCount += countOf(person) - countOf(before);
     const { removedAtMs, createdAtMs } = person;
-    // Whoever was created inactive is nobody who was removed.
+    // A user who was created inactive does not count as a removal.
     const isRemoval = removedAtMs !== null && removedAtMs !== createdAtMs;
     if (isRemoval && before?.removedAtMs !== removedAtMs) this.noteRemoval(removedAtMs);
   }

@@ -18,17 +18,17 @@ import {
   type ScimRecord,
 } from './records.js';
 
-/** What a sign-in said, and when, on the store's clock. */
+/** The groups that a sign-in claimed, and its time on the storage clock. */
 export interface SignInGroups {
   readonly user: string;
   readonly groups: readonly string[];
   readonly signedInAtMs: number;
 }
 
-/** Whose groups a record has changed: a user's, everybody's, or nobody's. */
+/** The users whose groups a record changed. */
 export type GroupsChanged = { readonly user: string } | 'everybody' | 'nobody';
 
-/** Of one view. */
+/** One per view. */
 export class UserGroups {
   private readonly memberships = new Memberships();
   /** By ordinal. */
@@ -40,23 +40,23 @@ export class UserGroups {
   private readonly formerIds = new Set<string>();
   /** How many groups have the name. */
   private readonly known = new Map<string, number>();
-  /** When a name ceased to be a group's. */
+  /** When each former group name went out of use. */
   private readonly former = new Map<string, number>();
 
   apply(stored: StoredRecord): GroupsChanged {
     return this.applied(readScimRecord(stored));
   }
 
-  /** In no order that matters. */
+  /** The user's effective groups, unordered. */
   of({ user, groups, signedInAtMs }: SignInGroups): readonly string[] {
     if (this.known.size === 0 && this.former.size === 0) return groups;
-    const said = groups.filter(
+    const claimed = groups.filter(
       (name) => !this.known.has(name) && signedInAtMs > (this.former.get(name) ?? 0),
     );
-    return [...this.inDirectory(user), ...said];
+    return [...this.inDirectory(user), ...claimed];
   }
 
-  /** Only those that the service says. */
+  /** The user's SCIM groups only. */
   inDirectory(user: string): readonly string[] {
     const ordinal = this.ordinals.get(user);
     if (ordinal === undefined) return [];
@@ -140,7 +140,7 @@ export class UserGroups {
 const ID_FORM =
   /^(?:\{?[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\}?|00g[\da-z]{17}|s-1(?:-\d+)+|[\da-f]{16,})$/i;
 
-/** Sign-ins name a group as people do or, as at Entra, by the id that it has there. */
+/** The names that claims may use for a group: its display name, or its ID as with Entra. */
 export function namesOf({ writtenName, externalId }: KnownGroup): readonly string[] {
   const isName = writtenName !== externalId && !ID_FORM.test(writtenName);
   return [...(isName ? [writtenName] : []), ...(externalId === null ? [] : [externalId])];

@@ -7,7 +7,7 @@ function entry({ id, writtenName, externalId, createdAtMs, changedAtMs }: Resour
   return { id, writtenName, externalId, createdAtMs, changedAtMs };
 }
 
-/** Groups are those before the batch that changes the person: what races it counts as later. */
+/** Groups come from the committed state, as if concurrent group changes happened afterward. */
 export function viewOfPerson(
   { groups, memberships }: ScimState,
   person: KnownPerson,
@@ -18,13 +18,13 @@ export function viewOfPerson(
   return { ...entry(person), active, attributes: person.attributes, groups: named };
 }
 
-/** As much of a view or of a draft as names the members. */
+/** The part of a view or draft that is needed to list members. */
 interface Members {
   readonly people: { at(ordinal: number): KnownPerson | undefined };
   readonly memberships: { peopleIn(group: number): Iterable<number> };
 }
 
-/** With its members it costs as much as there are. */
+/** With members, takes time proportional to their number. */
 export function viewOfGroup(from: Members, group: KnownGroup, withMembers: boolean): GroupView {
   if (!withMembers) return entry(group);
   const members: NamedEntry[] = [];

@@ -60,7 +60,7 @@ function claimsOf({ words: [version = '', digest = ''], given }: Call, now: numb
   const after = (origin: string, text: string): number =>
     now + Math.floor(parseDurationMs(origin, text, DURATION) / 1000);
   const previous = (given.text('previous')?.split('\n') ?? []).map((text) => {
-    // The last one, since a base64 digest ends with its own.
+    // Split at the last `=`, because a base64 digest may end with padding.
     const at = text.lastIndexOf('=');
     if (at < 1) throw new UsageError('--previous must be DIGEST=TIME, such as sha256:9f2c=7d');
     const until = after('the time in --previous', text.slice(at + 1));
@@ -83,7 +83,7 @@ function nameOf(origin: string, text: string): string {
   throw new UsageError(`${origin} must be ${channel.schema.expected}`);
 }
 
-/** In the order of the help. */
+/** In help order. */
 export const POINTER_COMMANDS: readonly CommandSpec[] = [
   keygenCommand('posture.yaml: release: {keys: [KEY]}'),
   SIGN_POINTER,

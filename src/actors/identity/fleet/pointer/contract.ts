@@ -14,13 +14,13 @@ export interface Pointer {
   readonly previous: readonly { readonly digest: string; readonly untilMs: number }[];
 }
 
-/** A pointer whose signature was verified, and the public key that made it. */
+/** A verified pointer, and the public key that signed it. */
 export interface SignedPointer {
   readonly key: string;
   readonly pointer: Pointer;
 }
 
-/** The code of every failure that says nothing about the pointer itself. */
+/** The code for every download failure, as opposed to an invalid pointer. */
 export const UNREACHABLE = 'unreachable';
 
 /** Why a fetch yielded no pointer. `detail` is a sentence. */
@@ -40,7 +40,6 @@ export interface Fetched extends UnderTerm, Trust {
   readonly outcome: SignedPointer | FetchFailure;
 }
 
-/** See `pointerStatus`. */
 export type PointerStatus = View<typeof pointerStatus>;
 
 /** The writes store nothing unless something changed. */
@@ -49,6 +48,6 @@ export const POINTER_CALLS = {
   pointer: read<void, PointerStatus | null>(),
   /** Returns why the pointer was not accepted, or null. */
   recordPointer: write<Fetched, FetchFailure | null>({ fenced: true, revokes: true }),
-  /** Discards what other keys than these have signed. */
+  /** Discards the pointer and sequences of all other keys. */
   discardPointerKeys: write<UnderTerm & Pick<Trust, 'keys'>, null>({ fenced: true, revokes: true }),
 };

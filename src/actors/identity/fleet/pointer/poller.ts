@@ -13,11 +13,10 @@ import { verifyPointer } from './jws.js';
 import { fetchPointer, type RegistryEnvironment } from './registry.js';
 
 export const FETCH_EVERY_MS = 60_000;
-/** After storage failed, which says nothing about the registry. */
+/** The retry delay after a storage failure. Shorter, since the registry may be fine. */
 const RETRY_MS = 5_000;
 const POLICY_POLL_MS = 500;
 
-/** What the poller needs from its thread. */
 export interface PollerEnvironment extends RegistryEnvironment {
   readonly ask: Ask;
   readonly log: Log;

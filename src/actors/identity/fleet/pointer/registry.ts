@@ -15,7 +15,6 @@ const HEADERS = {
   'accept-encoding': 'identity',
 };
 
-/** What a download needs from its thread. */
 export interface RegistryEnvironment {
   readonly clock: Clock;
   readonly hosts: HostLookup;

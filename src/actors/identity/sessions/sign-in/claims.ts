@@ -7,11 +7,10 @@ import { refused } from '../../../../runtime/problem.js';
 import type { ProviderOptions } from './options.js';
 import { signInProblems } from './problems.js';
 
-/** By name, as the ID token and the user's own resource say them. */
+/** Claims by name, from the ID token or the userinfo endpoint. */
 export type Claims = Readonly<Record<string, unknown>>;
 type ClaimNames = Pick<ProviderOptions, 'userClaim' | 'trustsEmail' | 'groupsClaim'>;
 
-/** A user who signed in. */
 export interface Person {
   readonly user: string;
   readonly groups: readonly string[];
@@ -55,8 +54,8 @@ export function withUserInfo(token: Claims, info: Claims, names: ClaimNames): Cl
 /** Throws `identity_incomplete`, whose detail names the claim and never its value. */
 export function personIn(claims: Claims, names: ClaimNames): Person {
   const { userClaim, groupsClaim } = names;
-  const said = claims[userClaim];
-  const user = typeof said === 'string' ? canonicalUser(said) : '';
+  const claimed = claims[userClaim];
+  const user = typeof claimed === 'string' ? canonicalUser(claimed) : '';
   if (!NAME.is(user)) {
     const detail = `The identity provider sent no usable ${userClaim} claim for the user name.`;
     throw refused(signInProblems.identity_incomplete, detail);
@@ -116,7 +115,7 @@ function isGranted(value: unknown): boolean {
   return Boolean(value) && value !== 'false';
 }
 
-/** Entra sends where to ask for them instead of more than 200 groups. */
+/** For a user with over 200 groups, Entra sends a reference instead of the list. */
 function hasGroupsElsewhere(claims: Claims, { groupsClaim }: ClaimNames): boolean {
   const names = claims['_claim_names'];
   return typeof names === 'object' && names !== null && groupsClaim in names;

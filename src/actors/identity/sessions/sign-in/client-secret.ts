@@ -3,12 +3,12 @@
 import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { CodedError } from '../../../../runtime/failure.js';
 
-/** In quotes it would be another secret, which the provider does not know. */
+/** Quotes would become part of the secret, and the provider would reject it. */
 const QUOTED = /^(["'`]).*\1$/;
 
 /**
- * The one line of the file, whatever its last line ends with. Providers choose the characters, so a
- * `#` begins no comment. Throws `CodedError` `client_secret_unreadable`, which never names the
+ * Reads the file's single line, with any line ending. `#` does not start a comment, because a
+ * secret may contain it. Throws `CodedError` `client_secret_unreadable`, which never includes the
  * content.
  */
 export async function readClientSecret(path: string): Promise<string> {

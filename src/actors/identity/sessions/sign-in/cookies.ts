@@ -2,32 +2,31 @@
 
 import { COOKIE_NAMES } from '../authentication-cookies.js';
 
-/** Tells one browser from another while somebody signs in. */
+/** Identifies a browser during a sign-in. */
 const BROWSER = 'halo_browser';
 
-/** Where browsers find this server. */
 export interface CookieScope {
-  /** False where it is http on this machine. */
+  /** False for plain http on loopback. */
   readonly isSecure: boolean;
   readonly domain: string | null;
 }
 
-/** The name of the cookie that lets a person in. */
+/** The name of the session cookie. */
 export function sessionCookie({ isSecure }: Pick<CookieScope, 'isSecure'>): string {
   return isSecure ? COOKIE_NAMES.ofHost : COOKIE_NAMES.plain;
 }
 
-/** What the names of all cookies begin with that tell browsers apart. */
+/** The name prefix of the browser cookies. */
 export function browserCookie({ isSecure }: Pick<CookieScope, 'isSecure'>): string {
   return isSecure ? `__Host-${BROWSER}` : BROWSER;
 }
 
-/** No script reads them, and no page of another site has them sent with a form. */
+/** `HttpOnly` hides cookies from scripts; `SameSite=Lax` omits them from cross-site POSTs. */
 function attributes(isSecure: boolean): string {
   return `Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
 }
 
-/** A cookie for this host alone; without an age it goes with the browser. */
+/** A host-only cookie. Without `maxAgeSeconds`, it lasts until the browser closes. */
 export function hostCookie(
   name: string,
   value: string,
@@ -38,7 +37,7 @@ export function hostCookie(
   return `${name}=${value}; ${attributes(isSecure)}${age}`;
 }
 
-/** The `Set-Cookie` of a session, and of its secret for neighbours where there is one. */
+/** `Set-Cookie` values for the session and, with a cookie domain, for its sibling-host secret. */
 export function signedInCookies(
   { secret, neighbourSecret }: { readonly secret: string; readonly neighbourSecret?: string },
   scope: CookieScope,
@@ -51,7 +50,7 @@ export function signedInCookies(
   ];
 }
 
-/** The `Set-Cookie` that takes both away. */
+/** `Set-Cookie` values that delete both cookies. */
 export function signedOutCookies(scope: CookieScope): string[] {
   const own = hostCookie(sessionCookie(scope), '', scope, 0);
   if (scope.domain === null) return [own];

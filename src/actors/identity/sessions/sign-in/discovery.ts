@@ -13,32 +13,32 @@ import type { ProviderOptions } from './options.js';
 import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
 import { causeOf, rejectionBy } from './provider-failure.js';
 
-/** A provider that answers, with what talks to it. */
+/** A discovered provider, with the client libraries. */
 export interface FoundProvider {
   readonly openid: typeof openid;
   readonly jose: typeof jose;
   readonly configuration: openid.Configuration;
   readonly metadata: openid.ServerMetadata;
-  /** The keys with which it signs, by the `kid` of a token. */
+  /** Resolves a token's `kid` to a signing key. */
   readonly keys: ReturnType<typeof jose.createRemoteJWKSet>;
   readonly foundAtMs: number;
 }
 
-/** After the first failure; each one after it doubles the pause. */
+/** The delay after the first failure. It doubles with each further one. */
 const RETRY_MIN_MS = 500;
-/** A provider that is back is used so much later at the most. */
+/** Bounds how long a recovered provider stays unused. */
 const RETRY_MAX_MS = 15_000;
-/** Endpoints move, if seldom. What is known goes on being used until there is something newer. */
-const KNOWN_MS = 3_600_000;
-/** Whoever sends tokens with unknown keys makes this thread ask for keys so often at the most. */
-const KEYS_AGAIN_MS = 5_000;
-/** What clocks of servers differ by. */
+/** When to refresh the metadata. The cached copy is served until the refresh succeeds. */
+const METADATA_TTL_MS = 3_600_000;
+/** The minimum time between key fetches that tokens with an unknown `kid` can trigger. */
+const KEYS_COOLDOWN_MS = 5_000;
+/** The tolerated clock skew with the provider. */
 export const CLOCKS_DIFFER_SECONDS = 60;
 
-/** One provider's, in one front thread. */
+/** One per provider and HTTP thread. */
 export class Discovery {
   private found: FoundProvider | undefined;
-  private looking: Promise<FoundProvider> | undefined;
+  private refreshing: Promise<FoundProvider> | undefined;
   private failures = 0;
   private notBeforeMs = 0;
   /** Set if the last attempt got a 4xx; callers get it until the next attempt. */
@@ -46,7 +46,7 @@ export class Discovery {
 
   constructor(
     private readonly options: Pick<ProviderOptions, 'issuer' | 'clientId'>,
-    /** How Halos shows who it is. */
+    /** Creates the client authentication method. */
     private readonly authentication: (library: typeof openid) => openid.ClientAuth,
     private readonly clock: Clock,
     private readonly log: Log,
@@ -57,20 +57,21 @@ export class Discovery {
     const { found } = this;
     const nowMs = this.clock.monotonicMs();
     if (found !== undefined) {
-      if (nowMs - found.foundAtMs > KNOWN_MS) void this.look(nowMs).catch(() => undefined);
+      if (nowMs - found.foundAtMs > METADATA_TTL_MS)
+        void this.refresh(nowMs).catch(() => undefined);
       return found;
     }
-    return this.look(nowMs);
+    return this.refresh(nowMs);
   }
 
-  private look(nowMs: number): Promise<FoundProvider> {
-    if (this.looking !== undefined) return this.looking;
+  private refresh(nowMs: number): Promise<FoundProvider> {
+    if (this.refreshing !== undefined) return this.refreshing;
     if (nowMs < this.notBeforeMs) return Promise.reject(this.rejection ?? unavailable());
-    const looking = this.find().finally(() => {
-      this.looking = undefined;
+    const refreshing = this.find().finally(() => {
+      this.refreshing = undefined;
     });
-    this.looking = looking;
-    return looking;
+    this.refreshing = refreshing;
+    return refreshing;
   }
 
   private async find(): Promise<FoundProvider> {
@@ -115,7 +116,7 @@ export class Discovery {
     }
     const keys = jose.createRemoteJWKSet(keysAt, {
       timeoutDuration: CALL_SECONDS_MAX * 1_000,
-      cooldownDuration: KEYS_AGAIN_MS,
+      cooldownDuration: KEYS_COOLDOWN_MS,
       [jose.customFetch]: fetchKeys,
     });
     const foundAtMs = this.clock.monotonicMs();

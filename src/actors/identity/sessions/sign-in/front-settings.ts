@@ -6,8 +6,8 @@ import { SIGN_IN_KEY_LABEL } from './seal.js';
 import type { SignInSettings } from './sign-in.js';
 
 /**
- * `url` is where this server listens. Throws `CodedError` `client_secret_unreadable`: better now
- * than when the first person signs in.
+ * `url` is the listen address. Throws `CodedError` `client_secret_unreadable`, so that a bad secret
+ * file fails at startup instead of at the first sign-in.
  */
 export async function signInSettings(
   options: SignInOptions,

@@ -4,12 +4,11 @@ import { escaped, htmlPage, PAGE_HEADERS } from '../../../../http/response/html-
 import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import type { SignedInPerson } from '../contract.js';
 
-/** Without its own address in it, a browser would not say which site the form is of. */
+/** With `no-referrer`, the browser would not send the form's `Origin`. */
 const FORM_PAGE_HEADERS = { ...PAGE_HEADERS, 'referrer-policy': 'same-origin' } as const;
 const CONSOLE = '<a href="/console">Open the console</a>';
 const SIGN_OUT = '<form method="post" action="/auth/logout"><button>Sign out</button></form>';
 
-/** Who is signed in, and the way out or in. */
 export const home: Route = defineRoute({
   operationId: 'home',
   summary: 'Show the signed-in user as an HTML page',
@@ -28,8 +27,8 @@ export const home: Route = defineRoute({
 });
 
 /**
- * What applications link to. A link must not end anything by itself: whoever has one opened, be it
- * as an image, would sign somebody out.
+ * The page that applications link to. A GET must not end the session, or any site could sign users
+ * out by embedding the URL as an image.
  */
 export const signOutPage: Route = defineRoute({
   operationId: 'signOutPage',

@@ -24,8 +24,8 @@ const LINK_MS = 10 * 60_000;
 const PATH = '/auth/link';
 const GROUPS_MAX = 100;
 
-/** What stands sealed in an address; the secret before it is part of its purpose. */
-interface Linked {
+/** The encrypted payload of a link. The link's secret is bound to it as the seal's purpose. */
+interface LinkPayload {
   readonly user: string;
   readonly groups: readonly string[];
   readonly expiresAtMs: number;
@@ -33,7 +33,7 @@ interface Linked {
 
 const purposeOf = (secret: string): string => `login-link ${digestOf(secret)}`;
 
-const makeLink = defineRoute({
+const createLink = defineRoute({
   operationId: 'makeLoginLink',
   summary: 'Create a single-use sign-in link (dev mode on loopback only)',
   method: 'POST',
@@ -61,7 +61,7 @@ const makeLink = defineRoute({
     if (!signIn.settings.allowsLinks) throw refused(signInProblems.login_links_off);
     const secret = mintSecret('login', random);
     const expiresAtMs = clock.wallMs() + LINK_MS;
-    const linked: Linked = { user: body.user, groups: body.groups ?? [], expiresAtMs };
+    const linked: LinkPayload = { user: body.user, groups: body.groups ?? [], expiresAtMs };
     const sealed = signIn.seal.seal(purposeOf(secret), linked);
     const url = `${signIn.settings.origin}${PATH}?secret=${secret}&for=${sealed}`;
     return { status: 201, body: { url, expiresAt: timeText(expiresAtMs) } };
@@ -97,7 +97,7 @@ const openLink = defineRoute({
     if (!signIn.settings.allowsLinks) throw refused(signInProblems.login_links_off);
     const { secret } = query;
     const linked = isWellFormedSecret(secret, 'login')
-      ? (signIn.seal.open(purposeOf(secret), query.for) as Linked | undefined)
+      ? (signIn.seal.open(purposeOf(secret), query.for) as LinkPayload | undefined)
       : undefined;
     if (linked === undefined || clock.wallMs() > linked.expiresAtMs) {
       const detail =
@@ -112,4 +112,4 @@ const openLink = defineRoute({
   },
 });
 
-export const loginLinkRoutes: readonly Route[] = [makeLink, openLink];
+export const loginLinkRoutes: readonly Route[] = [createLink, openLink];

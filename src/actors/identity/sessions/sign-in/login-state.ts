@@ -9,35 +9,34 @@ import type { Clock } from '../../../../runtime/time/clock.js';
 import { browserCookie, type CookieScope, hostCookie } from './cookies.js';
 import type { Seal } from './seal.js';
 
-/** Long enough to find a second factor. */
+/** Long enough to complete multi-factor authentication. */
 const STATE_MS = 10 * 60_000;
-/** By so much the clocks of replicas may differ. */
-const CLOCKS_DIFFER_MS = 60_000;
+/** The tolerated clock skew between replicas. */
+const CLOCK_SKEW_MS = 60_000;
 const PURPOSE = 'login-state';
 /** 256 bits, as RFC 7636 §7.1 recommends for the verifier. */
 const VERIFIER_BYTES = 32;
 const MARK_BYTES = 16;
-/** Longer than any state that is under way. */
+/** The browser cookie's lifetime, which exceeds that of any state. */
 const BROWSER_SECONDS = 900;
-/** Tells apart as many tabs as anybody opens at once. */
+/** Enough to distinguish tabs that are opened concurrently. */
 const TAB_BYTES = 3;
 
-/** One sign-in that was begun. */
+/** A sign-in in progress. */
 export interface LoginState {
   readonly nonce: string;
   readonly verifier: string;
   readonly returnTo: string;
-  /** The digest of what the browser's cookie says. */
+  /** The digest of the browser cookie, which binds the state to one browser. */
   readonly browser: string;
   readonly expiresAtMs: number;
 }
 
-/** A state as it comes back. */
+/** A decrypted state from a callback. */
 export type OpenedState = LoginState & { readonly isExpired: boolean };
 
 type Cookies = ReadonlyMap<string, string>;
 
-/** Makes and reads states. */
 export class LoginStates {
   constructor(
     private readonly seal: Seal,
@@ -46,13 +45,13 @@ export class LoginStates {
     private readonly random: Random,
   ) {}
 
-  /** A new state, as text too, with the `Set-Cookie` that ties it to this browser. */
+  /** Creates a state, its encrypted form, and the `Set-Cookie` that binds it to this browser. */
   begin(
     returnTo: string,
     cookies: Cookies,
     isNavigation: boolean,
   ): { readonly state: LoginState; readonly sealed: string; readonly cookie: string } {
-    const { name, value } = this.marked(cookies) ?? this.newMark(isNavigation);
+    const { name, value } = this.findBrowserCookie(cookies) ?? this.newBrowserCookie(isNavigation);
     const state = {
       nonce: this.text(MARK_BYTES),
       verifier: this.text(VERIFIER_BYTES),
@@ -64,26 +63,28 @@ export class LoginStates {
     return { state, sealed: this.seal.seal(PURPOSE, state), cookie };
   }
 
-  /** Where that sign-in was to lead, whoever began it; undefined: it is none of ours. */
+  /** The return address, without the browser check. Undefined if the state cannot be decrypted. */
   returnToOf(sealed: string): string | undefined {
     return (this.seal.open(PURPOSE, sealed) as LoginState | undefined)?.returnTo;
   }
 
-  /** Undefined: it is none of ours, or was begun in another browser. */
+  /** Undefined if the state cannot be decrypted or was created for another browser. */
   finish(sealed: string, cookies: Cookies): OpenedState | undefined {
     const state = this.seal.open(PURPOSE, sealed) as LoginState | undefined;
     if (state === undefined) return undefined;
-    const isSame = this.marks(cookies).some(({ value }) => digestOf(value) === state.browser);
+    const isSame = this.browserCookies(cookies).some(
+      ({ value }) => digestOf(value) === state.browser,
+    );
     if (!isSame) return undefined;
-    const isExpired = this.clock.wallMs() > state.expiresAtMs + CLOCKS_DIFFER_MS;
+    const isExpired = this.clock.wallMs() > state.expiresAtMs + CLOCK_SKEW_MS;
     return { ...state, isExpired };
   }
 
-  private marked(cookies: Cookies): { name: string; value: string } | undefined {
-    return this.marks(cookies).find(({ value }) => /^[\w-]{22}$/.test(value));
+  private findBrowserCookie(cookies: Cookies): { name: string; value: string } | undefined {
+    return this.browserCookies(cookies).find(({ value }) => /^[\w-]{22}$/.test(value));
   }
 
-  private marks(cookies: Cookies): { name: string; value: string }[] {
+  private browserCookies(cookies: Cookies): { name: string; value: string }[] {
     const prefix = browserCookie(this.scope);
     return [...cookies]
       .filter(([name]) => name.startsWith(prefix))
@@ -91,11 +92,11 @@ export class LoginStates {
   }
 
   /**
-   * All tabs share the cookie that is there. Where several are opened at once, none is there yet,
-   * and the last answer would replace what the others rely on: so their names differ. Requests of
-   * scripts, of which a page may send a hundred, sign nobody in and share one name.
+   * Tabs share an existing cookie. If several open concurrently before there is one, the last
+   * response would overwrite the others' cookies, so each gets its own name. Script requests, of
+   * which a page may send a hundred, cannot complete a sign-in and share one name.
    */
-  private newMark(isNavigation: boolean): { name: string; value: string } {
+  private newBrowserCookie(isNavigation: boolean): { name: string; value: string } {
     const tab = isNavigation ? `_${this.text(TAB_BYTES)}` : '';
     return { name: `${browserCookie(this.scope)}${tab}`, value: this.text(MARK_BYTES) };
   }

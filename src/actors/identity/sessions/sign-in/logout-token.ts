@@ -9,14 +9,14 @@ import { causeOf } from './provider-failure.js';
 
 const EVENT = 'http://schemas.openid.net/event/backchannel-logout';
 /**
- * Drafts knew no `exp`, and providers of their time send none. Whoever sends an old token again
- * ends nothing that began after it, so this bound is enough; it leaves time for another attempt.
+ * Drafts of the specification had no `exp`, and older providers send none. A replayed token ends no
+ * later session, so this bound is enough, and it leaves time for a retry.
  */
 const AGE_SECONDS_MAX = 600;
 
 /**
- * Throws `logout_token_invalid`, or what fetching the keys failed with. The signature's algorithm
- * has to be one of the provider's public keys: `none` and shared secrets never verify.
+ * Throws `logout_token_invalid`, or the error from fetching the keys. The signature must match one
+ * of the provider's public keys, so `none` and shared-secret algorithms never verify.
  */
 export async function logoutNoticeIn(
   token: string,
@@ -37,7 +37,7 @@ export async function logoutNoticeIn(
     throw invalid(log, causeOf(error));
   });
   const { events, sid, sub, iat = 0, nonce } = payload;
-  // An ID token or another event is no sign-out, however well it is signed.
+  // Reject other validly signed tokens, such as ID tokens.
   if (!/^(?:application\/)?(?:logout\+jwt|jwt)$/i.test(protectedHeader.typ ?? 'jwt')) {
     throw invalid(log, 'it has the wrong type');
   }
@@ -49,7 +49,7 @@ export async function logoutNoticeIn(
   throw invalid(log, 'it identifies neither a session nor a user');
 }
 
-/** Whether the keys could not be had, which says nothing of the token. */
+/** Whether the keys could not be fetched, in which case the token may still be valid. */
 function isOutage(error: unknown, { errors }: FoundProvider['jose']): boolean {
   if (!(error instanceof errors.JOSEError) || error instanceof errors.JWKSTimeout) return true;
   return error.code === errors.JOSEError.code;

@@ -9,9 +9,8 @@ import {
   parsePath,
 } from '../../../../command-line/option-values.js';
 
-/** Everything about one identity provider. */
 export interface ProviderOptions {
-  /** As the provider calls itself. */
+  /** Exactly as the provider reports it. */
   readonly issuer: string;
   readonly clientId: string;
   readonly clientSecretFile: string;
@@ -19,36 +18,33 @@ export interface ProviderOptions {
   readonly scopes: string;
   /** The claim that names the user. */
   readonly userClaim: string;
-  /** Whether an address counts that the provider does not call verified. */
+  /** Whether to accept email addresses that the provider does not mark as verified. */
   readonly trustsEmail: boolean;
   readonly groupsClaim: string;
 }
 
-/** How people sign in, and for how long. */
 export interface SignInOptions {
-  /**
-   * Where browsers find the servers, such as `https://halo.example.com`; null: where one listens.
-   */
+  /** The browser-facing origin, such as `https://halo.example.com`. Null: the listen address. */
   readonly publicUrl: string | null;
-  /** Hosts below it are let in with the same sign-in; null: none are. */
+  /** Hosts in this domain share the sign-in. Null disables sharing. */
   readonly cookieDomain: string | null;
-  /** A session that is not used for so long is over. */
+  /** The idle timeout. */
   readonly idleMs: number;
-  /** However much it is used. */
+  /** The maximum lifetime, regardless of activity. */
   readonly maxMs: number;
-  /** null: nobody signs in but by a link in dev mode. */
+  /** Null: no SSO, so only dev-mode login links work. */
   readonly provider: ProviderOptions | null;
-  /** Whether an administrator may make addresses that sign somebody in. */
+  /** Whether administrators may create login links. */
   readonly allowsLinks: boolean;
 }
 
 const SIGN_IN = 'Single sign-on (OIDC):';
 const IDLE_DEFAULT_MS = 2 * 3_600_000;
 const MAX_DEFAULT = '12h';
-/** Below, people would be signed out while they read a page; above, nobody is asked any more. */
+/** A shorter session would end while a page is read; a longer one defeats reauthentication. */
 const SESSION_BOUNDS = { minMs: 60_000, maxMs: 30 * 24 * 3_600_000 };
 
-/** Joined into the one table of `serve`. */
+/** Merged into the option table of `serve`. */
 export const SIGN_IN_OPTIONS = [
   {
     name: 'public-url',
@@ -152,7 +148,7 @@ function readPublicUrl(given: Given): URL | undefined {
   throw new UsageError(`${given.origin('public-url')} must not have a path: use ${url.origin}`);
 }
 
-/** https, or http to this machine. Repeats nothing of what could hold a password. */
+/** Requires https, or http on loopback. The error omits the URL, which could hold a password. */
 function readAddress(origin: string, text: string, example: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isSafe =
@@ -249,7 +245,7 @@ function readCookieDomain(given: Given, publicUrl: URL | undefined): string | nu
   );
 }
 
-/** Whether a host is that domain or below it. */
+/** Whether the host is the domain or one of its subdomains. */
 export function isBelow(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`);
 }

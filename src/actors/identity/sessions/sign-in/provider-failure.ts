@@ -8,30 +8,30 @@ import { sessionProblems } from '../problems.js';
 import { signInProblems } from './problems.js';
 import { unavailable } from './provider-calls.js';
 
-/** As OAuth names what went wrong (RFC 6749 §4.1.2.1 and §5.2), where the provider said it. */
+/** The provider's OAuth error code, if any (RFC 6749 §4.1.2.1 and §5.2). */
 export function oauthError(error: unknown): string | undefined {
-  const said = error instanceof Error && 'error' in error ? error.error : undefined;
-  return typeof said === 'string' ? said : undefined;
+  const reported = error instanceof Error && 'error' in error ? error.error : undefined;
+  return typeof reported === 'string' ? reported : undefined;
 }
 
-/** What the provider says of itself when it could do so later. */
-const OF_PROVIDER = new Set(['server_error', 'temporarily_unavailable']);
+/** OAuth errors that indicate a temporary failure at the provider. */
+const TEMPORARY_ERRORS = new Set(['server_error', 'temporarily_unavailable']);
 
-/** What the browser brought back in place of a code. Its words are not ours to repeat. */
+/** Maps the callback's `error` parameter. It is untrusted, so only a well-formed one is logged. */
 export function refusedByProvider(error: string, log: Log): Error {
   const isKnown = /^[a-z_]{1,64}$/.test(error);
   log.info(
     { error: isKnown ? error : 'unknown' },
     'The identity provider did not sign the user in.',
   );
-  return OF_PROVIDER.has(error) ? unavailable() : refused(signInProblems.sign_in_refused);
+  return TEMPORARY_ERRORS.has(error) ? unavailable() : refused(signInProblems.sign_in_refused);
 }
 
-/** The refusal for anything that failed at the provider; the log has the cause. */
+/** Maps any failed provider request to a client error, and logs the cause. */
 export function failedAtProvider(error: unknown, log: Log): Error {
   if (error instanceof CodedError) return error;
   if (oauthError(error) === 'invalid_grant') {
-    // Mostly it was used before; if it happens to everybody, the provider's own log says more.
+    // Usually a reused code. If it affects every user, the provider's log has the reason.
     log.info({}, 'The identity provider rejected an authorization code.');
     return refused(sessionProblems.login_state_invalid);
   }
@@ -61,16 +61,16 @@ export function httpStatusOf(error: unknown): number | undefined {
 }
 
 /**
- * Codes and messages of an error and its causes, without what was received: a parser's message
- * quotes the text, in which there may be tokens.
+ * Summarizes an error and its causes for the log. Omits JSON parser messages, because they quote
+ * the response, which may contain tokens.
  */
 export function causeOf(error: unknown): string {
-  const said: string[] = [];
-  for (let at = error; at instanceof Error && said.length < 4; at = at.cause) {
+  const reported: string[] = [];
+  for (let at = error; at instanceof Error && reported.length < 4; at = at.cause) {
     const code = 'code' in at && typeof at.code === 'string' ? `${at.code} ` : '';
     const oauth = oauthError(at);
     const text = at instanceof SyntaxError ? 'not JSON' : at.message;
-    said.push(oauth === undefined ? `${code}${text}` : `${code}${oauth}`);
+    reported.push(oauth === undefined ? `${code}${text}` : `${code}${oauth}`);
   }
-  return said.join(': ') || 'unknown';
+  return reported.join(': ') || 'unknown';
 }

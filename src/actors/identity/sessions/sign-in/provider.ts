@@ -14,14 +14,14 @@ import type { ProviderOptions } from './options.js';
 import { ProviderCalls, unavailable } from './provider-calls.js';
 import { causeOf, failedAtProvider, httpStatusOf, oauthError } from './provider-failure.js';
 
-/** What the browser brings back from the provider. */
+/** The parameters of a successful callback. */
 export interface ProviderResponse {
   readonly code: string;
-  /** Who answers (RFC 9207). */
+  /** The issuer of the response (RFC 9207). */
   readonly iss?: string | undefined;
 }
 
-/** A sign-in that the provider vouches for. */
+/** A verified sign-in. */
 export interface ProvenSignIn {
   readonly issuer: string;
   readonly subject: string;
@@ -31,22 +31,22 @@ export interface ProvenSignIn {
   readonly claims: Claims;
 }
 
-/** Nobody waits longer for a page after a sign-out that is done already. */
-const GOODBYE_WITHIN_MS = 2_000;
-/** Of an ID token in an address: many servers take no more than 8 KB of it. */
+/** The discovery timeout at sign-out. It is short, because the local session has already ended. */
+const SIGN_OUT_TIMEOUT_MS = 2_000;
+/** The longest ID token to send as `id_token_hint`. Many servers limit URLs to 8 KB. */
 const HINT_LENGTH_MAX = 6_000;
 
-/** One for each front thread. Every call rejects with declared problems only. */
+/** One per HTTP thread. Calls reject only with declared problems. */
 export class Provider {
   private readonly discovery: Discovery;
   private readonly calls: ProviderCalls;
   private secret = '';
-  /** What most providers expect, and whether the other way was found to be theirs. */
+  /** Starts with HTTP Basic, which most providers expect, and switches if that is rejected. */
   private postsSecret = false;
 
   constructor(
     readonly options: ProviderOptions,
-    /** Of this server, for browsers. */
+    /** This server's browser-facing origin. */
     private readonly origin: string,
     clock: Clock,
     private readonly log: Log,
@@ -59,12 +59,9 @@ export class Provider {
     this.discovery = new Discovery(options, authentication, clock, log);
   }
 
-  /**
-   * Where to send a browser that wants to sign in. `asksWho`: the provider is to ask, also where it
-   * knows somebody.
-   */
-  signInUrl({ nonce, verifier }: LoginState, state: string, asksWho: boolean): Promise<string> {
-    return this.asked(async ({ openid, configuration }) => {
+  /** The authorization URL. `forcePrompt` prompts even if the provider has a session. */
+  signInUrl({ nonce, verifier }: LoginState, state: string, forcePrompt: boolean): Promise<string> {
+    return this.withProvider(async ({ openid, configuration }) => {
       const url = openid.buildAuthorizationUrl(configuration, {
         redirect_uri: this.redirectUri,
         scope: this.options.scopes,
@@ -72,21 +69,21 @@ export class Provider {
         nonce,
         code_challenge: await openid.calculatePKCECodeChallenge(verifier),
         code_challenge_method: 'S256',
-        // Of the values that offer other accounts, all providers know this one.
-        ...(asksWho ? { prompt: 'login' } : {}),
+        // Of the values that allow switching accounts, only this one is universally supported.
+        ...(forcePrompt ? { prompt: 'login' } : {}),
       });
       return url.href;
     });
   }
 
   /**
-   * Takes the code to the provider. Rejects with `login_state_invalid` where it was used before.
+   * Exchanges the authorization code. Rejects with `login_state_invalid` if it was already used.
    */
-  prove(answer: ProviderResponse, state: LoginState): Promise<ProvenSignIn> {
-    return this.asked(async (found) => {
-      requireIssuer(found, answer);
+  prove(response: ProviderResponse, state: LoginState): Promise<ProvenSignIn> {
+    return this.withProvider(async (found) => {
+      requireIssuer(found, response);
       await this.readSecret();
-      const tokens = await this.exchange(found, answer, state);
+      const tokens = await this.exchange(found, response, state);
       const idToken = tokens.id_token ?? '';
       await this.verifyIdToken(found, idToken);
       const claims = tokens.claims();
@@ -103,9 +100,9 @@ export class Provider {
     });
   }
 
-  /** Where a browser ends its session at the provider too; undefined where it cannot. */
+  /** The provider's logout URL. Undefined if it has none or is unreachable. */
   async signOutUrl(idToken: string | undefined): Promise<string | undefined> {
-    const known = this.calls.bounded(() => this.discovery.provider(), GOODBYE_WITHIN_MS);
+    const known = this.calls.bounded(() => this.discovery.provider(), SIGN_OUT_TIMEOUT_MS);
     const found = await known.catch(() => undefined);
     if (found?.metadata.end_session_endpoint === undefined) return undefined;
     const hint =
@@ -114,12 +111,14 @@ export class Provider {
     return found.openid.buildEndSessionUrl(found.configuration, { ...hint, ...home }).href;
   }
 
-  /** Who signed out at the provider, by its token. Rejects with `logout_token_invalid`. */
+  /** Verifies a back-channel logout token. Rejects with `logout_token_invalid`. */
   signedOut(token: string): Promise<SignOutByProvider> {
-    return this.asked((found) => logoutNoticeIn(token, found, this.options.clientId, this.log));
+    return this.withProvider((found) =>
+      logoutNoticeIn(token, found, this.options.clientId, this.log),
+    );
   }
 
-  /** Whoever replaces the file may be at it: what was there before may still do. */
+  /** Keeps the previous secret if the read fails, because the file may be mid-rotation. */
   private async readSecret(): Promise<void> {
     try {
       this.secret = await readClientSecret(this.options.clientSecretFile);
@@ -133,7 +132,7 @@ export class Provider {
     return `${this.origin}/auth/callback`;
   }
 
-  private asked<T>(work: (found: FoundProvider) => Promise<T>): Promise<T> {
+  private withProvider<T>(work: (found: FoundProvider) => Promise<T>): Promise<T> {
     return this.calls.bounded(async () => {
       const found = await this.discovery.provider();
       try {
@@ -144,15 +143,15 @@ export class Provider {
     });
   }
 
-  /** Some take the secret in the header, some in the body, and not all say which. */
+  /** Tries both Basic and POST client authentication, since not all providers advertise theirs. */
   private async exchange(
     { openid, configuration }: FoundProvider,
-    answer: ProviderResponse,
+    response: ProviderResponse,
     state: LoginState,
   ): ReturnType<typeof openid.authorizationCodeGrant> {
     const url = new URL(this.redirectUri);
-    url.searchParams.set('code', answer.code);
-    if (answer.iss !== undefined) url.searchParams.set('iss', answer.iss);
+    url.searchParams.set('code', response.code);
+    if (response.iss !== undefined) url.searchParams.set('iss', response.iss);
     const checks = { pkceCodeVerifier: state.verifier, expectedNonce: state.nonce };
     const grant = (): ReturnType<typeof openid.authorizationCodeGrant> =>
       openid.authorizationCodeGrant(configuration, url, checks);
@@ -161,7 +160,7 @@ export class Provider {
       return await grant();
     } catch (error) {
       if (!isClientUnknown(error)) throw error;
-      // The provider has not looked at the code yet.
+      // Client authentication failed first, so the code is still unused.
       this.postsSecret = !postsSecret;
       return await grant();
     }
@@ -177,15 +176,13 @@ export class Provider {
       await jose.jwtVerify(token, keys, checks);
     } catch (error) {
       if (!(error instanceof jose.errors.JWKSNoMatchingKey)) throw error;
-      // It comes from the provider itself, so its keys are new, however lately they were read.
+      // The token came directly from the provider, so its keys were rotated. Skip the cooldown.
       await keys.reload();
       await jose.jwtVerify(token, keys, checks);
     }
   }
 
-  /**
-   * Many providers keep the ID token short, and tell the rest where they are asked for the user.
-   */
+  /** Adds claims from the userinfo endpoint, because many providers keep the ID token minimal. */
   private async complete(
     { openid, configuration, metadata }: FoundProvider,
     accessToken: string,
@@ -207,7 +204,7 @@ export class Provider {
   }
 }
 
-/** That no other provider has answered in place of the one that was asked (RFC 9207 §2.4). */
+/** Prevents mix-up attacks, in which another provider sent the response (RFC 9207 §2.4). */
 function requireIssuer({ metadata }: FoundProvider, { iss }: ProviderResponse): void {
   const isExpected = metadata['authorization_response_iss_parameter_supported'] === true;
   if (iss === undefined ? isExpected : iss !== metadata.issuer) {
@@ -215,7 +212,7 @@ function requireIssuer({ metadata }: FoundProvider, { iss }: ProviderResponse): 
   }
 }
 
-/** Whether the provider did not accept who we say we are: with or without a body that says so. */
+/** Whether the provider rejected our client credentials, with or without an error body. */
 function isClientUnknown(error: unknown): boolean {
   return httpStatusOf(error) === 401 || oauthError(error) === 'invalid_client';
 }

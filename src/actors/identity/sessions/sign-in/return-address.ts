@@ -5,50 +5,57 @@
  */
 import { isBelow } from './options.js';
 
-/** It travels sealed in the address of the provider, and many servers take no more than 8 KB. */
+/** The address travels encrypted in the provider's URL, which many servers limit to 8 KB. */
 const LENGTH_MAX = 2_000;
 const HOME = '/';
-/** Any host does: what matters is whether an address stays at it. */
-const HERE = 'https://here.invalid';
-/** Tabs and line ends vanish when a browser reads an address, and may join what stood apart. */
+/** A placeholder base, used to detect whether a path escapes its origin. */
+const PLACEHOLDER_ORIGIN = 'https://here.invalid';
+/** Browsers strip tabs and newlines from URLs, which could turn a path into `//host`. */
 const CONTROL = /\p{Cc}/u;
 
-/** `asked` if it is a path here, or https at `domain` or below; else `/`. Visible ASCII. */
-export function returnAddress(asked: string | undefined, domain: string | null): string {
-  if (asked === undefined || asked.length > LENGTH_MAX || CONTROL.test(asked)) return HOME;
-  if (asked.startsWith('/')) return pathHere(asked) ?? HOME;
-  return (domain === null ? undefined : neighbour(asked, domain)) ?? HOME;
+/**
+ * Returns `requested` if it is a local path or an https URL within `domain`, and `/` otherwise. The
+ * result is visible ASCII.
+ */
+export function returnAddress(requested: string | undefined, domain: string | null): string {
+  if (requested === undefined || requested.length > LENGTH_MAX || CONTROL.test(requested))
+    return HOME;
+  if (requested.startsWith('/')) return localPath(requested) ?? HOME;
+  return (domain === null ? undefined : siblingUrl(requested, domain)) ?? HOME;
 }
 
 /**
- * The page of a neighbour who sends people to the sign-in at its own host, `host` being what the
- * browser calls it. A sign-in has to begin at the host that the provider sends browsers back to:
- * the cookies of another are not there.
+ * If the sign-in was reached through another `host` in the cookie domain, returns the absolute URL
+ * of the requested page there. The caller must then redirect to the public URL, because the sign-in
+ * cookie has to be set on the host that receives the callback.
  */
 export function pageOfSiblingHost(
   host: string,
-  asked: string,
+  requested: string,
   { origin, cookieDomain }: { readonly origin: string; readonly cookieDomain: string | null },
 ): string | undefined {
-  const isPath = asked === '' || asked.startsWith('/');
+  const isPath = requested === '' || requested.startsWith('/');
   if (cookieDomain === null || !isPath || !URL.canParse(`https://${host}`)) return undefined;
   const at = new URL(`https://${host}`);
   if (at.host === new URL(origin).host || !isBelow(at.hostname, cookieDomain)) return undefined;
-  return `${at.origin}${asked || '/'}`;
+  return `${at.origin}${requested || '/'}`;
 }
 
-function pathHere(asked: string): string | undefined {
-  const url = URL.canParse(asked, HERE) ? new URL(asked, HERE) : undefined;
-  if (url?.origin !== HERE) return undefined;
+function localPath(requested: string): string | undefined {
+  const url = URL.canParse(requested, PLACEHOLDER_ORIGIN)
+    ? new URL(requested, PLACEHOLDER_ORIGIN)
+    : undefined;
+  if (url?.origin !== PLACEHOLDER_ORIGIN) return undefined;
   const path = url.pathname + url.search + url.hash;
-  // `/.//other.example` comes out as `//other.example`: another host when it is read again.
-  const again = URL.canParse(path, HERE) && new URL(path, HERE).href === url.href;
-  // Behind a sign-in there must not be the next one.
-  return again && !/^\/auth(\/|$)/i.test(url.pathname) ? path : undefined;
+  // `/.//other.example` normalizes to `//other.example`, another host when it is parsed again.
+  const isStable =
+    URL.canParse(path, PLACEHOLDER_ORIGIN) && new URL(path, PLACEHOLDER_ORIGIN).href === url.href;
+  // Exclude `/auth`, so that a sign-in never redirects to another one.
+  return isStable && !/^\/auth(\/|$)/i.test(url.pathname) ? path : undefined;
 }
 
-function neighbour(asked: string, domain: string): string | undefined {
-  const url = URL.canParse(asked) ? new URL(asked) : undefined;
-  const isOne = url?.protocol === 'https:' && isBelow(url.hostname, domain);
-  return isOne && url.username === '' && url.password === '' ? url.href : undefined;
+function siblingUrl(requested: string, domain: string): string | undefined {
+  const url = URL.canParse(requested) ? new URL(requested) : undefined;
+  const isSibling = url?.protocol === 'https:' && isBelow(url.hostname, domain);
+  return isSibling && url.username === '' && url.password === '' ? url.href : undefined;
 }

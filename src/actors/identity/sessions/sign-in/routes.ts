@@ -31,14 +31,14 @@ const FOR_BROWSERS = {
   problemLink: { href: '/auth/login', text: 'Sign in again' },
 } as const;
 
-const OF_PROVIDER = [
+const PROVIDER_PROBLEMS = [
   signInProblems.identity_provider_missing,
   signInProblems.identity_provider_unavailable,
   signInProblems.identity_provider_rejected,
 ];
 
-/** Why an account is not let in: the same one will not be a moment later. */
-const OF_ACCOUNT: ReadonlySet<string> = new Set([
+/** Errors caused by the account, so retrying with the same one would fail again. */
+const ACCOUNT_ERRORS: ReadonlySet<string> = new Set([
   signInProblems.sign_in_refused.code,
   signInProblems.identity_incomplete.code,
   directoryProblems.user_inactive.code,
@@ -68,7 +68,7 @@ const login = defineRoute({
       headers: { location: 'The provider’s authorization URL, with all parameters.' },
     },
   ],
-  problems: OF_PROVIDER,
+  problems: PROVIDER_PROBLEMS,
   handle: async (call, { signIn }) => {
     const { query } = call;
     const { settings } = signIn;
@@ -106,7 +106,7 @@ const callback = defineRoute({
     },
   ],
   problems: [
-    ...OF_PROVIDER,
+    ...PROVIDER_PROBLEMS,
     sessionProblems.login_state_invalid,
     httpProblems.too_many_failures,
     signInProblems.sign_in_refused,
@@ -119,8 +119,8 @@ const callback = defineRoute({
     const { query } = call;
     call.setProblemLink(signIn.againFrom(query.state));
     const finishing = signIn.finish(query, call.cookies(), ask).catch((error: unknown) => {
-      // The provider still knows them, and would vouch for the same account again.
-      if (error instanceof CodedError && OF_ACCOUNT.has(error.code)) {
+      // The provider still has a session, and would sign the same account in again.
+      if (error instanceof CodedError && ACCOUNT_ERRORS.has(error.code)) {
         call.setProblemLink(signIn.againFrom(query.state, true), 'Sign in with another account');
       }
       throw error;
@@ -176,7 +176,7 @@ const backChannelLogout = defineRoute({
       description: 'The sessions that the token identifies have ended on every replica.',
     },
   ],
-  problems: [...OF_PROVIDER, signInProblems.logout_token_invalid],
+  problems: [...PROVIDER_PROBLEMS, signInProblems.logout_token_invalid],
   handle: async ({ body }, { signIn, ask }) => {
     if (body.logout_token === undefined) throw refused(signInProblems.logout_token_invalid);
     await signIn.endedByProvider(body.logout_token, ask);

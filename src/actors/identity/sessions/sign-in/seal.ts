@@ -5,17 +5,17 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import type { Random } from '../../../../runtime/random.js';
 
-/** Purpose of the key (HKDF label). */
+/** The HKDF label from which the key is derived. */
 export const SIGN_IN_KEY_LABEL = 'halos/sign-in/v1';
 
 const CIPHER = 'aes-256-gcm';
-/** Drawn at random they are good for 2^32 seals of one key (NIST SP 800-38D §8.3). */
+/** Random nonces of this size are safe for 2^32 messages per key (NIST SP 800-38D §8.3). */
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** Seals with the first key, and opens with each of them: one may be about to replace another. */
+/** Encrypts with the first key and decrypts with any, so that keys can be rotated. */
 export class Seal {
-  /** Throws an Error without a key. */
+  /** Throws if `keys` is empty. */
   constructor(
     private readonly keys: readonly Uint8Array[],
     private readonly random: Random,
@@ -23,7 +23,7 @@ export class Seal {
     if (keys.length === 0) throw new Error('no encryption key is available');
   }
 
-  /** As base64url. Only who names the same purpose can open it. */
+  /** Returns base64url. `purpose` is authenticated, and `open` must be given the same one. */
   seal(purpose: string, value: unknown): string {
     const nonce = this.random.bytes(NONCE_BYTES);
     const cipher = createCipheriv(CIPHER, this.keys[0] ?? '', nonce).setAAD(Buffer.from(purpose));
@@ -32,7 +32,8 @@ export class Seal {
   }
 
   /**
-   * What was sealed for that purpose, or undefined. It has one spelling, so that it has one digest.
+   * Returns undefined if decryption fails. Requires canonical base64url, so that each sealed value
+   * has exactly one digest.
    */
   open(purpose: string, text: string): unknown {
     const bytes = Buffer.from(text, 'base64url');

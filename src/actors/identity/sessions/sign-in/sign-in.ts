@@ -29,22 +29,21 @@ import { refusedByProvider } from './provider-failure.js';
 import { returnAddress } from './return-address.js';
 import { Seal } from './seal.js';
 
-/** What every front thread is given: plain data. */
+/** Plain data, passed to every HTTP thread. */
 export interface SignInSettings extends SignInOptions {
-  /** Where browsers find this server, such as `https://halo.example.com`. */
+  /** The browser-facing origin, such as `https://halo.example.com`. */
   readonly origin: string;
-  /** Of `SIGN_IN_KEY_LABEL`; the first one seals. */
+  /** Derived with `SIGN_IN_KEY_LABEL`. The first one encrypts. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** Parts that a front thread has anyway. */
 export interface SignInParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
 }
 
-/** What the provider's redirect says. */
+/** The query of the OIDC callback. */
 export interface Callback {
   readonly code?: string | undefined;
   readonly iss?: string | undefined;
@@ -52,7 +51,7 @@ export interface Callback {
   readonly error?: string | undefined;
 }
 
-/** Where a browser goes on, and with which session if there is a new one. */
+/** The redirect target, and the new session if one was created. */
 export interface Finished {
   readonly location: string;
   readonly signedIn?: SignedIn;
@@ -61,16 +60,16 @@ export interface Finished {
 type Cookies = ReadonlyMap<string, string>;
 
 const ID_TOKEN = 'id-token';
-/** What `/auth/login` is told in `account`, to have the provider ask who signs in. */
+/** The `account` value of `/auth/login` that makes the provider prompt for an account. */
 export const OTHER_ACCOUNT = 'other';
 
-/** One for each front thread. */
+/** One per HTTP thread. */
 export class SignIn {
   readonly scope: CookieScope;
   readonly seal: Seal;
   private readonly states: LoginStates;
   private readonly provider: Provider | undefined;
-  /** By the digest of their state: a browser that sends one twice gets one answer. */
+  /** Callbacks in progress, by state digest, so that duplicates share one result. */
   private readonly finishing = new Map<string, Promise<Finished>>();
 
   constructor(
@@ -87,30 +86,30 @@ export class SignIn {
 
   /** Rejects with `identity_provider_missing` or `identity_provider_unavailable`. */
   async begin(
-    asked: string | undefined,
+    requestedReturn: string | undefined,
     cookies: Cookies,
     { isNavigation, asksWho }: { readonly isNavigation: boolean; readonly asksWho: boolean },
   ): Promise<{ readonly location: string; readonly cookie: string }> {
     const provider = this.requireProvider();
-    const returnTo = returnAddress(asked, this.settings.cookieDomain);
+    const returnTo = returnAddress(requestedReturn, this.settings.cookieDomain);
     const { state, sealed, cookie } = this.states.begin(returnTo, cookies, isNavigation);
     return { location: await provider.signInUrl(state, sealed, asksWho), cookie };
   }
 
-  /** Where to begin again a sign-in that cannot be finished, be it with another account. */
-  againFrom(sealed = '', isOther = false): string {
+  /** The URL that restarts a failed sign-in, optionally with another account. */
+  againFrom(sealed = '', withOtherAccount = false): string {
     const returnTo = this.states.returnToOf(sealed) ?? '/';
     const query = [
-      ...(isOther ? [`account=${OTHER_ACCOUNT}`] : []),
+      ...(withOtherAccount ? [`account=${OTHER_ACCOUNT}`] : []),
       ...(returnTo === '/' ? [] : [`return=${encodeURIComponent(returnTo)}`]),
     ];
     return `/auth/login${query.length === 0 ? '' : `?${query.join('&')}`}`;
   }
 
   /**
-   * Rejects with `login_state_invalid`, unless this browser has a live session: then the sign-in
-   * was finished before, in this tab or by a second click, or somebody signed in in another tab
-   * while this one stood open for too long.
+   * Rejects an unusable state with `login_state_invalid`, unless the browser has an active session.
+   * In that case the callback is a repeat, or the user signed in from another tab while this one
+   * expired, so it just redirects.
    */
   async finish(callback: Callback, cookies: Cookies, ask: Ask): Promise<Finished> {
     const provider = this.requireProvider();
@@ -131,7 +130,7 @@ export class SignIn {
     }
   }
 
-  /** Who is signed in in this browser; undefined: nobody. */
+  /** The browser's signed-in user, if any. */
   async whoIs(cookies: Cookies, ask: Ask): Promise<SignedInPerson | undefined> {
     const secret = cookies.get(sessionCookie(this.scope));
     if (secret === undefined || secret === '') return undefined;
@@ -145,7 +144,7 @@ export class SignIn {
     }
   }
 
-  /** Ends what the cookies let in, on every replica, and says where the browser goes on. */
+  /** Ends the cookies' sessions on every replica, and returns the redirect target. */
   async end(cookies: Cookies, ask: Ask): Promise<string> {
     const held = [sessionCookie(this.scope), COOKIE_NAMES.ofNeighbours];
     const secrets = held.flatMap((name) => cookies.get(name) || []);
@@ -162,12 +161,12 @@ export class SignIn {
     return url === undefined ? undefined : new URL(url).origin;
   }
 
-  /** Ends what the provider says has ended there. */
+  /** Ends the sessions that a back-channel logout token identifies. */
   async endedByProvider(token: string, ask: Ask): Promise<void> {
     await ask(sessions).signOutByProvider(await this.requireProvider().signedOut(token));
   }
 
-  /** Makes the session; `attempt` makes one at the most. */
+  /** Creates at most one session per `attempt`. */
   makeSession(
     ask: Ask,
     who: Pick<SessionSignIn, 'user' | 'groups' | 'attempt' | 'provider'>,

@@ -5,23 +5,22 @@ import type { Base } from '../serialize.js';
 
 declare module '../../../../../http/routes/route.js' {
   interface RouteContext {
-    /** Under which others reach this server; undefined: as they say. */
+    /** The server's external URL. If undefined, the request's `Host` is used. */
     readonly publicUrl: string | undefined;
   }
 }
 
-/** Every address of SCIM begins so. */
 export const SCIM_PATH = '/scim/v2';
 
-/** 20,000 members with addresses and names have 5 MB. */
+/** 20,000 members with addresses and names take 5 MB. */
 export const GROUP_BYTES_MAX = 16 * 1024 * 1024;
-/** A person with all that a directory knows of them. */
+/** Fits a user with every attribute that a SCIM client may send. */
 export const PERSON_BYTES_MAX = 256 * 1024;
 
-/** A host as a request names it, with nothing that could be more than that. */
+/** Accepts only a host and port, so that the header cannot inject anything into URLs. */
 const HOST = /^[\w.:[\]-]+$/;
 
-/** Where addresses in answers begin. */
+/** The base of the URLs in responses. */
 export function baseOf(
   call: Pick<Call<unknown, unknown, unknown>, 'header'>,
   { publicUrl }: { readonly publicUrl: string | undefined },
@@ -31,7 +30,7 @@ export function baseOf(
   return `${origin}${SCIM_PATH}`;
 }
 
-/** A directory service, by the name of its token. */
+/** The SCIM client, identified by the name of its token. */
 export function directoryService(caller: RouteCaller): Party {
   return { type: 'directory-service', id: caller.kind === 'scim' ? caller.name : '' };
 }

@@ -4,7 +4,7 @@ import { httpProblems } from '../../../../../http/problems/problems.js';
 import type { Dialect } from '../../../../../http/routes/dialect.js';
 import { scimProblems } from '../problems.js';
 
-/** What SCIM calls a problem; others have no name there. */
+/** The `scimType` by error code. Other errors have none. */
 const SCIM_TYPES: Readonly<Record<string, string>> = {
   [scimProblems.user_name_taken.code]: 'uniqueness',
   [scimProblems.group_name_taken.code]: 'uniqueness',
@@ -18,14 +18,14 @@ const SCIM_TYPES: Readonly<Record<string, string>> = {
 };
 
 export const scimDialect: Dialect = {
-  // Whoever enters the address with a slash at its end makes a service ask for /scim/v2//Users.
+  // A base URL with a trailing slash makes clients request /scim/v2//Users.
   pathOf: (sent) => sent.replace(/\/{2,}/g, '/').replace(/\/$/, ''),
-  // Some services encode blanks and not the plus of an address like ann+test@example.com.
+  // Some clients encode spaces but not the plus in an address like ann+test@example.com.
   queryOf: (sent) => (sent.includes('%20') ? sent.replaceAll('+', '%2B') : sent),
   mediaType: 'application/scim+json',
   problem: ({ code, title, detail = title, status }) => {
     const scimType = SCIM_TYPES[code];
-    // SCIM knows no 422.
+    // SCIM does not use 422.
     const known = code === httpProblems.validation_failed.code ? 400 : status;
     return {
       status: known,

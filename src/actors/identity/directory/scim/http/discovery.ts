@@ -10,7 +10,7 @@ import {
 import type { Base } from '../serialize.js';
 import { PAGE_MAX } from './query.js';
 
-type CommandOutput = Readonly<Record<string, unknown>> & { readonly id?: string };
+type ScimDocument = Readonly<Record<string, unknown>> & { readonly id?: string };
 
 const OWN_ATTRIBUTES: readonly Attribute[] = [
   {
@@ -54,7 +54,7 @@ const GROUP_ATTRIBUTES: readonly Attribute[] = [
   },
 ];
 
-function shownAttribute(attribute: Attribute): CommandOutput {
+function attributeDefinition(attribute: Attribute): ScimDocument {
   const { name, type, description, isMany, isRequired, isUnique, isFixed, parts } = attribute;
   return {
     name,
@@ -66,7 +66,7 @@ function shownAttribute(attribute: Attribute): CommandOutput {
     mutability: isFixed === true ? 'readOnly' : 'readWrite',
     returned: 'default',
     uniqueness: isUnique === true ? 'server' : 'none',
-    ...(parts === undefined ? {} : { subAttributes: parts.map(shownAttribute) }),
+    ...(parts === undefined ? {} : { subAttributes: parts.map(attributeDefinition) }),
   };
 }
 
@@ -76,19 +76,19 @@ function schema(
   name: string,
   description: string,
   attributes: readonly Attribute[],
-): CommandOutput {
+): ScimDocument {
   return {
     schemas: ['urn:ietf:params:scim:schemas:core:2.0:Schema'],
     id,
     name,
     description,
-    attributes: attributes.map(shownAttribute),
+    attributes: attributes.map(attributeDefinition),
     meta: { resourceType: 'Schema', location: `${base}/Schemas/${id}` },
   };
 }
 
-/** All that is kept of users and groups, as `/Schemas` has it. */
-export function schemas(base: Base): readonly CommandOutput[] {
+/** `/Schemas`: every stored attribute of users and groups. */
+export function schemas(base: Base): readonly ScimDocument[] {
   const person = [...OWN_ATTRIBUTES, ...PERSON_ATTRIBUTES, GROUPS];
   return [
     schema(base, CORE_USER, 'User', 'A user.', person),
@@ -97,14 +97,13 @@ export function schemas(base: Base): readonly CommandOutput[] {
   ];
 }
 
-/** What there is: `/ResourceTypes`. */
-export function resourceTypes(base: Base): readonly CommandOutput[] {
+export function resourceTypes(base: Base): readonly ScimDocument[] {
   const type = (
     id: string,
     description: string,
     urn: string,
     extensions: object,
-  ): CommandOutput => ({
+  ): ScimDocument => ({
     schemas: ['urn:ietf:params:scim:schemas:core:2.0:ResourceType'],
     id,
     name: id,
@@ -121,8 +120,7 @@ export function resourceTypes(base: Base): readonly CommandOutput[] {
   ];
 }
 
-/** What can be done: `/ServiceProviderConfig`. */
-export function serviceProviderConfig(base: Base): CommandOutput {
+export function serviceProviderConfig(base: Base): ScimDocument {
   const no = { supported: false };
   return {
     schemas: ['urn:ietf:params:scim:schemas:core:2.0:ServiceProviderConfig'],

@@ -14,18 +14,18 @@ export interface Condition {
   readonly where?: readonly Condition[];
 }
 
-/** A user name of 256 characters, each of them encoded, and room for more conditions. */
+/** Fits a fully escaped user name of 256 characters, plus further conditions. */
 const LENGTH_MAX = 4_096;
-/** As a name begins that says its schema. */
+/** The prefixes of fully qualified core attributes. */
 const CORE_SCHEMAS = [CORE_USER, CORE_GROUP].map((urn) => `${urn.toLowerCase()}:`);
-/** Brackets within brackets: the parser goes down with each. */
+/** Bounds the parser's recursion. */
 const DEPTH_MAX = 10;
 
 const STRING = /"(?:[^"\\]|\\.)*"/gs;
 /** Entra writes `emails[type eq "work"].value eq "…"` for two conditions on one address. */
 const TRAILING_CONDITION = /\]\.([\w-]+\s+(?:pr\b|\w+\s+[^\s()[\]]+))/gi;
 
-/** All conditions of a filter. Throws `directory_filter_invalid`. */
+/** Throws `directory_filter_invalid`. */
 export function conditionsOf(filter: string): readonly Condition[] {
   if (filter.length > LENGTH_MAX)
     throw invalid(`The filter is longer than ${LENGTH_MAX} characters.`);
@@ -76,14 +76,13 @@ function conditionsIn(filter: Filter, strings: readonly string[]): readonly Cond
   }
 }
 
-/** Of another schema it keeps the URN: an attribute there may have the same name. */
+/** Strips only core URNs, because another schema may have an attribute of the same name. */
 function attributeName(path: string): string {
   const name = path.toLowerCase();
   const schema = CORE_SCHEMAS.find((urn) => name.startsWith(urn)) ?? '';
   return name.slice(schema.length);
 }
 
-/** The refusal of a filter, with why. */
 export function invalid(why: string): Error {
   return refused(scimProblems.directory_filter_invalid, why);
 }

@@ -30,12 +30,12 @@ const listGroups = defineRoute({
   problems: [scimProblems.directory_filter_invalid],
   handle: async (call, context) => {
     const wanted = wantedBy(call.query);
-    const asked = { ...parseListQuery(call.query), withMembers: wantsMembers(wanted) };
-    const found = await context.ask(directory).findGroups(asked);
+    const request = { ...parseListQuery(call.query), withMembers: wantsMembers(wanted) };
+    const found = await context.ask(directory).findGroups(request);
     const base = baseOf(call, context);
     const show = (one: (typeof found.items)[number]) =>
       selectAttributes(serializeGroup(base, one), wanted);
-    return { status: 200, body: serializePage(found, asked.skip, show) };
+    return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });
 
@@ -50,8 +50,8 @@ const getGroup = defineRoute({
   problems: [scimProblems.directory_entry_not_found],
   handle: async (call, context) => {
     const wanted = wantedBy(call.query);
-    const asked = { ...call.path, withMembers: wantsMembers(wanted) };
-    const group = await context.ask(directory).getGroup(asked);
+    const request = { ...call.path, withMembers: wantsMembers(wanted) };
+    const group = await context.ask(directory).getGroup(request);
     return {
       status: 200,
       body: selectAttributes(serializeGroup(baseOf(call, context), group), wanted),
@@ -130,7 +130,7 @@ const changeGroup = defineRoute({
     example: { Operations: [{ op: 'replace', path: 'displayName', value: 'Operations' }] },
     bytesMax: GROUP_BYTES_MAX,
   },
-  // Without a body, which for one member less could have 20,000.
+  // No body by default: removing one member could otherwise return 20,000.
   answers: [
     { status: 204, description: 'The group was changed.' },
     { status: 200, description: 'With `attributes`: those attributes of the changed group.' },

@@ -5,27 +5,28 @@ import { scimProblems } from '../problems.js';
 import { isPath, type Path, pathInvalid, pathOf } from './paths.js';
 import { type Received, valueInvalid } from './values.js';
 
-/** One thing to do at one path; what came without a path is taken apart by its names. */
+/** One operation on one path. An operation without a path is split by attribute. */
 export interface Operation {
   readonly op: 'add' | 'replace' | 'remove';
   readonly path: Path;
   readonly value: unknown;
-  /** The name is of an object that was sent whole: there an attribute that is not known, or that
-   * only this server sets, is ignored. */
+  /**
+   * Set if the attribute came from an object value instead of a path. Unknown and read-only
+   * attributes are then ignored.
+   */
   readonly isOfObject: boolean;
 }
 
-/** The URN of a schema, which stands for all its attributes. */
+/** A schema URN, which stands for all its attributes. */
 const SCHEMA = /^urn:.*:(user|group)$/i;
 
-/** A member by its name in any case. */
+/** Looks up a property case-insensitively. */
 export function memberOf(object: Received, name: string): unknown {
   if (Object.hasOwn(object, name)) return object[name];
   const found = Object.keys(object).find((key) => key.toLowerCase() === name.toLowerCase());
   return found === undefined ? undefined : object[found];
 }
 
-/** All operations in their order. */
 export function operationsOf(body: Received): readonly Operation[] {
   const operations = memberOf(body, 'Operations');
   if (!Array.isArray(operations) || operations.length === 0) {
@@ -37,11 +38,11 @@ export function operationsOf(body: Received): readonly Operation[] {
 /** One entry of `Operations`, as one operation for each attribute that it targets. */
 export function* operationsIn(operation: unknown): Generator<Operation> {
   if (!isRecord(operation)) throw valueInvalid('Each of the Operations', 'an object');
-  const op = wordOf(memberOf(operation, 'op'));
+  const op = parseOp(memberOf(operation, 'op'));
   const path = memberOf(operation, 'path');
   const value = memberOf(operation, 'value');
   if (typeof path === 'string' && SCHEMA.test(path.trim()) && op !== 'remove') {
-    yield* namedIn(op, { [path.trim()]: value });
+    yield* splitByAttribute(op, { [path.trim()]: value });
     return;
   }
   if (typeof path === 'string' && path.trim() !== '') {
@@ -51,14 +52,14 @@ export function* operationsIn(operation: unknown): Generator<Operation> {
   if (path !== undefined && path !== null && path !== '') throw valueInvalid('path', 'text');
   if (op === 'remove') throw refused(scimProblems.directory_target_missing, 'remove needs a path.');
   if (!isRecord(value)) throw valueInvalid('The value of an operation without a path', 'an object');
-  yield* namedIn(op, value);
+  yield* splitByAttribute(op, value);
 }
 
 /**
- * `{"name.givenName": "Ann"}` and `{"urn:…:User": {"department": "x"}}` mean what paths do. What
- * can be no attribute is ignored, as everything is that nobody here keeps.
+ * Treats the keys of `{"name.givenName": "Ann"}` and `{"urn:…:User": {"department": "x"}}` as
+ * paths. Keys that are not valid paths are ignored, like all attributes that are not stored.
  */
-function* namedIn(op: 'add' | 'replace', object: Received): Generator<Operation> {
+function* splitByAttribute(op: 'add' | 'replace', object: Received): Generator<Operation> {
   for (const [key, value] of Object.entries(object)) {
     if (!SCHEMA.test(key)) {
       if (isPath(key)) yield { op, path: pathOf(key), value, isOfObject: true };
@@ -89,7 +90,7 @@ export function simpleValue({ op, path, value }: Operation, isRequired: boolean)
   throw refused(scimProblems.directory_attribute_fixed, `${path.name} cannot be removed.`);
 }
 
-function wordOf(op: unknown): Operation['op'] {
+function parseOp(op: unknown): Operation['op'] {
   const word = typeof op === 'string' ? op.toLowerCase() : '';
   if (word === 'add' || word === 'replace' || word === 'remove') return word;
   throw valueInvalid('op', 'add, replace or remove');

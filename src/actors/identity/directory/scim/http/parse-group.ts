@@ -11,25 +11,24 @@ import { type Received, valueInvalid } from './values.js';
 /** One change of a group's members. `retain` removes all but the listed ones, and adds none. */
 export interface MembersEdit {
   readonly op: 'add' | 'remove' | 'replace' | 'retain';
-  /** Ids of people. */
+  /** User IDs. */
   readonly ids: readonly string[];
 }
 
-/** What is said of a group, whole or in part. */
+/** A full or partial update of a group. */
 export interface GroupChange {
   readonly displayName?: string;
-  /** null: there is none any more. */
+  /** Null removes it. */
   readonly externalId?: string | null;
-  /** In their order; all of them or none. */
+  /** Applied in order, atomically. */
   readonly members?: readonly MembersEdit[];
 }
 
-/** A group that is told of whole. */
 export type NewGroup = GroupChange & { readonly displayName: string };
 
 /**
- * Of a POST or a PUT. What a PUT does not name stays: authentik renames a group without saying who
- * is in it.
+ * Parses a POST or PUT body. Omitted attributes stay unchanged, because authentik renames a group
+ * without sending its members.
  */
 export function groupIn(body: Received): NewGroup {
   const members = memberOf(body, 'members');
@@ -41,7 +40,7 @@ export function groupIn(body: Received): NewGroup {
   };
 }
 
-/** Of a PATCH. */
+/** Parses a PATCH body. */
 export function groupChangeIn(body: Received): GroupChange {
   const change: { -readonly [Name in keyof GroupChange]: GroupChange[Name] } = {};
   const members: MembersEdit[] = [];
@@ -70,7 +69,7 @@ export function groupChangeIn(body: Received): GroupChange {
   return { ...change, members };
 }
 
-/** Undefined: it names nobody. */
+/** Undefined if the operation affects no member. */
 export function membersEdit({ op, path, value }: Operation): MembersEdit | undefined {
   if (path.part !== undefined)
     throw pathInvalid('Members can only be added or removed as a whole.');
@@ -87,13 +86,13 @@ export function membersEdit({ op, path, value }: Operation): MembersEdit | undef
     }
     return { op, ids: [id] };
   }
-  // Without a value everybody goes; an empty list names nobody.
+  // Without a value, all members are removed. An empty list removes none.
   if (op === 'remove' && (value === undefined || value === null)) return { op: 'replace', ids: [] };
   const ids = idsIn(value ?? []);
   return op !== 'replace' && ids.length === 0 ? undefined : { op, ids };
 }
 
-/** Each id once; a member is an object with `value`, or that alone. */
+/** The distinct IDs. A member is an object with `value`, or a bare ID. */
 function idsIn(value: unknown): readonly string[] {
   const ids = (Array.isArray(value) ? value : [value]).map((member) => {
     // SCIM 1.1 marks a removal this way; reading it as a plain member would add the user.

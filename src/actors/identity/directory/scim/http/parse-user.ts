@@ -19,24 +19,23 @@ import { memberOf, type Operation, operationsOf, requireValue, simpleValue } fro
 import { isSchema, nameIn, pathInvalid } from './paths.js';
 import { flag, keptValue, onlyOne, type Received, text, valueInvalid } from './values.js';
 
-/** What is said of a person, whole or in part. */
+/** A full or partial update of a user. */
 export interface PersonChange {
   readonly userName?: string;
   readonly active?: boolean;
-  /** null: there is none any more. */
+  /** Null removes it. */
   readonly externalId?: string | null;
-  /** In place of all that were kept. */
+  /** Replaces all stored attributes. */
   readonly attributes?: string;
   readonly edits?: readonly Edit[];
 }
 
-/** A person who is told of whole. */
 export type NewPerson = PersonChange & { readonly userName: string; readonly attributes: string };
 
-/** Only this server sets them. `schemas` follows from what is there. */
+/** Read-only attributes. `schemas` is derived from the stored attributes. */
 const FIXED = new Set(['id', 'meta', 'schemas', 'groups']);
 
-/** A name of at most 256 characters, of which something is left without the white space. */
+/** Trims a name, and requires 1 to 256 characters without control characters. */
 export function writtenName(name: string, value: unknown): string {
   const written = text(name, value ?? '').trim();
   const isSound = written.length > 0 && !/[\p{Cc}\p{Zl}\p{Zp}]/u.test(written);
@@ -44,14 +43,14 @@ export function writtenName(name: string, value: unknown): string {
   throw valueInvalid(name, `text of 1 to ${NAME_LENGTH_MAX} characters`);
 }
 
-/** The service's own id for it; null: there is none. */
+/** The SCIM client's own ID for the resource, or null. */
 export function externalIdOf(value: unknown): string | null {
   return value === undefined || value === null || value === ''
     ? null
     : writtenName('externalId', value);
 }
 
-/** Of a POST or a PUT. What a PUT does not say of `active` and `externalId`, it leaves. */
+/** Parses a POST or PUT body. An omitted `active` or `externalId` stays unchanged. */
 export function personIn(body: Received): NewPerson {
   const active = memberOf(body, 'active');
   const externalId = memberOf(body, 'externalId');
@@ -80,19 +79,19 @@ function keptOf(attributes: readonly Attribute[], object: Received): Kept {
   return kept;
 }
 
-/** Takes all of the enterprise extension away. */
+/** The edits that remove the whole enterprise extension. */
 const WITHOUT_EXTENSION = ENTERPRISE_ATTRIBUTES.map(
   ({ name, isMany = false }): Edit => ({ op: 'remove', isEnterprise: true, name, isMany }),
 );
 
-/** Of a PATCH. */
+/** Parses a PATCH body. */
 export function personChangeIn(body: Received): PersonChange {
   const change: { -readonly [Name in keyof PersonChange]: PersonChange[Name] } = {};
   const edits: Edit[] = [];
   for (const operation of operationsOf(body)) {
     const { op, path, isOfObject } = operation;
     requireValue(operation);
-    // Another schema may have an attribute of the same name, which means something else.
+    // Another schema may have an unrelated attribute of the same name.
     const name = nameIn(CORE_USER, path);
     if (FIXED.has(name)) {
       if (isOfObject) continue;

@@ -9,13 +9,12 @@ import { valueInvalid } from './values.js';
 
 const TEXT_MAX = 8_192;
 
-/** Which attributes an answer has. */
+/** Selects the attributes of a response. */
 export const wantedQuery = {
   attributes: optional(opaque(TEXT_MAX, 'Comma-separated attributes to return.')),
   excludedAttributes: optional(opaque(TEXT_MAX, 'Comma-separated attributes to omit.')),
 };
 
-/** Of a list. */
 export const listQuery = fields({
   ...wantedQuery,
   filter: optional(opaque(TEXT_MAX, 'A filter that uses `eq`, `pr` and `and`.')),
@@ -23,13 +22,12 @@ export const listQuery = fields({
   count: optional(opaque(20, 'The maximum number of results.')),
 });
 
-/** Both fields of a query. */
 export interface WantedQuery {
   readonly attributes?: string | undefined;
   readonly excludedAttributes?: string | undefined;
 }
 
-/** A part of an attribute brings all of it, and takes nothing else away. */
+/** Including a sub-attribute includes its whole attribute. Excluding one has no effect. */
 export function wantedBy({ attributes, excludedAttributes }: WantedQuery): Wanted {
   const without = namesIn(excludedAttributes).filter(({ isWhole }) => isWhole);
   return {
@@ -38,22 +36,22 @@ export function wantedBy({ attributes, excludedAttributes }: WantedQuery): Wante
   };
 }
 
-/** Something that answers can have, or a part of it. */
-interface Named {
-  /** In lower case; of an extension its URN, below which answers have its attributes. */
+/** A reference to an attribute or to one of its sub-attributes. */
+interface AttributeRef {
+  /** Lowercase. For an extension attribute, the URN under which responses nest it. */
   readonly name: string;
   readonly isWhole: boolean;
 }
 
-function nameOf({ name }: Named): string {
+function nameOf({ name }: AttributeRef): string {
   return name;
 }
 
-/** A schema, and an attribute of it with its parts: each may be missing. */
+/** Matches a schema URN, an attribute and its sub-attributes, all optional. */
 const NAME = /^(?:(urn:.*:(?:user|group))(?::|$))?([^.]*)(.*)$/;
 const CORE = [CORE_USER, CORE_GROUP].map((urn) => urn.toLowerCase());
 
-function namesIn(list = ''): readonly Named[] {
+function namesIn(list = ''): readonly AttributeRef[] {
   return list.split(',').map((written) => {
     const [, urn, name = '', parts = ''] = NAME.exec(written.trim().toLowerCase()) ?? [];
     const isOfCore = urn === undefined || CORE.includes(urn);
@@ -61,23 +59,22 @@ function namesIn(list = ''): readonly Named[] {
   });
 }
 
-/** Whether members are wanted, which may be very many. */
+/** Whether the response needs the members, which can be expensive to list. */
 export function wantsMembers({ only, without }: Wanted): boolean {
   return !without.has('members') && (only === undefined || only.has('members'));
 }
 
-/** Without `count`. */
-const PAGE = 100;
-/** With more, a page still has no more: it says how many it has. */
+/** The default page size. */
+const PAGE_DEFAULT = 100;
+/** A larger `count` is capped, and `itemsPerPage` reports the actual size. */
 export const PAGE_MAX = 1_000;
 
-/** Which part of a list is wanted, and of what. */
 export function parseListQuery(query: {
   readonly filter?: string | undefined;
   readonly startIndex?: string | undefined;
   readonly count?: string | undefined;
 }): FindEntries {
-  const count = query.count === undefined ? PAGE : wholeNumber('count', query.count);
+  const count = query.count === undefined ? PAGE_DEFAULT : wholeNumber('count', query.count);
   const startIndex = wholeNumber('startIndex', query.startIndex ?? '1');
   return {
     conditions: query.filter === undefined ? [] : conditionsOf(query.filter),

@@ -17,7 +17,7 @@ import { applyOrRemove, userRemovalIn } from './removals.js';
 
 const PATH = `${SCIM_PATH}/Users`;
 
-/** Of one user or group. */
+/** Shared by the routes for a single user or group. */
 export const ONE = {
   pathParameters: fields({
     id: opaque(256, 'The resource ID that Halos returned to the SCIM client.'),
@@ -55,13 +55,13 @@ const listPeople = defineRoute({
   answers: [{ status: 200, description: 'One page.' }],
   problems: [scimProblems.directory_filter_invalid],
   handle: async (call, context) => {
-    const asked = parseListQuery(call.query);
-    const found = await context.ask(directory).findPeople(asked);
+    const request = parseListQuery(call.query);
+    const found = await context.ask(directory).findPeople(request);
     const base = baseOf(call, context);
     const wanted = wantedBy(call.query);
     const show = (one: (typeof found.items)[number]) =>
       selectAttributes(serializeUser(base, one), wanted);
-    return { status: 200, body: serializePage(found, asked.skip, show) };
+    return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });
 
@@ -101,8 +101,8 @@ const createPerson = defineRoute({
     const person = personIn(call.body);
     const id = uuidV7(context.random, context.clock.wallMs());
     const input = { id, person, by: directoryService(call.caller) };
-    const asked = context.ask(directory);
-    const create = person.active === false ? asked.createInactivePerson : asked.createPerson;
+    const request = context.ask(directory);
+    const create = person.active === false ? request.createInactivePerson : request.createPerson;
     const created = await create(input);
     await copyKills(created, context.ask);
     const base = baseOf(call, context);

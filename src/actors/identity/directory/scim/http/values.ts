@@ -6,23 +6,21 @@ import { refused } from '../../../../../runtime/problem.js';
 import { type Attribute, attributeOf } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 
-/** Any JSON object. */
+/** A JSON object from a SCIM client. */
 export type Received = Readonly<Record<string, unknown>>;
 
-/** Far above any list of addresses or telephones. */
+/** Far more than any real list of addresses or phone numbers. */
 const MANY_MAX = 100;
 
-/** Throws for a list with more members than anybody has. */
 export function requireShortList(name: string, all: readonly unknown[]): void {
   if (all.length > MANY_MAX) throw valueInvalid(name, `a list of at most ${MANY_MAX}`);
 }
 
-/** Refuses a value, and says of which attribute. */
 export function valueInvalid(name: string, expected: string): Error {
   return refused(scimProblems.directory_value_invalid, `${name} must be ${expected}.`);
 }
 
-/** The value as it is kept; undefined: there is none, as for null and empty text. */
+/** Normalizes a value for storage. Returns undefined for null or an empty string. */
 export function keptValue(attribute: Attribute, value: unknown): unknown {
   if (attribute.isMany !== true) return keptOne(attribute, onlyOne(value));
   if (value === null || value === undefined) return undefined;
@@ -38,7 +36,7 @@ function keptOne(attribute: Attribute, value: unknown): unknown {
   if (type === 'boolean') return flag(name, value);
   if (type === 'string') return text(name, value);
   if (isRecord(value)) return keptParts(attribute, value);
-  // A reference may come as the id alone.
+  // A reference may be sent as a bare ID.
   const part = attributeOf(attribute.parts ?? [], 'value');
   if (part === undefined || typeof value !== 'string') throw valueInvalid(name, 'an object');
   return { value };
@@ -54,13 +52,13 @@ function keptParts({ name, parts = [] }: Attribute, value: Received): unknown {
   return Object.keys(kept).length === 0 ? undefined : kept;
 }
 
-/** A single value may come as a list of one, or as an object that has it. */
+/** Unwraps a single-element list. */
 export function onlyOne(value: unknown): unknown {
   const one: unknown = Array.isArray(value) && value.length === 1 ? value[0] : value;
   return one;
 }
 
-/** `"True"` as well: Entra writes it so. */
+/** Also accepts strings, because Entra sends `"True"`. */
 export function flag(name: string, value: unknown): boolean {
   const one = bare(value);
   if (typeof one === 'boolean') return one;
@@ -69,7 +67,7 @@ export function flag(name: string, value: unknown): boolean {
   throw valueInvalid(name, 'true or false');
 }
 
-/** Numbers are written as they stand. */
+/** Converts numbers and booleans to strings. */
 export function text(name: string, value: unknown): string {
   const one = bare(value);
   if (typeof one === 'string' && one.isWellFormed()) return one;
