@@ -45,6 +45,7 @@ const SLOWEST = [
   'server/shutdown-bounds.system',
   'server/lifecycle.system',
   'console/journeys.system',
+  'storage/contract-file-thread.system',
   'storage/contract-file',
   'actors/replicas/leader/servers.system',
 ].map((name) => `${name}.test.js`);
@@ -164,11 +165,11 @@ if (isWatched) await report('base', t, { get: () => false } as unknown as Config
 
 /** Four files at once, each with some replicas and their connections. */
 const SHARED_CONNECTIONS_MAX = 400;
+/** Its databases live for seconds, so vacuuming them is wasted work. */
+const SHARED_OPTIONS = { maxConnections: SHARED_CONNECTIONS_MAX, settings: ['autovacuum = off'] };
 // Where it cannot be started, each file that needs one says why.
 const shared =
-  names.length > 1
-    ? await startCluster({ maxConnections: SHARED_CONNECTIONS_MAX }).catch(() => undefined)
-    : undefined;
+  names.length > 1 ? await startCluster(SHARED_OPTIONS).catch(() => undefined) : undefined;
 if (shared !== undefined) {
   process.env[SHARED_PORT] = String(shared.server.port);
   t.teardown(() => shared.stop());
