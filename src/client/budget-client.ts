@@ -12,7 +12,7 @@ import type { FullBudget, HoldItem, HoldRequest } from './hold-types.js';
 import type { ServerAccess } from './server-access.js';
 import { type Answered, ServerCalls } from './server-calls.js';
 import { endsHold, settlesAny } from './settlements.js';
-import type { BudgetAmount } from './usage-batch.js';
+import type { BudgetAmount, UsageBatch } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
 import { UsageQueue } from './usage-queue.js';
 import { DiskSpool } from './usage-spool.js';
@@ -112,25 +112,27 @@ export function openBudgets(options: BudgetsOptions): Budgets {
 
 /** Takes an injected clock and random source, for tests. */
 export class BudgetClient implements Budgets {
+  protected readonly calls: ServerCalls;
+  protected readonly ids: NumberedIds;
   private readonly holds: HoldRequests;
-  private readonly ids: NumberedIds;
-  private readonly queue: UsageQueue;
+  protected readonly queue: UsageQueue;
   private readonly spool: DiskSpool | undefined;
   private readonly adoptionTimer: Timer | undefined;
   /** Abandoned hold IDs, oldest first. A server may still grant one, but its charge is released. */
   private readonly abandonedIds = new Set<string>();
   /** Hold requests in flight. Each ends within its timeout. */
-  private readonly pendingHolds = new Set<Promise<Hold>>();
+  private readonly pendingHolds = new Set<Promise<unknown>>();
   private takingOver = Promise.resolve();
   private closing: Promise<number> | undefined;
 
   constructor(
     private readonly options: BudgetsOptions,
-    private readonly clock: Clock,
+    protected readonly clock: Clock,
     private readonly random: Random,
   ) {
     const { waitingBytesMax: bytesMax = WAITING_BYTES_MAX, folder } = options;
     const calls = new ServerCalls(options, clock);
+    this.calls = calls;
     this.ids = new NumberedIds(random);
     this.holds = new HoldRequests(calls, clock);
     this.spool = folder === undefined ? undefined : this.openSpool(folder);
@@ -146,9 +148,31 @@ export class BudgetClient implements Budgets {
   }
 
   hold(items: readonly HoldItem[], options: HoldOptions = {}): Promise<Hold> {
-    const pendingHolds = this.createHold(items, options);
-    this.pendingHolds.add(pendingHolds);
-    return pendingHolds.finally(() => this.pendingHolds.delete(pendingHolds));
+    return this.tracked(this.createHold(items, options));
+  }
+
+  protected get isClosing(): boolean {
+    return this.closing !== undefined;
+  }
+
+  /** `close` waits for the request, which may have to release a hold. */
+  protected tracked<Result>(request: Promise<Result>): Promise<Result> {
+    this.pendingHolds.add(request);
+    return request.finally(() => this.pendingHolds.delete(request));
+  }
+
+  /**
+   * Sends the buffered settlements of these subjects, and resolves with whether there were any.
+   * `before` was buffered when the denied request began, and may have arrived after it.
+   */
+  protected async deliverSettlements(
+    before: readonly UsageBatch[],
+    full: readonly FullBudget[],
+    withinMs: number,
+  ): Promise<boolean> {
+    const batches = [...before, ...this.queue.waiting].filter((batch) => settlesAny(batch, full));
+    if (batches.length > 0) await this.queue.sendNow(batches, withinMs);
+    return batches.length > 0;
   }
 
   private async createHold(given: readonly HoldItem[], options: HoldOptions): Promise<Hold> {
@@ -163,7 +187,7 @@ export class BudgetClient implements Budgets {
       return { id, items, isAway: false, allowed: false, problem: 'hold_mismatch' };
     }
     // A hold created while closing could be neither settled nor released.
-    if (this.closing !== undefined) {
+    if (this.isClosing) {
       return { id, items, isAway: true, allowed: whenAway === 'allow' };
     }
     const request = { id, items, ...(ttlSeconds === undefined ? {} : { ttlSeconds }) };
@@ -189,14 +213,12 @@ export class BudgetClient implements Budgets {
     const { clock, holds, queue } = this;
     const timeoutMs = resolveTimeoutMs(this.options.holdTimeoutMs, HOLD_TIMEOUT_MS);
     const endMs = clock.monotonicMs() + timeoutMs;
-    // A batch that is counted during the request may still have arrived after it.
     const before = queue.waiting;
     const first = await requestHold(holds, clock, hold, timeoutMs);
     const refusedBy = first.outcome.isAway ? undefined : parseHoldResponse(first.outcome).refusedBy;
     if (refusedBy === undefined) return first;
-    const batches = [...before, ...queue.waiting].filter((batch) => settlesAny(batch, refusedBy));
-    if (batches.length === 0) return first;
-    await queue.sendNow(batches, (endMs - clock.monotonicMs()) / 2);
+    const withinMs = (endMs - clock.monotonicMs()) / 2;
+    if (!(await this.deliverSettlements(before, refusedBy, withinMs))) return first;
     const second = await requestHold(holds, clock, hold, endMs - clock.monotonicMs());
     // Without a second response the denial stands; `whenAway` must not turn it into an allow.
     const outcome = second.outcome.isAway ? first.outcome : second.outcome;

@@ -11,6 +11,14 @@ import type { KillListEvent } from './kill-list-events.js';
 import { momentOf } from './moment.js';
 import { addressesOf, type HttpAgent, type ServerAccess, tokenReader } from './server-access.js';
 
+export { type Admissions, openAdmissions } from './admission-client.js';
+export type {
+  Admission,
+  AdmissionRequest,
+  Admitted,
+  Caller,
+  NotAdmitted,
+} from './admission-types.js';
 export type { Variant } from './assignment.js';
 export {
   type Budgets,

@@ -24,6 +24,8 @@ export interface CallOptions {
   readonly withinMs: number;
   /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
   readonly isAnswer: (body: Answered['body']) => boolean;
+  /** A 404 counts as no response, so that the next call goes to another, maybe newer, server. */
+  readonly needsRoute?: boolean;
   /** Ends the call early. */
   readonly signal?: AbortSignal;
 }
@@ -68,7 +70,7 @@ export class ServerCalls {
   /** A rejected token is read again, and the call is repeated once if it has changed. */
   async call(method: string, path: string, options: CallOptions): Promise<Answered | Unavailable> {
     const { clock } = this;
-    const { body, signal, isAnswer } = options;
+    const { body, signal } = options;
     const endMs = clock.monotonicMs() + options.withinMs;
     const send = (token: string): Promise<Answered | Unavailable> => {
       const headers: Record<string, string> = { authorization: `Bearer ${token}` };
@@ -76,7 +78,7 @@ export class ServerCalls {
       Object.assign(headers, options.headers);
       const withinMs = endMs - clock.monotonicMs();
       return this.transport.send({ method, path, headers, body, withinMs, signal }, (response) =>
-        parseOutcome(response, isAnswer, clock),
+        parseOutcome(response, options, clock),
       );
     };
     const tried = this.token.last ?? (await this.readToken(endMs));
@@ -103,13 +105,14 @@ export class ServerCalls {
 
 function parseOutcome(
   { status, headers, text }: ServerResponse,
-  isAnswer: CallOptions['isAnswer'],
+  { isAnswer, needsRoute }: CallOptions,
   clock: Clock,
 ): Answered | Unavailable {
   const body = objectIn(text);
   const code = body?.['code'];
   const isRejection = status >= 400 && status < 500 && typeof code === 'string';
-  if (body !== undefined && (status < 300 ? isAnswer(body) : isRejection)) {
+  const lacksRoute = needsRoute === true && status === 404;
+  if (body !== undefined && !lacksRoute && (status < 300 ? isAnswer(body) : isRejection)) {
     return { isAway: false, status, body, headers };
   }
   const isStoreFull = code === 'store_full';

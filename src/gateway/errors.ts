@@ -6,6 +6,7 @@ export const ERROR_STATUS = {
   header_mismatch: 400,
   credential_missing: 401,
   credential_invalid: 401,
+  agent_required: 403,
   killed: 403,
   posture_noncompliant: 403,
   posture_unknown: 403,

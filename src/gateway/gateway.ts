@@ -1,7 +1,7 @@
 /** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
 import {
-  type Budgets,
-  openBudgets,
+  type Admissions,
+  openAdmissions,
   openReleases,
   type Releases,
   type UsageEvent,
@@ -25,10 +25,7 @@ import { McpRoutes } from './mcp/mcp-routes.js';
 import { GatewayMetrics } from './metrics.js';
 import { ModelRoutes } from './models/model-routes.js';
 import { ShadowQueue } from './models/shadow-queue.js';
-import { Spending } from './models/spending.js';
 
-/** Includes delivering settlements and asking again after a denial. */
-const HOLD_TIMEOUT_MS = 4_000;
 /** After the grace: for the error events of cut calls, and then for delivering their usage. */
 const CUT_MS = 500;
 const FLUSH_MS = 2_000;
@@ -53,7 +50,7 @@ export interface GatewayParts {
 /** Connects to Halos from construction until `stop`. The constructor throws `CodedError`. */
 export class Gateway {
   readonly admission: Admission;
-  readonly budgets: Budgets;
+  readonly budgets: Admissions;
   readonly releases: Releases | undefined;
   /** Accepts nothing until its own `listen`. */
   readonly egress: EgressProxy;
@@ -67,15 +64,11 @@ export class Gateway {
   constructor(parts: GatewayParts) {
     const { config, serverUrls: urls, token, limits, clock, random, log } = parts;
     this.budgets = openUsage(parts);
-    const rules = {
-      rememberMs: config.onOutage.credentialsMs,
-      requirePosture: config.requirePosture,
-    };
-    const admission = new Admission({ ...rules, urls, token, limits, clock, random, log });
+    const client = this.budgets;
+    const admission = new Admission({ client, config, urls, token, limits, clock, log });
     const buffers = new Buffers(limits);
     const metrics = new GatewayMetrics(config.models.values(), config.mcp.servers);
     const shadow = config.shadow ? new ShadowQueue(config.shadow, clock, random) : undefined;
-    const spending = new Spending(config, this.budgets, admission.controlPlane, clock);
     if ([...config.models.values()].some(({ release }) => release !== undefined)) {
       const onProblem = (problem: string): void => log.warn({ problem }, 'Releases are affected.');
       this.releases = openReleases({ url: urls, token, killList: admission.kills, onProblem });
@@ -90,8 +83,8 @@ export class Gateway {
       clock,
       log,
     };
-    this.models = new ModelRoutes({ ...shared, spending, shadow, drainMs: config.drainMs });
-    this.mcp = new McpRoutes({ ...shared, mcp: config.mcp, serverUrls: urls, token });
+    this.models = new ModelRoutes({ ...shared, budgets: client, shadow, drainMs: config.drainMs });
+    this.mcp = new McpRoutes({ ...shared, client, mcp: config.mcp, serverUrls: urls, token });
     const resolve = parts.resolve ?? systemResolver;
     this.egress = new EgressProxy({ ...shared, egress: config.egress, resolve });
     this.listener = new Listener({
@@ -123,7 +116,7 @@ export class Gateway {
       running: admission.running,
       tunnels: this.egress.open,
       bufferedBytes: this.buffers.bytes,
-      isControlPlaneUp: admission.controlPlane.isUp,
+      isControlPlaneUp: admission.outage.isUp,
       killListAgeMs: admission.kills.ageMs(),
       usage: this.budgets.counts,
       shadowJobs: this.shadow?.counts ?? {},
@@ -142,16 +135,12 @@ export class Gateway {
     this.egress.close();
     const reported = Promise.race([this.releases?.close(), delay(systemClock, FLUSH_MS)]);
     await Promise.all([this.budgets.close({ timeoutMs: FLUSH_MS }), reported]);
-    await Promise.all([
-      this.admission.close(),
-      this.models.close(),
-      this.mcp.close(),
-      this.shadow?.close(),
-    ]);
+    this.admission.close();
+    await Promise.all([this.models.close(), this.mcp.close(), this.shadow?.close()]);
   }
 }
 
-function openUsage({ serverUrls: url, token, usageDir: folder, log }: GatewayParts): Budgets {
+function openUsage({ serverUrls: url, token, usageDir: folder, log }: GatewayParts): Admissions {
   const onEvent = (event: UsageEvent): void => {
     const { type, ...facts } = event;
     if (type === 'lost' || type === 'refused') log.error({ type, ...facts }, 'Usage not counted.');
@@ -159,7 +148,7 @@ function openUsage({ serverUrls: url, token, usageDir: folder, log }: GatewayPar
     else if (type === 'delayed') log.warn(facts, 'Usage delivery is delayed.');
   };
   try {
-    return openBudgets({ url, token, folder, holdTimeoutMs: HOLD_TIMEOUT_MS, onEvent });
+    return openAdmissions({ url, token, folder, onEvent });
   } catch (error) {
     const message = `--usage-dir ${folder} cannot be used (${whyUnreadable(error)}).`;
     throw new CodedError('usage_dir_unusable', message);

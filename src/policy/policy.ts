@@ -16,7 +16,7 @@ import {
   SCHEMA_NAME,
 } from './engine/restarting-engine.js';
 import { nameOf, ResultCache } from './engine/result-cache.js';
-import { idIn } from './engine/slices.js';
+import { idIn, type ScopedPolicy } from './engine/slices.js';
 import { shapeOf, ValidationCache } from './engine/validation-cache.js';
 import { DeclaredTexts } from './files/declared-entities.js';
 import { type EntityUid, entityKey } from './files/halos-file.js';
@@ -28,7 +28,7 @@ import { type Owners, ownersOf } from './request/owners.js';
 import { normalizeRequest, type PolicyQuery, toQuery } from './request/policy-query.js';
 import { POSTURE_FILE } from './request/posture.js';
 import type { Misfit, PolicyRequest } from './request/request.js';
-import { RequestEntities } from './request/request-entities.js';
+import { type Membership, RequestEntities } from './request/request-entities.js';
 import { RequestFaults, withoutValues } from './request/request-errors.js';
 import { ServerContext } from './request/server-context.js';
 import { SCHEMA_FILE } from './validation/cedar-source.js';
@@ -69,7 +69,10 @@ export interface Policy {
     atMs?: number,
     grantsOf?: (owners: Owners) => readonly Granted[],
     posture?: string,
+    membership?: Membership,
   ): PolicyVerdict;
+  /** Whether `decide` denies the request at any time and with any arguments. */
+  alwaysDenies(...request: Parameters<Policy['decide']>): boolean;
   /** See `normalizeRequest`: what is decided about, and to be recorded. */
   asRead(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest;
   /** A stream's settings from the same version of the policy directory. */
@@ -199,11 +202,13 @@ class CedarPolicy implements Policy {
     atMs = this.clock.wallMs(),
     grantsOf: (owners: Owners) => readonly Granted[] = () => [],
     posture = 'unknown',
+    membership?: Membership,
   ): PolicyVerdict {
     const query = this.entities.withGroups(
       toQuery(this.ready.actions, request, (said, names) =>
         this.server.added(said, names, caller, atMs),
       ),
+      membership,
     );
     const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
     if (misfit !== undefined) {
@@ -229,10 +234,26 @@ class CedarPolicy implements Policy {
     return verdict;
   }
 
-  private guardedMisfit(query: PolicyQuery, misfits: readonly Misfit[]): Misfit | undefined {
+  alwaysDenies(...all: Parameters<Policy['decide']>): boolean {
+    const { decision, reasons } = this.decide(...all);
+    if (decision !== 'deny') return false;
+    const [request, , , , , membership] = all;
+    const query = toQuery(this.ready.actions, request, (context) => context);
+    const inScope = this.inScope(this.entities.withGroups(query, membership));
+    const permits = inScope.filter(({ isPermit }) => isPermit);
+    if (reasons[0] === 'no_policy_permits') return !permits.some(({ isVariable }) => isVariable);
+    const isForbidden = inScope.some(({ id, isVariable }) => !isVariable && reasons.includes(id));
+    return isForbidden || permits.length === 0;
+  }
+
+  private inScope(query: PolicyQuery): readonly ScopedPolicy[] {
     const { policies, index } = this.ready;
-    const inScope = applicablePolicies(policies, index, this.entities.marksOf(query));
-    const guards = inScope.flatMap((number) => policies[number]?.guards ?? []);
+    const numbers = applicablePolicies(policies, index, this.entities.marksOf(query));
+    return numbers.flatMap((number) => policies[number] ?? []);
+  }
+
+  private guardedMisfit(query: PolicyQuery, misfits: readonly Misfit[]): Misfit | undefined {
+    const guards = this.inScope(query).flatMap((policy) => policy.guards);
     return misfits.find(({ path }) => guards.some((guard) => isGuarded(guard, path)));
   }
 

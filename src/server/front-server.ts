@@ -60,6 +60,7 @@ import { openApiDocument } from '../http/routes/openapi.js';
 import type { Readiness } from '../http/routes/probe-routes.js';
 import type { Route } from '../http/routes/route.js';
 import { RouteServer } from '../http/routes/route-server.js';
+import { errorReporter } from './admissions/error-reports.js';
 import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import type { KnownTokens } from './token-files.js';
@@ -277,6 +278,8 @@ export class FrontServer {
         signIn: new SignIn(options.signIn, services),
         agentTokens: this.agentTokens,
         verifyAgent: (token, audience) => this.agentTokens.credential(token, audience),
+        settings: services.settings,
+        reportOf: errorReporter(this.host, services.ask(limiter)),
         reportPacer: new ReportPacer(services.clock),
         killList: () => this.push.killList(),
         verifyProof: (key, message, signature) => services.verifyProof(key, message, signature),

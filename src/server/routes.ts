@@ -49,6 +49,7 @@ import { budgetRoutes } from '../actors/spending/budgets/routes.js';
 import { acceptsSessions } from '../http/callers/caller-kinds.js';
 import { type Catalog, catalogOf } from '../http/problems/catalog.js';
 import type { AuthenticationRoute, Route } from '../http/routes/route.js';
+import { admissionRoutes } from './admissions/routes.js';
 import type { ActorName } from './contracts.js';
 import { operationRoutes } from './operation-routes.js';
 import { meRoutes } from './portal/me-routes.js';
@@ -91,6 +92,7 @@ const ACTOR_ROUTES: Readonly<Record<ActorName, readonly Route[]>> = {
 export const ROUTES: readonly Route[] = [
   ...Object.values(ACTOR_ROUTES).flat(),
   ...signInRoutes,
+  ...admissionRoutes,
   ...loginLinkRoutes,
   ...meRoutes,
   ...overviewRoutes,

@@ -15,14 +15,14 @@ async function behindProxy(t: Test, config: object = {}) {
   const [proxy, url] = await site.proxy(t);
   const clock = fastClock(1);
   const gateway = await site.gateway(t, { config, clock, serverUrls: [url] });
-  const { controlPlane } = gateway.inner.admission;
+  const { outage } = gateway.inner.admission;
   t.teardown(() => proxy.heal());
   const cutOff = async (): Promise<void> => {
     proxy.refuse();
     await gateway.call('halo_device_any');
-    await eventually(() => !controlPlane.isUp, WITHIN_MS);
+    await eventually(() => !outage.isUp, WITHIN_MS);
   };
-  return { gateway, proxy, clock, cutOff, controlPlane };
+  return { gateway, proxy, clock, cutOff, outage };
 }
 
 t.test('without a first kill list the gateway is alive but not ready', async (t) => {
@@ -39,7 +39,7 @@ t.test('without a first kill list the gateway is alive but not ready', async (t)
 });
 
 t.test('by default new calls get 503, while running ones finish and count later', async (t) => {
-  const { gateway, proxy, cutOff, controlPlane } = await behindProxy(t);
+  const { gateway, proxy, cutOff, outage } = await behindProxy(t);
   const { user, credential } = await site.device();
   const [running, upstream] = await gateway.begin(credential, streamOf('chat'));
   await cutOff();
@@ -56,7 +56,7 @@ t.test('by default new calls get 503, while running ones finish and count later'
   t.equal(authentications, 0, 'only the probe goes to the server');
   t.equal((await gateway.call('', { method: 'GET', path: '/readyz' })).status, 200);
   proxy.heal();
-  await eventually(() => controlPlane.isUp, WITHIN_MS);
+  await eventually(() => outage.isUp, WITHIN_MS);
   t.equal((await gateway.call(credential)).outcome, '200');
   await gateway.settled();
   t.same(await site.spent(user), { used: 2 * COST, held: 0 });

@@ -2,10 +2,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import t from 'tap';
-import type { Caller } from '../../src/gateway/admission/caller.js';
-import type { ServerResponse } from '../../src/gateway/admission/control-plane.js';
-import type { GatewayApi } from '../../src/gateway/admission/gateway-api.js';
-import { PostureCheck } from '../../src/gateway/admission/posture.js';
 import { streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
@@ -118,29 +114,6 @@ t.test('no outage setting admits a device whose posture cannot be checked', asyn
   t.equal((await cutOff.call(credential)).outcome, '200');
   proxy.refuse();
   t.equal((await cutOff.call(credential)).outcome, '503 control_plane_unavailable');
-  await eventually(() => !cutOff.inner.admission.controlPlane.isUp, WITHIN_MS);
+  await eventually(() => !cutOff.inner.admission.outage.isUp, WITHIN_MS);
   t.match((await cutOff.call(credential)).json.error.message, /unavailable for the posture check/);
-});
-
-t.test('only `compliant` admits; a failed check leaves running calls alone', async (t) => {
-  const caller = { device: 'dev_1' } as Caller;
-  const unknown = (code: string) => ({ posture: 'unknown', reasons: [{ code, detail: 'Why.' }] });
-  const cases: [ServerResponse, code: string, endsCalls: boolean][] = [
-    // What a server without the route returns.
-    [{ status: 404, body: { code: 'route_not_found' } }, 'gateway_misconfigured', false],
-    [{ status: 401, body: { code: 'unauthenticated' } }, 'gateway_misconfigured', false],
-    [{ status: 200, body: { device: { id: 'dev_1' } } }, 'control_plane_unavailable', false],
-    [{ status: 200, body: unknown('store_unavailable') }, 'control_plane_unavailable', false],
-    [{ status: 200, body: unknown('report_stale') }, 'posture_unknown', true],
-    [
-      { status: 200, body: { posture: 'of a later version', reasons: [] } },
-      'posture_unknown',
-      true,
-    ],
-  ];
-  for (const [response, code, endsCalls] of cases) {
-    const check = new PostureCheck({ request: async () => response } as unknown as GatewayApi);
-    await t.rejects(check.require(caller), { code });
-    t.equal((await check.recheck(caller))?.code, endsCalls ? code : undefined);
-  }
 });

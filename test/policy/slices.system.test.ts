@@ -169,7 +169,16 @@ function fleet(agents: number, common: number) {
   ];
   const policies: ScopedPolicy[] = scopes.map((scope, number) => {
     const reach = { named: [], attributes: [], steps: 0 };
-    return { id: `p${number}`, text: `${number}`, scope, observed: [], guards: [], reach };
+    return {
+      id: `p${number}`,
+      text: `${number}`,
+      scope,
+      observed: [],
+      guards: [],
+      isVariable: false,
+      isPermit: true,
+      reach,
+    };
   });
   const held = new Map<string, number[]>();
   let made = 0;

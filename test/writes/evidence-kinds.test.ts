@@ -101,6 +101,7 @@ const DECISIONS: Readonly<Record<KindsOf<typeof decisions, 'write'>, Evidence>> 
   approve: ['decision.approved'],
   deny: ['decision.denied'],
   withdraw: ['decision.withdrawn'],
+  listDenied: 'It only evaluates; the call itself is recorded.',
   reveal: ['decision.revealed'],
   continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
   registerMandate: ['mandate.registered'],

@@ -9,6 +9,7 @@ import { waitForGateways } from '../../actors/control/gateways/kill-wait.js';
 import { killListCommands } from '../../actors/control/kill-list/commands.js';
 import { EXP_COMMANDS } from '../../actors/control/releases/commands.js';
 import { TOKEN_COMMANDS } from '../../actors/identity/agents/commands.js';
+import { TEAMS_COMMAND } from '../../actors/identity/agents/teams-command.js';
 import { DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND } from '../../actors/identity/devices/commands.js';
 import { USER_COMMANDS } from '../../actors/identity/directory/commands.js';
 import { FLEET_COMMANDS } from '../../actors/identity/fleet/commands.js';
@@ -145,6 +146,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
     .description('List and end sign-in sessions')
     .copyInheritedSettings(program);
   for (const spec of SESSION_COMMANDS) addCommand(session, spec, console, end);
+  addCommand(program, TEAMS_COMMAND, console, end);
   const token = program
     .command('token')
     .description('Exchange, issue, explain and revoke agent tokens')

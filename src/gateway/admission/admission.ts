@@ -1,57 +1,71 @@
 /**
- * Admission, independent of any route: authenticates a caller, obtains decisions, and ends what it
- * has admitted on a kill, a revocation, a timeout or shutdown.
+ * Admission, independent of any route. `open` accepts a caller far enough to read its body, and
+ * `admit` has Halos decide on the call. What is admitted ends on a kill, a revocation, a timeout or
+ * shutdown.
  */
-import { followKillList, type KillList, type KillListEvent } from '../../client/gateway.js';
+import type { Admissions } from '../../client/admission-client.js';
+import type {
+  AdmissionRequest,
+  Admitted,
+  Identified,
+  NotAdmitted,
+  Resource,
+} from '../../client/admission-types.js';
+import {
+  followKillList,
+  type HoldItem,
+  type KillList,
+  type KillListEvent,
+} from '../../client/gateway.js';
+import { planHold } from '../../client/hold-plan.js';
 import type { Log } from '../../runtime/log/log.js';
-import type { Random } from '../../runtime/random.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
-import { Rejection } from '../errors.js';
+import type { GatewayConfig } from '../config/config.js';
+import { Rejection, unavailable } from '../errors.js';
 import type { Limits } from '../limits.js';
-import { Authenticator, type Presented } from './authenticator.js';
-import { ControlPlane } from './control-plane.js';
-import { Decider, type Decision, type Intent } from './decider.js';
-import { GatewayApi } from './gateway-api.js';
+import { AcceptedCredentials, keyOf, type Presented, requireWellFormed } from './credentials.js';
+import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
-import { PostureCheck } from './posture.js';
+import { rejectionOf, rejectsCredential } from './rejections.js';
 
 /** Why no call is admitted yet. */
 export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
+/** For this long after its last admission, a credential can send a body without being checked. */
+const ACCEPTED_MS = 10 * 60_000;
+/** The server's limit for one list. */
+const LISTED_MAX = 1_000;
 
-/** What admission is made of. */
 export interface AdmissionOptions {
   readonly urls: readonly string[];
   /** Reads the gateway token from its file. */
   readonly token: () => Promise<string>;
-  /** See `onOutage.credentials`; 0 if it is not set. */
-  readonly rememberMs: number;
-  readonly requirePosture: boolean;
+  readonly client: Admissions;
+  readonly config: Pick<GatewayConfig, 'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture'>;
   readonly limits: Limits;
   readonly clock: Clock;
-  readonly random: Random;
   readonly log: Log;
 }
 
+/** What a call needs in addition to a valid credential. */
+export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list'>;
+
+/** `unheld`: the budgets to charge for a call that passed during an outage. */
+export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
+
 /** Follows the kill list from construction until `close`. */
 export class Admission {
-  readonly controlPlane: ControlPlane;
+  readonly outage: OutageWatch;
   readonly kills: KillList;
-  private readonly authenticator: Authenticator;
-  readonly decider: Decider;
-  private readonly posture: PostureCheck | undefined;
+  private readonly accepted: AcceptedCredentials;
   private readonly passes = new Set<Pass>();
   /** One timer for all passes costs less than several for each. */
   private readonly sweeping: Timer;
   private closedBy: Rejection | undefined;
 
   constructor(private readonly options: AdmissionOptions) {
-    const { urls, token, clock, random, log, limits } = options;
-    const controlPlane = new ControlPlane(urls, clock, log);
-    this.controlPlane = controlPlane;
-    this.authenticator = new Authenticator(controlPlane, clock, options.rememberMs);
-    const api = new GatewayApi(controlPlane, token);
-    this.decider = new Decider({ api, clock, random });
-    this.posture = options.requirePosture ? new PostureCheck(api) : undefined;
+    const { urls, token, clock, log, limits } = options;
+    this.outage = new OutageWatch(urls, clock, log);
+    this.accepted = new AcceptedCredentials(clock);
     this.kills = followKillList({ url: urls, token, onEvent: (event) => this.onKillList(event) });
     this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
   }
@@ -64,28 +78,58 @@ export class Admission {
     return this.passes.size;
   }
 
-  /** Checks the credential, posture and kills. `release` the pass later. Throws `Rejection`. */
-  async admit(presented: Presented): Promise<Pass> {
+  /** Nothing may be forwarded before `admit`. `release` the pass later. Throws `Rejection`. */
+  async open(presented: Presented): Promise<Pass> {
     if (!this.isReady) {
       const message = `The gateway is not ready: ${KILL_LIST_AWAITED}.`;
       throw new Rejection('not_ready', message, { 'retry-after': '1' });
     }
-    const caller = await this.authenticator.authenticate(presented);
-    if (this.posture !== undefined) await this.posture.require(caller);
+    requireWellFormed(presented, this.options.config.requireAgent);
+    const key = keyOf(presented);
+    let identified = this.accepted.find(key, ACCEPTED_MS);
+    // The caller may have left a killed team since.
+    if (
+      identified === undefined ||
+      identified.watch.some(({ kind, id }) => this.kills.find(kind, id))
+    ) {
+      identified = await this.request(presented, key, {}, identified);
+    }
     if (this.closedBy !== undefined) throw this.closedBy;
     // Checked and registered in one step, so that no kill falls in between.
-    const pass = new Pass(caller, presented, this.options.clock.monotonicMs(), this.kills);
+    const pass = new Pass(identified, presented, key, this.options.clock.monotonicMs(), this.kills);
     pass.endIfKilled();
     pass.throwIfEnded();
     this.passes.add(pass);
     return pass;
   }
 
-  /** Resolves if the policy allows it and the pass has not ended meanwhile. Throws `Rejection`. */
-  async authorize(pass: Pass, intent: Intent): Promise<Decision> {
-    const decision = await this.decider.authorize(pass.caller, pass.presented, intent);
+  /** The caller must settle the grant's hold exactly once. Throws `Rejection`. */
+  async admit(pass: Pass, needs: Needs): Promise<Grant> {
     pass.throwIfEnded();
-    return decision;
+    const grant = await this.request(pass.presented, pass.key, needs, pass.identified);
+    // The local kill list has every kill that arrived while the request was in flight.
+    pass.identify(grant);
+    pass.checkedAtMs = this.options.clock.monotonicMs();
+    if (pass.hasEnded && grant.hold !== undefined) this.options.client.release(grant.hold);
+    pass.throwIfEnded();
+    return grant;
+  }
+
+  /** Those of the items on which the policy never allows the caller that action. */
+  async alwaysDenied<Item>(
+    pass: Pass,
+    action: string,
+    items: readonly Item[],
+    resourceOf: (item: Item) => Resource,
+  ): Promise<Set<Item>> {
+    const found = new Set<Item>();
+    for (let first = 0; first < items.length; first += LISTED_MAX) {
+      const some = items.slice(first, first + LISTED_MAX);
+      const list = { action, resources: some.map(resourceOf) };
+      const { denied = [] } = await this.admit(pass, { list });
+      for (const index of denied) found.add(some[index] as Item);
+    }
+    return found;
   }
 
   /** Idempotent. */
@@ -100,10 +144,10 @@ export class Admission {
     for (const pass of this.passes) pass.end(reason);
   }
 
-  async close(): Promise<void> {
+  close(): void {
     this.sweeping.cancel();
     this.kills.close();
-    await this.controlPlane.close();
+    this.outage.close();
   }
 
   /** The SDK acknowledges a version when this returns, so passes end before that. */
@@ -121,9 +165,51 @@ export class Admission {
     }
   }
 
+  private async request(
+    presented: Presented,
+    key: string,
+    needs: Needs,
+    last?: Identified,
+  ): Promise<Grant> {
+    const { client, config, clock } = this.options;
+    const { budgets, requirePosture } = config;
+    const request = { ...presented, requirePosture, budgets, ...needs };
+    const result = this.outage.isUp ? await client.admit(request, last) : undefined;
+    if (result?.admitted) {
+      this.accepted.add(key, result);
+      return result;
+    }
+    if (result === undefined || (result.retryable && result.code !== 'server_outdated')) {
+      if (result !== undefined) this.outage.suspect();
+      return this.duringOutage(key, needs, result);
+    }
+    if (rejectsCredential(result)) this.accepted.delete(key);
+    // A denied caller may have new teams and budgets too.
+    else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
+    throw rejectionOf(result, needs.decision, clock.wallMs());
+  }
+
+  /** Applies `onOutage`. A decision and a posture check always need a server. */
+  private duringOutage(key: string, needs: Needs, result: NotAdmitted | undefined): Grant {
+    const { onOutage, requirePosture } = this.options.config;
+    const isOnlyBudgets = result?.code === 'budgets_unavailable';
+    const last = isOnlyBudgets
+      ? (result as Identified)
+      : this.accepted.find(key, onOutage.credentialsMs);
+    if (last === undefined) throw unavailable('authentication');
+    if (!isOnlyBudgets && requirePosture) throw unavailable('the posture check');
+    if (!isOnlyBudgets && (needs.decision || needs.list)) throw unavailable('authorization');
+    const { caller, identity, watch, budgets } = last;
+    const { items: unheld = [], lacking } = needs.hold ? planHold(budgets, needs.hold) : {};
+    if (lacking !== undefined) throw new Rejection('budget_subject_missing', lacking);
+    if (unheld.length > 0 && !onOutage.allowsUnbudgeted) throw unavailable('budgets');
+    return { admitted: true, caller, identity, watch, budgets, unheld };
+  }
+
   private sweep(): void {
     const { clock, limits } = this.options;
     const nowMs = clock.monotonicMs();
+    const due = new Map<string, Pass[]>();
     for (const pass of this.passes) {
       if (pass.hasMoved) pass.movedAtMs = nowMs;
       pass.hasMoved = false;
@@ -131,17 +217,30 @@ export class Admission {
         pass.end(new Rejection('call_timeout', 'The call reached the maximum duration.'));
       } else if (nowMs - pass.movedAtMs >= (pass.silenceMs ?? limits.silenceMs)) {
         pass.end(new Rejection('call_timeout', 'The call was silent for too long.'));
-      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs) {
+      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && this.outage.isUp) {
         pass.checkedAtMs = nowMs;
-        void this.recheck(pass);
+        if (!due.get(pass.key)?.push(pass)) due.set(pass.key, [pass]);
       }
     }
+    for (const passes of due.values()) void this.recheck(passes as [Pass, ...Pass[]]);
   }
 
-  private async recheck(pass: Pass): Promise<void> {
-    const why =
-      (await this.authenticator.recheck(pass.presented)) ??
-      (await this.posture?.recheck(pass.caller));
-    if (why !== undefined) pass.end(why);
+  /** For the passes of one credential. Neither an outage nor the token's expiry ends them. */
+  private async recheck(passes: readonly [Pass, ...Pass[]]): Promise<void> {
+    const { client, config, clock } = this.options;
+    const [{ presented, key }] = passes;
+    const result = await client.admit({
+      ...presented,
+      requirePosture: config.requirePosture,
+      recheck: true,
+    });
+    if (result.admitted) {
+      for (const pass of passes) pass.identify(result);
+    } else if (result.retryable) {
+      this.outage.suspect();
+    } else if (rejectsCredential(result) || result.code.startsWith('posture_')) {
+      this.accepted.delete(key);
+      for (const pass of passes) pass.end(rejectionOf(result, undefined, clock.wallMs()));
+    }
   }
 }

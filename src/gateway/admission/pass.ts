@@ -1,10 +1,10 @@
 /** An admitted call, stream or tunnel, watched until its owner releases it. */
-import type { KillList, KillTarget } from '../../client/gateway.js';
+import type { Identified } from '../../client/admission-types.js';
+import type { Caller, KillList, KillTarget } from '../../client/gateway.js';
 import { Rejection } from '../errors.js';
-import type { Presented } from './authenticator.js';
-import type { Caller } from './caller.js';
+import type { Presented } from './credentials.js';
 
-/** Created by `Admission.admit`. */
+/** Created by `Admission.open`. */
 export class Pass {
   /** Called synchronously, at most once. Nothing may be forwarded after it returns. */
   onEnd: ((reason: Rejection) => void) | undefined;
@@ -15,18 +15,30 @@ export class Pass {
   /** Monotonic times, which `Admission` maintains. */
   movedAtMs: number;
   checkedAtMs: number;
-  private readonly targets: KillTarget[];
+  /** Of what is called. The caller's own are in `identified`. */
+  private readonly targets: KillTarget[] = [];
   private endedBy: Rejection | undefined;
 
   constructor(
-    readonly caller: Caller,
+    public identified: Identified,
     readonly presented: Presented,
+    /** Identifies the credential. */
+    readonly key: string,
     readonly admittedAtMs: number,
     private readonly kills: Pick<KillList, 'find'>,
   ) {
-    this.targets = [...caller.targets];
     this.movedAtMs = admittedAtMs;
     this.checkedAtMs = admittedAtMs;
+  }
+
+  get caller(): Caller {
+    return this.identified.caller;
+  }
+
+  /** Takes a newer result for the caller, and ends the pass if it names a killed target. */
+  identify(identified: Identified): void {
+    this.identified = identified;
+    this.endIfKilled(identified.watch);
   }
 
   get hasEnded(): boolean {
@@ -45,7 +57,7 @@ export class Pass {
     if (this.endedBy !== undefined) throw this.endedBy;
   }
 
-  endIfKilled(targets: readonly KillTarget[] = this.targets): void {
+  endIfKilled(targets: readonly KillTarget[] = [...this.identified.watch, ...this.targets]): void {
     for (const { kind, id } of targets) {
       const kill = this.kills.find(kind, id);
       if (kill === undefined) continue;

@@ -1,5 +1,6 @@
 /** The schema of `--config-file`. `docs/reference/model-gateway.md` describes each field. */
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
+import { SUBJECT_KINDS } from '../../client/admission-types.js';
 import { flag, fraction, name, wholeNumber, word } from '../../policy/files/yaml-values.js';
 import { parseNetwork } from '../egress/destination.js';
 
@@ -54,7 +55,7 @@ const model = object({
 const budget = object({
   name,
   unit: word('microusd', 'tokens', 'requests'),
-  per: word('user', 'device', 'agent', 'root', 'all'),
+  per: word(...SUBJECT_KINDS),
 });
 
 const origin = define<string>('an origin', (one) => {
@@ -96,6 +97,7 @@ export const configFile = object({
   egress: optional(egress),
   budgets: defaulted(array(budget), []),
   decide: defaulted(flag, false),
+  requireAgent: defaulted(flag, false),
   requirePosture: defaulted(flag, false),
   drain: defaulted(duration('5s', '10m'), '5s'),
   onOutage: optional(

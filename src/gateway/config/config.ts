@@ -68,6 +68,7 @@ export interface GatewayConfig {
   readonly egress: EgressConfig;
   readonly budgets: readonly Budget[];
   readonly decide: boolean;
+  readonly requireAgent: boolean;
   readonly requirePosture: boolean;
   readonly drainMs: number;
   readonly onOutage: { readonly credentialsMs: number; readonly allowsUnbudgeted: boolean };
@@ -110,7 +111,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     const entry = prices?.get(written.name) ?? prices?.get(written.providerModel ?? '');
     return { ...written, provider, price: entry && new Price(entry, provider.dialect) };
   });
-  const { budgets, decide, requirePosture, onOutage, shadow } = file;
+  const { budgets, decide, requireAgent, requirePosture, onOutage, shadow } = file;
   return {
     providers,
     models: new Map(models.map((model) => [model.name, model])),
@@ -118,6 +119,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     egress: egressOf(file.egress),
     budgets,
     decide,
+    requireAgent,
     requirePosture,
     drainMs: durationMs(file.drain),
     onOutage: {
@@ -248,8 +250,9 @@ function advice(file: ConfigFile, models: readonly Model[]) {
     warnings.push('onOutage.credentials has no effect, because requirePosture fails closed.');
   }
   if (models.length === 0) return warnings;
-  if (file.budgets.length === 0) warnings.push('No budget is listed, so spend is not limited.');
-  else if (file.budgets.every(({ per }) => per === 'root')) {
+  if (file.budgets.length === 0) {
+    warnings.push('No budget is listed, so only those with per in budgets.yaml limit spend.');
+  } else if (file.budgets.every(({ per }) => per === 'root')) {
     warnings.push(
       'Every budget is per: root, and each new token starts a new one. Add a budget per user, ' +
         'agent or all.',

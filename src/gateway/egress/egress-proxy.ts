@@ -9,7 +9,7 @@ import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, delay } from '../../runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
-import type { Presented } from '../admission/authenticator.js';
+import type { Presented } from '../admission/credentials.js';
 import type { Pass } from '../admission/pass.js';
 import type { EgressConfig } from '../config/config.js';
 import { quoted, Rejection } from '../errors.js';
@@ -118,9 +118,8 @@ export class EgressProxy {
     if (pass !== undefined) admission.release(pass);
     if (counted !== undefined) this.count(counted, -1);
     if (rejection !== undefined) metrics.rejected(rejection.code);
-    const { user, device, agent, root } = pass?.caller ?? {};
     const bytes = { sentBytes: upstream?.bytesWritten, receivedBytes: upstream?.bytesRead };
-    const caller = { client: peer, user, device, agent, root };
+    const caller = { client: peer, ...pass?.caller };
     const durationMs = Math.round(clock.monotonicMs() - startMs);
     const outcome = rejection?.code ?? 'ok';
     metrics.tunnelClosed(outcome, bytes.sentBytes ?? 0, bytes.receivedBytes ?? 0);
@@ -133,16 +132,17 @@ export class EgressProxy {
     const { request, client } = attempt;
     const target = targetOf(request.url ?? '');
     attempt.target = target;
-    const pass = await admission.admit(presentedToProxy(request));
+    const pass = await admission.open(presentedToProxy(request));
     attempt.pass = pass;
     pass.watch([target, ...hostGroups(target)].map((id) => ({ kind: 'host', id })));
-    attempt.counted = pass.caller.identity;
+    attempt.counted = pass.identified.identity;
     if (this.count(attempt.counted, 1) > egress.tunnelsPerCaller) {
       const message = `A caller can have at most ${egress.tunnelsPerCaller} open tunnels.`;
       throw new Rejection('too_many_tunnels', message, { 'retry-after': '1' });
     }
     // Decided first, because even a DNS query can carry data out.
-    await admission.authorize(pass, { action: 'egress', resource: { type: 'Host', id: target } });
+    const resource = { type: 'Host', id: target };
+    await admission.admit(pass, { decision: { action: 'egress', resource } });
     const upstream = await this.connect(attempt, target, pass);
     pass.throwIfEnded();
     if (client.destroyed || upstream.destroyed) {
@@ -204,7 +204,11 @@ function presentedToProxy({ headers, socket }: IncomingMessage): Presented {
     throw new Rejection('credential_missing', message);
   }
   // No HTTP proxy stands in front of this listener, so `X-Forwarded-For` would be the client's own.
-  return { credential, audience: EGRESS_AUDIENCE, forwardedFor: socket.remoteAddress ?? 'unknown' };
+  return {
+    credential,
+    audience: EGRESS_AUDIENCE,
+    clientAddress: socket.remoteAddress ?? 'unknown',
+  };
 }
 
 function reject(client: Socket, { code, message, headers, status: usual }: Rejection): void {

@@ -1,6 +1,6 @@
 /** Which headers pass through the gateway, and what a client presents in them. */
 import type { IncomingMessage } from 'node:http';
-import type { Presented } from '../admission/authenticator.js';
+import type { Presented } from '../admission/credentials.js';
 import type { KeyMask } from './key-mask.js';
 
 /** RFC 9110 §7.6.1, and the length, which the gateway sets itself. */
@@ -43,7 +43,7 @@ export function presentedBy(request: IncomingMessage, audience: string): Present
   const { authorization, 'x-api-key': apiKey } = request.headers;
   // A client whose token variable is set but empty sends the scheme alone.
   const credential = authorization?.replace(BEARER, '') || String(apiKey ?? '');
-  return { credential, audience, forwardedFor: forwardedFor(request) };
+  return { credential, audience, clientAddress: forwardedFor(request) };
 }
 
 /** The hops so far and the peer. The server decides which of them to trust. */

@@ -4,15 +4,16 @@ import type { Dispatcher } from 'undici';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
 import { eventData, parsed } from '../http/event-data.js';
-import { EventSplitter } from '../http/event-splitter.js';
+import { EventSplitter, eventAround } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
 import { type Allocation, type Buffers, joined } from '../http/request-body.js';
 import type { Limits } from '../limits.js';
-import { requestedRound } from './message.js';
 import { SESSION_HEADER, type Sessions } from './sessions.js';
 
-/** What a relay is made of. */
+/** Sees each message before the client does, and may resolve with a replacement. */
+export type Interceptor = (message: unknown) => Promise<object | undefined>;
+
 export interface McpRelayParts {
   readonly response: ServerResponse;
   readonly pass: Pass;
@@ -21,8 +22,7 @@ export interface McpRelayParts {
   readonly buffers: Buffers;
   readonly allocation: Allocation;
   readonly limits: Limits;
-  /** If set, a request for more input reaches the client only after this has resolved. */
-  readonly onInputRequired: ((round: string) => Promise<void>) | undefined;
+  readonly intercept: Interceptor | undefined;
   /** Called once. After a rejection, the owner ends the response. */
   readonly onEnd: (rejection: Rejection | undefined) => void;
 }
@@ -36,8 +36,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   private splitter: EventSplitter | undefined;
   private readonly chunks: Buffer[] = [];
   private bytes = 0;
-  /** Set from the first request for more input. Later output queues behind it. */
-  private reporting: Promise<void> | undefined;
+  /** Keeps intercepted output in order. */
+  private queue = Promise.resolve();
 
   constructor(private readonly parts: McpRelayParts) {
     parts.pass.onEnd = (reason) => this.stop(reason);
@@ -88,13 +88,15 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     if (this.splitter !== undefined) {
       const events = this.splitter.push(chunk.toString('latin1'));
       if (this.splitter.rest.length > limits.eventBytes) return this.stop(tooMuch());
-      this.report(events, eventData);
-      if (this.reporting === undefined) {
-        return events === '' || response.write(mask.text(events), 'latin1');
-      }
+      if (events === '') return true;
+      if (this.parts.intercept === undefined) return response.write(mask.text(events), 'latin1');
       this.bytes += events.length;
-      this.afterReport(() => response.write(mask.text(events), 'latin1'));
-      return this.bytes <= limits.eventBytes || this.stop(tooMuch());
+      this.enqueue(events, (text) => {
+        response.write(mask.text(text), 'latin1');
+        this.bytes -= events.length;
+      });
+      const backlog = this.bytes + response.writableLength;
+      return backlog <= limits.eventBytes || this.stop(tooMuch());
     }
     this.bytes += chunk.length;
     if (this.bytes > limits.eventBytes) return this.stop(tooMuch());
@@ -109,21 +111,37 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   onComplete(): void {
     if (this.isOver) return;
     const rest = this.splitter?.rest ?? joined(this.chunks).toString('latin1');
-    this.report(rest, (text) => (this.splitter ? eventData(`${text}\n`) : [parsed(text)]));
-    this.afterReport(() => this.finish(rest));
+    if (this.parts.intercept === undefined) this.finish(rest);
+    else this.enqueue(rest, (text) => this.finish(text));
   }
 
-  private report(latin1: string, messagesIn: (text: string) => readonly unknown[]): void {
-    const { onInputRequired } = this.parts;
-    if (!onInputRequired || this.reporting || !latin1.includes('input_required')) return;
-    const messages = messagesIn(Buffer.from(latin1, 'latin1').toString());
-    const [round] = messages.flatMap((message) => requestedRound(message) ?? []);
-    if (round !== undefined) this.reporting = onInputRequired(round);
+  private enqueue(latin1: string, write: (latin1: string) => void): void {
+    this.queue = this.queue
+      .then(async () => {
+        const text = this.isOver ? '' : await this.intercepted(latin1);
+        if (!this.isOver) write(text);
+      })
+      .catch((error: unknown) => {
+        this.stop(error instanceof Rejection ? error : unusable('a message that cannot be read'));
+      });
   }
 
-  private afterReport(write: () => void): void {
-    if (this.reporting === undefined) write();
-    else void this.reporting.then(() => this.isOver || write());
+  /** Text that the interceptor does not replace stays byte for byte the same. */
+  private async intercepted(latin1: string): Promise<string> {
+    const replacementOf = async (part: string, parse: (text: string) => unknown) => {
+      const message = await this.parts.intercept?.(parse(Buffer.from(part, 'latin1').toString()));
+      return message && Buffer.from(JSON.stringify(message)).toString('latin1');
+    };
+    if (this.splitter === undefined) return (await replacementOf(latin1, parsed)) ?? latin1;
+    let output = '';
+    for (let start = 0; start < latin1.length; ) {
+      const event = latin1.slice(start, eventAround(latin1, start)[1]);
+      start += event.length;
+      const data = await replacementOf(event, (text) => eventData(`${text}\n`)[0]);
+      const fields = event.split(/\r\n?|\n/).filter((line) => line && !line.startsWith('data'));
+      output += data === undefined ? event : `${[...fields, `data: ${data}`].join('\n')}\n\n`;
+    }
+    return output;
   }
 
   private finish(rest: string): void {

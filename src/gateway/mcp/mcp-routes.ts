@@ -1,9 +1,10 @@
 /** `/mcp/{name}`: authorizes each message of MCP's streamable HTTP transport, and forwards it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Decision, Intent } from '../../client/admission-types.js';
+import type { Admissions } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
-import type { Intent } from '../admission/decider.js';
 import type { Pass } from '../admission/pass.js';
 import type { McpConfig, McpServer } from '../config/config.js';
 import { Rejection } from '../errors.js';
@@ -15,12 +16,22 @@ import { sendJson } from '../http/respond.js';
 import { Upstream } from '../http/upstream.js';
 import type { Limits } from '../limits.js';
 import type { GatewayMetrics } from '../metrics.js';
-import { McpRelay } from './mcp-relay.js';
-import { checkHeaders, errorMessage, type Message, readMessage, toolError } from './message.js';
+import { type Interceptor, McpRelay } from './mcp-relay.js';
+import {
+  checkHeaders,
+  errorMessage,
+  listedTools,
+  type Message,
+  readMessage,
+  requestedRound,
+  toolError,
+  withoutTools,
+} from './message.js';
 import { checkQuery, SESSION_HEADER, Sessions } from './sessions.js';
 
 /** RFC 9728 puts this before the resource's path. */
 const METADATA_PATH = '/.well-known/oauth-protected-resource';
+const TOOL_ACTION = 'tool:call';
 const MANDATE_HEADER = 'x-halo-mandate';
 const MANDATE_ID = /^[A-Za-z0-9][\w.:-]{0,127}$/;
 
@@ -31,6 +42,7 @@ export interface McpRoutesOptions {
   /** Reads the gateway token, which is the session key unless one is configured. */
   readonly token: () => Promise<string>;
   readonly admission: Admission;
+  readonly client: Admissions;
   readonly buffers: Buffers;
   readonly metrics: GatewayMetrics;
   readonly limits: Limits;
@@ -139,10 +151,10 @@ export class McpRoutes {
       throw new Rejection('origin_denied', 'Web pages of other origins cannot call MCP servers.');
     }
     this.sessionKey ??= await this.options.token();
-    const pass = await admission.admit(presentedBy(request, route.resource));
+    const pass = await admission.open(presentedBy(request, route.resource));
     call.pass = pass;
     pass.watch([{ kind: 'mcp-server', id: route.server.name }]);
-    const sessions = new Sessions(this.sessionKey, route.server.name, pass.caller);
+    const sessions = new Sessions(this.sessionKey, route.server.name, pass.identified.identity);
     const session = sealed === undefined ? undefined : sessions.open(String(sealed));
     const body =
       request.method === 'POST' ? await buffers.read(request, response, pass, call) : null;
@@ -151,28 +163,51 @@ export class McpRoutes {
     checkHeaders(request.headers, call.message);
     checkQuery(request.url ?? '');
     const intent = intentOf(call);
-    if (intent.call !== undefined) pass.watch([{ kind: 'tool', id: intent.resource.id }]);
+    if (call.message?.tool) pass.watch([{ kind: 'tool', id: intent.resource.id }]);
     if (isListening(call)) {
       if (this.listeningEndedBy !== undefined) throw this.listeningEndedBy;
       this.listening.add(pass);
       pass.silenceMs = Infinity;
     }
-    const decision = await admission.authorize(pass, intent);
+    const { decision } = await admission.admit(pass, { decision: intent });
     pass.throwIfEnded();
-    const isVouched = (decision.approval ?? decision.mandate) !== undefined;
-    const onInputRequired = isVouched
-      ? (round: string) => admission.decider.awaitFollowUp(decision, round)
-      : undefined;
+    const intercept = this.interceptorOf(call, pass, decision);
     if (response.destroyed) return;
     const { upstream, suffix: path } = route;
     const replaced = session === undefined ? undefined : ([SESSION_HEADER, session] as const);
     const { credential } = pass.presented;
     const rejection = await new Promise<Rejection | undefined>((onEnd) => {
-      const parts = { response, pass, sessions, buffers, limits, onInputRequired, onEnd };
+      const parts = { response, pass, sessions, buffers, limits, intercept, onEnd };
       const relay = new McpRelay({ ...parts, mask: upstream.mask, allocation: call });
       upstream.forward(request, { path, body, credential, replaced }, relay);
     });
     if (rejection !== undefined) throw rejection;
+  }
+
+  /** Undefined for the many calls whose responses pass unread. */
+  private interceptorOf(
+    { route, message }: Call,
+    pass: Pass,
+    decision?: Decision,
+  ): Interceptor | undefined {
+    const { admission, client } = this.options;
+    if (message?.method === 'tools/list') {
+      const resourceOf = (name: string) => ({ type: 'Tool', id: `${route.server.name}/${name}` });
+      return async (response) => {
+        const names = listedTools(response);
+        const denied = await admission.alwaysDenied(pass, TOOL_ACTION, names, resourceOf);
+        for (const name of names)
+          if (admission.kills.find('tool', resourceOf(name).id)) denied.add(name);
+        return withoutTools(response, denied);
+      };
+    }
+    if (!message?.tool || !decision || !(decision.approval ?? decision.mandate)) return undefined;
+    return async (response) => {
+      const round = requestedRound(response);
+      // If this fails, the follow-up only needs another approval.
+      if (round !== undefined) await client.continueCall(decision.ref, round);
+      return undefined;
+    };
   }
 
   private reject(call: Call, rejection: Rejection): void {
@@ -199,7 +234,6 @@ export class McpRoutes {
   private record(call: Call, startMs: number, rejection: Rejection | undefined): void {
     const { metrics, log, clock } = this.options;
     const { request, response, message } = call;
-    const { user, device, agent, root } = call.pass?.caller ?? {};
     const forwarded = response.statusCode < 400 ? 'ok' : 'provider_error';
     const fields = {
       server: call.route.server.name,
@@ -209,10 +243,7 @@ export class McpRoutes {
       outcome: rejection?.code ?? (response.writableEnded ? forwarded : 'client_closed'),
       durationMs: Math.round(clock.monotonicMs() - startMs),
       client: request.socket.remoteAddress,
-      user,
-      device,
-      agent,
-      root,
+      ...call.pass?.caller,
     };
     if (fields.tool !== undefined) metrics.toolCalled(fields.server, fields.outcome);
     if (rejection === undefined || rejection.status < 500) log.info(fields, 'MCP call completed.');
@@ -235,5 +266,5 @@ function intentOf({ route: { server }, request, message }: Call): Intent {
     throw invalid(`${MANDATE_HEADER} must be the ID of a mandate.`);
   }
   const resource = { type: 'Tool', id: `${server.name}/${tool.name}` };
-  return { action: 'tool:call', resource, call: { ...tool, mandate } };
+  return { action: TOOL_ACTION, resource, arguments: tool.arguments, round: tool.round, mandate };
 }

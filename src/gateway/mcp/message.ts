@@ -121,6 +121,31 @@ export function requestedRound(message: unknown): string | undefined {
   return asksForInput ? roundOf(result['requestState']) : undefined;
 }
 
+/** The names in a `tools/list` result that a client could call through the gateway. */
+export function listedTools(message: unknown): string[] {
+  const names = toolsIn(message).map((tool) => (isRecord(tool) ? tool['name'] : undefined));
+  return names.filter((name) => typeof name === 'string' && TOOL_NAME.test(name)) as string[];
+}
+
+/** A `tools/list` result for one caller; undefined if it needs no change. */
+export function withoutTools(message: unknown, names: ReadonlySet<unknown>): object | undefined {
+  const all = toolsIn(message);
+  if (all.length === 0) return undefined;
+  const { result } = message as { readonly result: { readonly cacheScope?: unknown } };
+  const isShared = result.cacheScope === 'public';
+  if (names.size === 0 && !isShared) return undefined;
+  const tools = all.filter((tool) => !(isRecord(tool) && names.has(tool['name'])));
+  return {
+    ...(message as object),
+    result: { ...result, tools, ...(isShared && { cacheScope: 'private' }) },
+  };
+}
+
+function toolsIn(message: unknown): readonly unknown[] {
+  const result = isRecord(message) ? message['result'] : undefined;
+  return isRecord(result) && Array.isArray(result['tools']) ? result['tools'] : [];
+}
+
 function roundOf(requestState: unknown): string {
   return hash('sha256', JSON.stringify(requestState ?? null), 'base64url');
 }

@@ -3,7 +3,6 @@
  * server's, followed by a MAC of that ID, the server's name and the caller. Pure.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Caller } from '../admission/caller.js';
 import { Rejection } from '../errors.js';
 import { invalid } from '../http/json-object.js';
 
@@ -26,12 +25,12 @@ export class Sessions {
   constructor(
     private readonly key: string,
     private readonly server: string,
-    private readonly caller: Caller,
+    private readonly identity: string,
   ) {}
 
   /** The ID for the client. */
   seal(id: string): string {
-    const bound = JSON.stringify([SESSION_HEADER, this.server, this.caller.identity, id]);
+    const bound = JSON.stringify([SESSION_HEADER, this.server, this.identity, id]);
     return `${id}.${createHmac('sha256', this.key).update(bound).digest('base64url')}`;
   }
 

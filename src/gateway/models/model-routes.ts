@@ -1,10 +1,10 @@
 /** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { KillTarget, Releases, Variant } from '../../client/gateway.js';
+import type { Budgets, KillTarget, Releases, Variant } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
-import type { Admission } from '../admission/admission.js';
-import { APPROVAL_HEADER } from '../admission/decider.js';
+import type { Admission, Grant } from '../admission/admission.js';
 import type { Pass } from '../admission/pass.js';
+import { APPROVAL_HEADER } from '../admission/rejections.js';
 import type { GatewayConfig, Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
@@ -19,16 +19,16 @@ import { ENDPOINTS, type Endpoint } from './endpoints.js';
 import { type ModelRequest, modelOf, prepareRequest } from './model-request.js';
 import { Relay, type RelayHost, type RelayResult } from './relay.js';
 import type { ShadowQueue } from './shadow-queue.js';
-import type { Reservation, Spending } from './spending.js';
+import { holdFor, settle } from './spending.js';
 
 /** Agent tokens must be issued for this audience. */
 export const GATEWAY_AUDIENCE = 'halo:gateway';
+const MODEL_ACTION = 'model:call';
 
-/** What the routes are made of. */
 export interface ModelRoutesOptions extends RelayHost {
   readonly config: GatewayConfig;
   readonly admission: Admission;
-  readonly spending: Spending;
+  readonly budgets: Budgets;
   readonly shadow: ShadowQueue | undefined;
   /** Undefined if no model has a `release`. */
   readonly releases: Releases | undefined;
@@ -42,7 +42,7 @@ class Call implements Allocation {
   pass: Pass | undefined;
   model: Model | undefined;
   variant: Variant | undefined;
-  reservation: Reservation | undefined;
+  grant: Grant | undefined;
   charge: Charge = NO_CHARGE;
   result: RelayResult | undefined;
 
@@ -80,7 +80,7 @@ export class ModelRoutes {
   private async serve(call: Call): Promise<void> {
     const { admission, buffers } = this.options;
     try {
-      const pass = await admission.admit(presentedBy(call.request, GATEWAY_AUDIENCE));
+      const pass = await admission.open(presentedBy(call.request, GATEWAY_AUDIENCE));
       call.pass = pass;
       pass.throwIfEnded();
       const bytes = await buffers.read(call.request, call.response, pass, call);
@@ -117,19 +117,19 @@ export class ModelRoutes {
   }
 
   private async forward(call: Call, pass: Pass, request: ModelRequest): Promise<void> {
-    const { admission, spending, config, shadow, clock } = this.options;
+    const { admission, budgets, config, shadow, clock } = this.options;
     const { model, endpoint, body } = request;
-    const items = spending.itemsFor(pass.caller, request);
-    if (config.decide) {
-      const approval = call.request.headers[APPROVAL_HEADER] as string | undefined;
-      const resource = { type: 'Model', id: model.name };
-      await admission.authorize(pass, { action: 'model:call', resource, approval });
-    }
-    const reservation = await spending.reserve(items);
-    call.reservation = reservation;
+    const approval = call.request.headers[APPROVAL_HEADER] as string | undefined;
+    const grant = await admission.admit(pass, {
+      decision: config.decide
+        ? { action: MODEL_ACTION, resource: resourceOf(model), approval: approval || undefined }
+        : undefined,
+      hold: holdFor(request),
+    });
+    call.grant = grant;
     const { response } = call;
     if (pass.hasEnded || response.destroyed) {
-      spending.settle(reservation, NO_CHARGE);
+      settle(budgets, grant, NO_CHARGE);
       pass.throwIfEnded();
       return;
     }
@@ -139,7 +139,7 @@ export class ModelRoutes {
     call.result = await new Promise<RelayResult>((onEnd) => {
       const onCharge = (charge: Charge): void => {
         call.charge = charge;
-        spending.settle(reservation, charge);
+        settle(budgets, grant, charge);
       };
       const relay = new Relay(this.options, {
         request,
@@ -161,7 +161,6 @@ export class ModelRoutes {
   private record(call: Call, rejection: Rejection | undefined): void {
     const { metrics, log, clock } = this.options;
     const { model, charge, result, response } = call;
-    const caller = call.pass?.caller;
     const outcome = rejection?.code ?? outcomeOf(result);
     if (model !== undefined) metrics.called(model, outcome, charge, result?.firstByteMs);
     if (call.variant !== undefined) {
@@ -175,17 +174,14 @@ export class ModelRoutes {
       status: response.headersSent ? response.statusCode : rejection?.status,
       outcome,
       client: call.request.socket.remoteAddress,
-      user: caller?.user,
-      device: caller?.device,
-      agent: caller?.agent,
-      root: caller?.root,
+      ...call.pass?.caller,
       model: model?.name,
       provider: model?.provider.name,
       inputTokens: charge.inputTokens,
       outputTokens: charge.outputTokens,
       costMicrousd: charge.microusd,
       estimated: charge.isEstimated || undefined,
-      hold: call.reservation?.hold?.id,
+      hold: call.grant?.hold?.id,
       durationMs: Math.round(clock.monotonicMs() - call.startMs),
     };
     if (rejection === undefined || rejection.status < 500) log.info(fields, 'Call completed.');
@@ -194,17 +190,35 @@ export class ModelRoutes {
 
   /** One body serves both dialects: their lists have different fields. */
   private async list(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { admission, config } = this.options;
-    admission.release(await admission.admit(presentedBy(request, GATEWAY_AUDIENCE)));
-    const data = [...config.models.values()]
-      .filter((model) => !targetsOf(model).some(({ kind, id }) => admission.kills.find(kind, id)))
-      .map(({ name, provider }) => ({
-        ...{ id: name, object: 'model', created: 0, owned_by: provider.name },
-        ...{ type: 'model', display_name: name, created_at: '1970-01-01T00:00:00Z' },
-      }));
+    const data = (await this.usableModels(request)).map(({ name, provider }) => ({
+      ...{ id: name, object: 'model', created: 0, owned_by: provider.name },
+      ...{ type: 'model', display_name: name, created_at: '1970-01-01T00:00:00Z' },
+    }));
     const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null };
     sendJson(response, 200, { object: 'list', data, has_more: false, ...ends });
   }
+
+  /** Omits the models that are killed, or that the policy always denies to the caller. */
+  private async usableModels(request: IncomingMessage): Promise<Model[]> {
+    const { admission, config } = this.options;
+    const pass = await admission.open(presentedBy(request, GATEWAY_AUDIENCE));
+    try {
+      const models = [...config.models.values()].filter(
+        (model) => !targetsOf(model).some(({ kind, id }) => admission.kills.find(kind, id)),
+      );
+      // A call to a model with a release is decided for the variant that serves it.
+      const decided = config.decide ? models.filter(({ release }) => release === undefined) : [];
+      if (decided.length === 0) await admission.admit(pass, {});
+      const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, resourceOf);
+      return models.filter((model) => !denied.has(model));
+    } finally {
+      admission.release(pass);
+    }
+  }
+}
+
+function resourceOf({ name }: Model): { type: string; id: string } {
+  return { type: 'Model', id: name };
 }
 
 function unitOf({ request }: Call, { caller }: Pass): string {

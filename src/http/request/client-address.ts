@@ -40,15 +40,24 @@ export class ClientAddresses {
     const socket = fromBytes(socketAddress);
     if (socket === undefined) return 'unknown';
     if (!this.isTrusted(socket)) return socket.toString();
-    let client: Address = socket;
-    for (const hop of hopsOf(headers).slice(-HOPS_MAX).reverse()) {
+    return String(this.firstUntrusted(hopsOf(headers)) ?? socket);
+  }
+
+  /** The client in a list of hops that an authenticated gateway reports, ending with its peer. */
+  ofReported(xForwardedFor: string): string {
+    return String(this.firstUntrusted(hopsOf({ forwarded: '', xForwardedFor })) ?? 'unknown');
+  }
+
+  private firstUntrusted(hops: readonly string[]): Address | undefined {
+    let client: Address | undefined;
+    for (const hop of hops.slice(-HOPS_MAX).reverse()) {
       const address = parseHop(hop);
       // At an obfuscated or malformed hop, the proxy that reported it counts as the client.
       if (address === undefined) break;
       client = address;
       if (!this.isTrusted(address)) break;
     }
-    return client.toString();
+    return client;
   }
 
   private isTrusted(address: Address): boolean {

@@ -27,6 +27,13 @@ export function observationsOf({ conditions }: PolicyJson): Observation[] {
   return [...found.values()];
 }
 
+/** Whether the policy may decide two calls of one caller to one resource differently. */
+export function readsArgumentsOrTime(policy: PolicyJson): boolean {
+  const readsWholeContext = observationsOf(policy).some(({ path }) => path === '["context"]');
+  const text = JSON.stringify(policy.conditions);
+  return readsWholeContext || /"attr":\[?"(?:arguments|now|hour)"/.test(text);
+}
+
 /** The engine writes an expression as `{ operator: operands }`. */
 function* observedBy(expression: unknown): Generator<Observation> {
   if (typeof expression !== 'object' || expression === null) return;

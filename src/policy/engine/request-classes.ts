@@ -74,11 +74,18 @@ export class RequestClasses {
     if (principalId === undefined || resourceId === undefined) return undefined;
     const shape = this.isPlain(question) ? shapeOf({ context, attrs }) : undefined;
     if (shape === undefined) return undefined;
+    const parties = [principal, resource].map(entityKey);
+    // An unnamed resource may be the user whom the principal acts for.
+    if (groups?.[entityKey(principal)]?.some(({ id }) => id === resource.id)) return undefined;
+    const memberships = Object.entries(groups ?? {}).map(([key, all]) => [
+      parties.includes(key) ? parties.indexOf(key) : key,
+      ...all.map(entityKey),
+    ]);
     const kind = [
       ...[principal.type, principalId],
       ...[action.type, action.id],
       ...[resource.type, resourceId],
-      ...[principal, resource].map((uid) => groups?.[entityKey(uid)]?.map(entityKey) ?? null),
+      ...memberships,
     ];
     // Conditions can get to what has a name without a word of `resource`.
     const reachable = resourceId === null ? null : attrs;

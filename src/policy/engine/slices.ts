@@ -18,6 +18,9 @@ export interface ScopedPolicy {
   readonly observed: readonly Observation[];
   readonly reach: Reach;
   readonly guards: readonly Guard[];
+  /** See `readsArgumentsOrTime`. */
+  readonly isVariable: boolean;
+  readonly isPermit: boolean;
 }
 
 /** What the engine holds under a name. */

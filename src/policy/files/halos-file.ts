@@ -35,6 +35,8 @@ export interface HalosFile {
   readonly approvalTtlMs: number;
   /** Of `context.hour`: its name in the IANA database. */
   readonly timeZone: string;
+  /** An agent is `in` the user whom it acts for. */
+  readonly actAsUser: boolean;
   readonly entities: readonly DeclaredEntity[];
 }
 
@@ -52,6 +54,7 @@ const ANCESTORS_MAX = 64;
 export const NO_HALOS_FILE: HalosFile = {
   approvalTtlMs: APPROVAL_TTL_DEFAULT_MS,
   timeZone: 'UTC',
+  actAsUser: false,
   entities: [],
 };
 
@@ -65,6 +68,7 @@ class Reader {
   private readonly yaml: YamlReader;
   private approvalTtlMs = NO_HALOS_FILE.approvalTtlMs;
   private timeZone = NO_HALOS_FILE.timeZone;
+  private actAsUser = NO_HALOS_FILE.actAsUser;
 
   constructor(file: PolicyFile, issues: PolicyIssue[]) {
     this.yaml = new YamlReader(file, issues, 'halos_invalid');
@@ -74,8 +78,8 @@ class Reader {
     const root = this.yaml.root();
     if (root !== undefined && root !== null) this.root(root);
     for (const entity of this.entities.values()) this.ancestors(entity);
-    const { approvalTtlMs, timeZone } = this;
-    return { approvalTtlMs, timeZone, entities: [...this.entities.values()] };
+    const { approvalTtlMs, timeZone, actAsUser } = this;
+    return { approvalTtlMs, timeZone, actAsUser, entities: [...this.entities.values()] };
   }
 
   private ancestors({ uid, parents, place }: DeclaredEntity): void {
@@ -107,6 +111,13 @@ class Reader {
             const [least, most] = [APPROVAL_TTL_MIN_MS, APPROVAL_TTL_MAX_MS];
             const ms = yaml.duration(ttl, least, most, 'ttl must be a duration from 1s to 7d');
             this.approvalTtlMs = ms ?? this.approvalTtlMs;
+          },
+        }),
+      agents: (value) =>
+        yaml.each(value, {
+          actAsUser: (flag) => {
+            if (isScalar(flag) && typeof flag.value === 'boolean') this.actAsUser = flag.value;
+            else yaml.at(flag, 'actAsUser must be true or false');
           },
         }),
       zone: (value) => {

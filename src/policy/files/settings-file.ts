@@ -17,7 +17,7 @@ export interface SettingsFile<Settings> {
    */
   readonly onlyGrants?: boolean;
   /** Plain data: it crosses threads. What is wrong is told to the reader; then undefined. */
-  readonly read: (yaml: YamlReader) => Settings | undefined;
+  readonly read: (yaml: YamlReader, earlier: SettingsByFile) => Settings | undefined;
 }
 
 /** By the name of each file that is there: what it says. */
@@ -29,11 +29,12 @@ export function readSettings(
   known: readonly SettingsFile<unknown>[],
   issues: PolicyIssue[],
 ): SettingsByFile {
-  const found = known.flatMap(({ name, read, absent, onlyGrants }) => {
+  const found: Record<string, unknown> = {};
+  for (const { name, read, absent, onlyGrants } of known) {
     const file = files.find((one) => one.name === name);
-    if (file === undefined) return [];
-    if (onlyGrants && new YamlReader(file, []).isBlank()) return [[name, absent] as const];
-    return [[name, read(new YamlReader(file, issues))] as const];
-  });
-  return Object.fromEntries(found);
+    if (file === undefined) continue;
+    const isAbsent = onlyGrants && new YamlReader(file, []).isBlank();
+    found[name] = isAbsent ? absent : read(new YamlReader(file, issues), found);
+  }
+  return found;
 }

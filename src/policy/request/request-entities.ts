@@ -4,11 +4,22 @@ import type { JsonObject } from '../../audit-format/canonical-json.js';
 import { type Reach, reachedFrom } from '../analysis/reachability.js';
 import { marksOfRequest } from '../analysis/scopes.js';
 import type { DeclaredTexts } from '../files/declared-entities.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
 import type { ReadyPolicy } from '../validation/check-policy.js';
+import { isAgentType } from './agent-context.js';
 import { withGrants } from './grants.js';
 import { type PolicyQuery, uidOf } from './policy-query.js';
 import { resourceGroups } from './resource-groups.js';
+import { isTeamType, isUserType } from './user-name.js';
+
+/** What `teams.yaml` and a credential add to `halos.yaml`. */
+export interface Membership {
+  /** The user whom an agent acts for. */
+  readonly actsFor: string | undefined;
+  /** Of the caller. */
+  readonly teams: readonly string[];
+  teamsOf(user: string): readonly string[];
+}
 
 export class RequestEntities {
   constructor(
@@ -16,15 +27,47 @@ export class RequestEntities {
     private readonly declared: DeclaredTexts,
   ) {}
 
-  /** Groups that nothing names are left out, so that such requests share a cached result. */
-  withGroups(query: PolicyQuery): PolicyQuery {
+  /** Adds the groups that follow from a resource's name, from teams and from `actAsUser`. */
+  withGroups(query: PolicyQuery, membership: Membership | undefined): PolicyQuery {
     const { mentioned, actions } = this.ready;
-    const { resource } = query;
-    const allowed = actions.ancestorTypes.get(resource.type);
-    const named = (allowed?.size ? resourceGroups(resource) : []).filter(
-      (group) => allowed?.has(group.type) && mentioned.has(entityKey(group)),
-    );
-    return named.length === 0 ? query : { ...query, groups: { [entityKey(resource)]: named } };
+    const groups: Record<string, EntityUid[]> = {};
+    const add = (member: EntityUid, found: readonly EntityUid[]): void => {
+      const allowed = found.filter(({ type }) => actions.ancestorTypes.get(member.type)?.has(type));
+      if (allowed.length > 0) groups[entityKey(member)] = allowed;
+    };
+    const { principal, resource } = query;
+    if (actions.ancestorTypes.get(resource.type)?.size) {
+      // Groups that nothing names are left out, so that such requests share a cached result.
+      add(
+        resource,
+        resourceGroups(resource).filter((group) => mentioned.has(entityKey(group))),
+      );
+    }
+    if (membership !== undefined) {
+      const { actsFor, teams, teamsOf } = membership;
+      for (const user of this.usersIn(query)) add(user, this.groupsOf(user, teamsOf(user.id)));
+      if (isAgentType(principal.type) && (actsFor === undefined || this.ready.actAsUser)) {
+        add(principal, this.groupsOf(principal, teams, actsFor));
+      }
+    }
+    return Object.keys(groups).length === 0 ? query : { ...query, groups };
+  }
+
+  /** The users whose teams a policy can test: the parties, and those in their attributes. */
+  private usersIn(query: PolicyQuery): EntityUid[] {
+    const { principal, resource, context } = query;
+    const attrsOf = this.attrsOf(query);
+    const parties = [principal, resource];
+    const values = [parties, context, parties.map((uid) => attrsOf(entityKey(uid)))];
+    return [...entitiesIn(values)].filter(({ type }) => isUserType(type));
+  }
+
+  /** Those teams and that user, as entities of the types that the member can be in. */
+  private groupsOf(member: EntityUid, teams: readonly string[], user?: string): EntityUid[] {
+    return [...(this.ready.actions.ancestorTypes.get(member.type) ?? [])].flatMap((type) => {
+      if (isTeamType(type)) return teams.map((id) => ({ type, id }));
+      return user !== undefined && isUserType(type) ? { type, id: user } : [];
+    });
   }
 
   marksOf(query: PolicyQuery): ReadonlySet<string> {

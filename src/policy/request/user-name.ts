@@ -16,6 +16,10 @@ export function isUserType(type: string): boolean {
   return /(?:^|:)user$/i.test(type);
 }
 
+export function isTeamType(type: string): boolean {
+  return /(?:^|:)Team$/.test(type);
+}
+
 /** Whether entities of that type are devices: its last word is `Device`. */
 export function isDeviceType(type: string): boolean {
   return /(?:^|:)device$/i.test(type);

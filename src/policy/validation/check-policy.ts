@@ -9,7 +9,7 @@ import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type ActionFacts, actionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';
 import { guardsOf } from '../analysis/guarded-arguments.js';
-import { observationsOf } from '../analysis/observations.js';
+import { observationsOf, readsArgumentsOrTime } from '../analysis/observations.js';
 import { reachOf } from '../analysis/reachability.js';
 import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
@@ -30,6 +30,7 @@ import {
 } from '../files/halos-file.js';
 import { packPolicy } from '../files/policy-archive.js';
 import { readSettings, type SettingsByFile, type SettingsFile } from '../files/settings-file.js';
+import { type Teams, teamsFile } from '../files/teams-file.js';
 import { isHostType } from '../request/egress.js';
 import {
   checkAgainstSchema,
@@ -39,6 +40,7 @@ import {
   type SourcePolicy,
 } from './cedar-source.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './issue.js';
+import { escapedForbids, schemaIssues, teamEntities } from './memberships.js';
 import { needsApproval, securityIssues } from './security-checks.js';
 import { spellingIssues } from './spellings.js';
 import { vacuousIssues } from './vacuous.js';
@@ -67,6 +69,7 @@ export interface ReadyPolicy {
   readonly actions: ActionFacts;
   readonly approvalTtlMs: number;
   readonly timeZone: string;
+  readonly actAsUser: boolean;
   /** What the files of streams say. */
   readonly settings: SettingsByFile;
   /** See `declaredTexts`. */
@@ -134,11 +137,7 @@ function readyPolicy(
   if (schema === undefined) issues.push(fileIssue(SCHEMA_FILE, `${SCHEMA_FILE} is missing`));
   if (cedarFiles.length === 0 && !hasOnlySettings)
     issues.push(fileIssue('*.cedar', 'no policy files found'));
-  for (const { name, text } of files) {
-    // Whoever writes a file empties it first, and what it forbade would be allowed.
-    if (text.trim() === '')
-      issues.push(fileIssue(name, 'the file is empty: delete it or add content'));
-  }
+  issues.push(...emptyFiles(files));
   const halos = halosFile === undefined ? NO_HALOS_FILE : readHalosFile(halosFile, issues);
   const settings = readSettings(files, settingsFiles, issues);
   const policies = readPolicies(cedar, cedarFiles, issues);
@@ -158,7 +157,12 @@ function readyPolicy(
     return { ...entity, attrs: canonicalMembers(entity.attrs, places) };
   });
   issues.push(...checkDeclared(cedar, engineSchema, entities));
-  const named = new Set([...entitiesIn(entities)].map(entityKey));
+  const teams = (settings[teamsFile.name] as Teams | undefined) ?? teamsFile.absent;
+  if (schema !== NO_SCHEMA) issues.push(...schemaIssues(actions, teams, halos.actAsUser));
+  // Without that file, no agent can act for a user.
+  if ('workloads.yaml' in settings)
+    issues.push(...escapedForbids(parsed.json, policies, halos.actAsUser));
+  const named = new Set([...entitiesIn(entities), ...teamEntities(actions, teams)].map(entityKey));
   issues.push(...vacuousIssues(parsed.json, policies, named));
   issues.push(...spellingIssues(actions, policies, entities));
   if (issues.some(isError)) return undefined;
@@ -172,6 +176,7 @@ function readyPolicy(
     actions,
     approvalTtlMs: halos.approvalTtlMs,
     timeZone: halos.timeZone,
+    actAsUser: halos.actAsUser,
     settings: halosFile ? { ...settings, [HALOS_FILE]: agentOwnersOf(entities) } : settings,
     declared: declaredTexts(entities),
     mentioned: new Set([
@@ -195,6 +200,8 @@ function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): Scoped
       observed,
       reach: reachOf(json),
       guards: guardsOf(json),
+      isVariable: readsArgumentsOrTime(json),
+      isPermit: json.effect === 'permit',
     };
   });
   callCedar(
@@ -215,6 +222,12 @@ function addHostGroups(schema: SchemaJson<string>): void {
       type.memberOfTypes = [...(type.memberOfTypes ?? []), inNamespace(namespace, name)];
     }
   }
+}
+
+/** A file is empty for a moment while it is written, and what it forbade would be allowed. */
+function emptyFiles(files: readonly PolicyFile[]): PolicyIssue[] {
+  const empty = files.filter(({ text }) => text.trim() === '');
+  return empty.map(({ name }) => fileIssue(name, 'the file is empty: delete it or add content'));
 }
 
 function isError({ severity }: PolicyIssue): boolean {

@@ -46,6 +46,10 @@ export const POLICY_ISSUE_CODES = [
   'never_matches',
   /** `context.agent` resembles its built-in type, but differs from it. */
   'agent_shape',
+  /** The schema cannot express teams, or an agent that is in its user. */
+  'membership_undeclared',
+  /** A forbid names users or teams, but not the agents that act for them. */
+  'forbid_misses_agents',
   /** There is no permit: everything is denied. */
   'nothing_permitted',
 ] as const;

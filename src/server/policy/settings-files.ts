@@ -9,9 +9,11 @@ import { requestsFile } from '../../actors/identity/requests/settings.js';
 import { rolesFile } from '../../actors/identity/sessions/settings.js';
 import { budgetsFile } from '../../actors/spending/budgets/settings.js';
 import type { SettingsFile } from '../../policy/files/settings-file.js';
+import { teamsFile } from '../../policy/files/teams-file.js';
 
-/** Order does not matter, because each file is parsed independently. */
+/** A file can refer to those before it. */
 export const SETTINGS_FILES: readonly SettingsFile<unknown>[] = [
+  teamsFile,
   budgetsFile,
   rolesFile,
   requestsFile,

@@ -43,7 +43,9 @@ function spellingsOf(name: string | undefined): readonly unknown[] | undefined {
 function targetsOf({ kind, data = {} }: Parties): unknown[] {
   // In `decision.made`, the field `decision` is the outcome; elsewhere it is a decision's ref.
   const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
-  return fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
+  const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
+  // The user, teams, device and agents behind a decision.
+  return [...ids, ...Object.values(data['caller'] ?? {}).flat()];
 }
 
 function parsed(text: string): Parties {

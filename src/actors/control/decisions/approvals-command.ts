@@ -15,7 +15,7 @@ type Waiting = Received<typeof pendingApproval>;
 
 const COLUMNS: ReadonlyArray<Column<Waiting>> = [
   { heading: 'REF', value: ({ ref }) => ref },
-  { heading: 'WHO', value: ({ principal }) => partyText(principal) },
+  { heading: 'WHO', value: ({ principal, caller }) => partyText(principal) + actingFor(caller) },
   { heading: 'ACTION', value: ({ action }) => action },
   { heading: 'WHAT', value: ({ resource }) => partyText(resource) },
   { heading: 'REQUESTED BY', value: ({ by }) => partyText(by) },
@@ -47,6 +47,11 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
     .filter(({ masked }) => masked)
     .map(({ ref }) => `Partly hidden; before approving, run: halo approvals --reveal ${ref}\n`);
   return { value: found, text: text + hints.join('') + moreText(found.more, limit) };
+}
+
+function actingFor(caller: Waiting['caller']): string {
+  const behind = caller?.agent === undefined ? undefined : (caller.user ?? caller.workload);
+  return behind === undefined ? '' : ` for ${behind}`;
 }
 
 function partyText({ type, id }: Waiting['by']): string {

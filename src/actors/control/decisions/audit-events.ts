@@ -7,6 +7,9 @@ export const decisionAuditEvents = {
     by: ['gateway', 'device', 'admin', 'user'],
     data: {
       principal: '`type` and `id`',
+      caller:
+        'with a credential: its `teams`, and any `user`, `device`, `agent`, `chain`, `workload` ' +
+        'and `root`; otherwise null',
       action: 'action ID',
       resource: '`type`, `id` and caller-supplied attributes',
       context: 'caller-supplied context',

@@ -2,6 +2,7 @@
 
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
+import type { Caller } from '../../../client/admission-types.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { CanonicalRequest, PolicyRequest } from '../../../policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '../../../policy/validation/issue.js';
@@ -41,6 +42,8 @@ export interface Decide {
   readonly arguments?: JsonObject;
   /** Of a call that may take several rounds: see `call-rounds.ts`. */
   readonly round?: string;
+  /** The caller must hold its budgets before an approval or a mandate is used up. */
+  readonly awaitsHold?: boolean;
   /** Documents that an earlier attempt turned out to need: see `decision-flow.ts`. */
   readonly locks?: readonly DocumentKey[];
   readonly idempotency?: Idempotency;
@@ -61,6 +64,13 @@ export interface MissingInputs {
   /** Whose posture is needed. */
   readonly posture?: string | undefined;
   readonly locks?: readonly DocumentKey[];
+  /** See `Decide.awaitsHold`. */
+  readonly hold?: true;
+}
+
+/** Asks about the request with each of these resources in place of its own. */
+export interface ListDenied extends Decide {
+  readonly resources: readonly Party[];
 }
 
 /** The tool asked for more input in the round that this decision allowed. */
@@ -163,6 +173,7 @@ export interface RequestedDecision {
   readonly context: Readonly<Record<string, unknown>>;
   readonly arguments?: Readonly<Record<string, unknown>>;
   readonly reasons: readonly string[];
+  readonly caller?: Caller;
 }
 
 /** A page in the order of the refs. It may hold fewer than was asked for, and still have a next. */
@@ -202,6 +213,8 @@ export const decisions = actor(
     /** The files by their digest; null for a policy never accepted here, or forgotten. */
     policy: read<string, readonly PolicyFile[] | null>(),
     decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
+    /** Returns the indexes of the resources that are always denied. Records nothing. */
+    listDenied: write<ListDenied, readonly number[] | { readonly missing: MissingInputs }>(),
     /** Returns whether the follow-up needs no new approval. */
     continueCall: write<ContinueCall, boolean>(),
     /** Takes no `Idempotency-Key`, which would store the response. */

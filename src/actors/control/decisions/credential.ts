@@ -1,13 +1,14 @@
 /** The agent token in a decision request. Only what it proves is passed on, never its text. */
+import type { Caller } from '../../../client/admission-types.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { EntityUid } from '../../../policy/files/halos-file.js';
 import { type AgentContext, isAgentType } from '../../../policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '../../../policy/request/egress.js';
 
-/** The verified agent and its token's root device, or the code of why the decision is `deny`. */
+/** What a credential proves, or the code of why the decision is `deny`. */
 export type AgentCredential =
-  | { readonly agent: AgentContext; readonly device?: string }
+  | { readonly caller: Omit<Caller, 'teams'>; readonly agent?: AgentContext }
   | { readonly rejected: string };
 
 declare module '../../../http/routes/route.js' {
@@ -34,7 +35,7 @@ export async function credentialOf(
   if (audience === undefined) throw fieldProblem('body', '/audience', 'is required');
   const found = await context.verifyAgent(credential, audience);
   if ('rejected' in found) return found;
-  const isCurrent = isAgentType(principal.type) && principal.id === found.agent.actor;
+  const isCurrent = isAgentType(principal.type) && principal.id === found.agent?.actor;
   return isCurrent ? found : { rejected: 'principal_mismatch' };
 }
 
@@ -42,7 +43,11 @@ export async function credentialOf(
  * The resource's ID, normalized for egress. Without a credential, an ID that is not `host:port`
  * stays unchanged, because existing policies may name such hosts.
  */
-export function resourceIdOf({ action, resource: { type, id }, credential }: Sent): string {
+export function resourceIdOf({
+  action,
+  resource: { type, id },
+  credential,
+}: Omit<Sent, 'principal'>): string {
   if (!isEgress(action, type)) return id;
   if (credential === undefined) return canonicalHost(id) ?? id;
   const host = canonicalHost(id, 443);

@@ -3,10 +3,8 @@
 import { canonicalJson } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
-import type { Owners, Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
-import type { Granted } from '../../../policy/request/grants.js';
+import type { Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
 import { requireExactIntegers } from '../../../policy/request/request.js';
-import { isUserType } from '../../../policy/request/user-name.js';
 import { refused } from '../../../runtime/problem.js';
 import { type DocumentKey, documentName } from '../../../storage/store.js';
 import { actTime } from '../../../writes/audit-event-kinds.js';
@@ -16,16 +14,16 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { ApprovalsDraft, type FoundApproval, keyOf, uidOf } from './approvals.js';
 import { allowedRoundKey, type CallRound, CallRounds } from './call-rounds.js';
-import type { Asked, Decide, Decided, decisions, MissingInputs } from './contract.js';
+import type { Asked, Decide, Decided, decisions, ListDenied, MissingInputs } from './contract.js';
+import { denied, Evaluation, type Held } from './evaluation.js';
 import { isMasked, type RecordedData, recordedData } from './exact-request.js';
-import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
 import { MandatesDraft, type MandateUse } from './mandates/draft.js';
 import { mandateKey } from './mandates/state.js';
-import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
+import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { recordPolicy } from './policy-history.js';
-import { missingPosture, principalPosture } from './posture.js';
+import { principalPosture } from './posture.js';
 import { decisionProblems } from './problems.js';
-import { type DecisionsState, type PolicyHolder, partiesOf, requestersOf } from './state.js';
+import { type DecisionsState, type PolicyHolder, requestersOf } from './state.js';
 
 /** The share of the file backend's memory that large requests may fill while they wait. */
 const LARGE_FILL_MAX = 0.5;
@@ -39,14 +37,6 @@ interface Outcome extends PolicyVerdict {
   readonly use?: MandateUse;
   /** The earlier round that it follows up. */
   readonly follows?: { readonly key: DocumentKey; readonly round: CallRound };
-}
-
-/** A request that the policies permit only with approval. */
-interface Held {
-  readonly input: Asked;
-  readonly policy: Policy;
-  readonly reasons: readonly string[];
-  readonly parties: readonly Party[];
 }
 
 /** What one process decides with, beside the state. */
@@ -66,6 +56,8 @@ export class DecisionsDraft {
   readonly approvals: ApprovalsDraft;
   readonly mandates: MandatesDraft;
   readonly rounds: CallRounds;
+  /** Undefined without a policy. */
+  private readonly evaluation: Evaluation | undefined;
 
   constructor(
     private readonly state: DecisionsState,
@@ -74,39 +66,47 @@ export class DecisionsDraft {
   ) {
     const policy = process.holder.inForce;
     this.approvals = new ApprovalsDraft(state, unit, process.recorder);
+    this.evaluation = policy && new Evaluation(state, policy, unit.nowMs);
     this.rounds = new CallRounds(unit, process.recorder);
     this.mandates = new MandatesDraft({ state, policy, nowMs: unit.nowMs }, unit);
   }
 
   decide(asked: Decide): Decided | { readonly missing: MissingInputs } {
-    const policy = this.process.holder.inForce;
-    const { request: sent, arguments: all, caller, gatewayToken } = asked;
-    const request = policy?.asRead(sent, agentOf(asked), all) ?? sent;
-    const input = { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
+    const input = this.asRead(asked);
+    const { caller, gatewayToken } = input;
     if (gatewayToken !== undefined) {
       requireLiveGateway(this.state, caller.id, gatewayToken, this.unit.nowMs);
     }
     this.requireOwn(input);
-    const facts = policy && this.missingFacts(input, policy);
+    const facts = this.evaluation?.missingFacts(input);
     if (facts !== undefined) return { missing: facts };
-    const verdict = this.verdict(input);
+    const verdict = this.evaluation?.verdict(input) ?? denied('no_policy');
     const locks = 'policy' in verdict ? this.missingLocks(input) : [];
     if (locks.length > 0) return { missing: { locks } };
-    const outcome = (): Outcome => ('policy' in verdict ? this.resolved(verdict) : verdict);
+    const outcome = 'policy' in verdict ? this.resolved(verdict) : verdict;
+    if (input.awaitsHold && 'policy' in verdict && outcome.decision === 'allow') {
+      return { missing: { hold: true } };
+    }
     // Only an allow grants access, so only an allow is rechecked before it is replayed.
     const holds = (before: Decided): boolean =>
       before.decision !== 'allow' ||
       ('policy' in verdict ? this.isRepeated(verdict, before) : verdict.decision === 'allow');
-    return this.unit.once(input.idempotency, () => this.record(input, outcome()), holds);
+    return this.unit.once(input.idempotency, () => this.record(input, outcome), holds);
   }
 
-  private missingFacts(input: Asked, policy: Policy): MissingInputs | undefined {
-    const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
-    const devices = (usesOwners ? ownersOfChain(policy, input).devices : []).filter(
-      (id) => knownUserOf(input, id) === undefined,
-    );
-    const posture = missingPosture(policy, input);
-    return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
+  listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
+    const input = this.asRead(asked);
+    const missing = this.evaluation?.missingFacts(input);
+    if (missing !== undefined) return { missing };
+    const isDenied = (resource: Party): boolean =>
+      this.evaluation?.alwaysDenies({ ...input, request: { ...input.request, resource } }) ?? true;
+    return resources.flatMap((resource, index) => (isDenied(resource) ? index : []));
+  }
+
+  private asRead(asked: Decide): Asked {
+    const { request: sent, arguments: all } = asked;
+    const request = this.process.holder.inForce?.asRead(sent, agentOf(asked), all) ?? sent;
+    return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
   /** Of a request that needs approval. All others lock nothing. */
@@ -125,12 +125,6 @@ export class DecisionsDraft {
   private followUpKey(input: Asked): DocumentKey | undefined {
     if (!input.round || input.arguments === undefined) return undefined;
     return this.rounds.followUpKey(this.approvals.hmacOf(input), input.round);
-  }
-
-  /** Whether anyone is or was killed or deprovisioned. */
-  private get mayBlock(): boolean {
-    const { kills, directory, pastKills } = this.state;
-    return kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
   }
 
   private requireOwn(input: Asked): void {
@@ -158,6 +152,7 @@ export class DecisionsDraft {
       by: { type: caller.type, id: caller.id },
       data: {
         principal: uidOf(request.principal),
+        caller: this.evaluation?.callerOf(input) ?? null,
         action: request.action,
         resource: { ...uidOf(request.resource), attrs: request.resource.attrs ?? {} },
         context: data.context,
@@ -195,38 +190,6 @@ export class DecisionsDraft {
       ...(use && { mandate: use.mandate.id }),
       ...(follows && { isFollowUp: true }),
     };
-  }
-
-  /** Kills and policies. Changes nothing. */
-  private verdict(input: Asked): (PolicyVerdict & { decision: 'allow' | 'deny' }) | Held {
-    const { request, caller, credential } = input;
-    const policy = this.process.holder.inForce;
-    if (policy === undefined) return { decision: 'deny', reasons: ['no_policy'] };
-    if (credential && 'rejected' in credential) {
-      return { decision: 'deny', reasons: [`credential:${credential.rejected}`] };
-    }
-    const agent = agentOf(input);
-    const parties = [request.principal, ...withGroups(request.resource), ...partiesOf(caller)];
-    parties.push(...this.partiesBehind(input, policy));
-    const killed = killedParty(this.state.kills, parties, this.unit.nowMs);
-    if (killed !== undefined) return { decision: 'deny', reasons: [`killed:${killed}`] };
-    const out = deprovisionedParty(this.state.directory, parties);
-    if (out !== undefined) return { decision: 'deny', reasons: [`deprovisioned:${out}`] };
-    const { type, id } = caller;
-    const { nowMs } = this.unit;
-    const grantsOf = (owners: Owners): readonly Granted[] =>
-      this.grantsOf(input, agent ? { users: usersOfAgent(agent), devices: [] } : owners);
-    const verdict = policy.decide(
-      request,
-      { type, id },
-      nowMs,
-      grantsOf,
-      principalPosture(policy, input),
-    );
-    const { decision, reasons } = verdict;
-    return decision === 'needs_approval'
-      ? { input, policy, reasons, parties }
-      : { decision, reasons };
   }
 
   private resolved(held: Held): Outcome {
@@ -298,27 +261,16 @@ export class DecisionsDraft {
       const others = [...usersOfDevices(input, devices), ...usersOfAgent(agentOf(input))];
       return requestersOf(caller, [...users, ...others]);
     };
-    const use = this.mandates.check({ id, request, parties, requesters, isRetry });
+    const use = this.mandates.check({
+      id,
+      request,
+      user: agentOf(input)?.user,
+      parties,
+      requesters,
+      isRetry,
+    });
     if (typeof use !== 'string') return { decision: 'allow', reasons, use };
     return { decision: 'needs_approval', reasons: [...reasons, use] };
-  }
-
-  private grantsOf(input: Asked, { users, devices }: Owners): readonly Granted[] {
-    if (this.state.grants.isEmpty) return [];
-    return this.state.grantsOf([...users, ...usersOfDevices(input, devices)], this.unit.nowMs);
-  }
-
-  /** The user and agents of the credential, and all their owners. */
-  private partiesBehind(input: Asked, policy: Policy): readonly Party[] {
-    if (!this.mayBlock || isUserType(input.request.principal.type)) return [];
-    const { users, devices } = ownersOfChain(policy, input);
-    const agent = agentOf(input);
-    const allUsers = [...users, ...usersOfDevices(input, devices), ...usersOfAgent(agent)];
-    return [
-      ...allUsers.map((id) => ({ type: 'user', id })),
-      ...devices.map((id) => ({ type: 'device', id })),
-      ...(agent?.actors ?? []).map((id) => ({ type: 'agent', id })),
-    ];
   }
 
   private openApproval(ref: string, input: Asked, policy: Policy, data: RecordedData): void {
@@ -344,6 +296,7 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   approve: (draft, input) => draft.approvals.settle(input, 'approved'),
   deny: (draft, input) => draft.approvals.settle(input, 'denied'),
   withdraw: (draft, input) => draft.approvals.withdraw(input),
+  listDenied: (draft, input) => draft.listDenied(input),
   reveal: (draft, input) => draft.approvals.reveal(input),
   continueCall: {
     rows: ({ ref }) => [allowedRoundKey(ref)],

@@ -37,6 +37,7 @@ export function decodedDecision(text: string): DecodedDecision | undefined {
     resourceAttributes: resource.attrs ?? {},
     context: data.context ?? {},
     ...(data.arguments && { arguments: data.arguments }),
+    ...(data.caller && { caller: data.caller }),
     ...(data.approval && { approval: data.approval }),
     reasons,
     decision,

@@ -7,20 +7,57 @@ import { httpProblems } from '../../../http/problems/problems.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
+import type { Idempotency } from '../../../writes/idempotency.js';
 import { devices } from '../../identity/devices/contract.js';
-import { type Decide, type Decided, decisions, type MissingInputs } from './contract.js';
+import {
+  type Decide,
+  type Decided,
+  decisions,
+  type ListDenied,
+  type MissingInputs,
+} from './contract.js';
 import { lookUpPosture } from './posture.js';
 
-/** Facts, a call's index entry and its approval take three; the rest is for concurrent changes. */
-const ATTEMPTS_MAX = 8;
+/** Facts, a call's index entry, its approval and a hold take five; the rest is for races. */
+const ATTEMPTS_MAX = 10;
+
+/** What an admission adds to a request that turns out to need approval. */
+export interface Redemption {
+  /** Only such a request needs one, and storing it would slow down all others. */
+  readonly idempotency: () => Idempotency;
+  /** Rejects if a budget is full. Called at most once, before anything is used up. */
+  readonly hold: () => Promise<unknown>;
+}
 
 /** Rejects with a `CodedError`: one of `problems.ts`, of the runtime or of storage. */
-export async function decide(ask: Ask, first: Decide): Promise<Decided> {
+export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
+  return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
+}
+
+export function listDenied(
+  ask: Ask,
+  { resources, ...input }: ListDenied,
+): Promise<readonly number[]> {
+  return untilComplete(ask, input, (whole) => ask(decisions).listDenied({ ...whole, resources }));
+}
+
+async function untilComplete<Result extends object>(
+  ask: Ask,
+  first: Decide,
+  send: (input: Decide) => Promise<Result | { readonly missing: MissingInputs }>,
+  redemption?: Redemption,
+): Promise<Result> {
   let input = first;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const result = await ask(decisions).decide(input);
+    const result = await send(input);
     if (!('missing' in result)) return result;
-    input = await withInputs(ask, input, result.missing);
+    const { locks, hold } = result.missing;
+    if (hold) await redemption?.hold();
+    input = {
+      ...(await withInputs(ask, input, result.missing)),
+      ...(hold && { awaitsHold: false }),
+      ...(locks && redemption && { idempotency: redemption.idempotency() }),
+    };
   }
   throw refused(httpProblems.stale);
 }

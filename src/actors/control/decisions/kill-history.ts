@@ -21,6 +21,11 @@ export function withGroups(resource: Party): Party[] {
   return [resource, ...resourceGroups(resource)];
 }
 
+/** The targets whose kill denies a request for that resource. */
+export function killTargetsOf(resource: Party): KillTarget[] {
+  return withGroups(resource).flatMap(targetsOf);
+}
+
 /** Which of the parties is killed, as `kind/id`; undefined: none of them. */
 export function killedParty(
   kills: KillListState,

@@ -21,7 +21,7 @@ export function usersOfDevices(input: KnownUsers, ids: readonly string[]): reado
 
 /** The agent that the request's credential proves, if any. */
 export function agentOf({ credential }: Pick<Decide, 'credential'>): AgentContext | undefined {
-  return credential !== undefined && 'agent' in credential ? credential.agent : undefined;
+  return credential !== undefined && 'caller' in credential ? credential.agent : undefined;
 }
 
 /** The user whom the agent acts for, as a list. */

@@ -18,9 +18,10 @@ function subjectOf(
   policy: Policy,
   { request: { principal }, credential }: Input,
 ): string | undefined {
-  if (credential !== undefined) {
+  if (credential !== undefined && ('rejected' in credential || credential.agent !== undefined)) {
     // A session or a workload may run on any machine.
-    return 'agent' in credential && credential.device ? `device/${credential.device}` : undefined;
+    const device = 'caller' in credential ? credential.caller.device : undefined;
+    return device && `device/${device}`;
   }
   const { users, devices } = policy.ownersOf(principal);
   if (devices.length > 0 && !isUserType(principal.type)) return `device/${devices[0]}`;

@@ -18,7 +18,6 @@ import {
   jsonObject,
   name,
   opaque,
-  textLike,
   timeText,
   yesOrNo,
 } from '../../../http/schema/schema.js';
@@ -40,6 +39,7 @@ import {
   exactRequest,
   madeDecision,
   pendingApproval,
+  round,
 } from './schemas.js';
 
 /** The evidence of each is read for it. */
@@ -77,14 +77,7 @@ const requestShape = fields({
         'of them, and the identical call redeems it without `approval`.',
     ),
   ),
-  round: optional(
-    textLike(
-      /^[\w-]{0,64}$/,
-      'up to 64 letters, digits, hyphens and underscores',
-      'For a tool call that may ask for more input: empty in its first round, and then the value ' +
-        'that was sent to `/continue`.',
-    ),
-  ),
+  round: optional(round),
 });
 
 const makeDecision = defineRoute({
@@ -122,7 +115,7 @@ const makeDecision = defineRoute({
   handle: async (call, services) => {
     const { ask } = services;
     const { principal, action, resource, context, approval, credential, audience } = call.body;
-    const { mandate, round, arguments: all } = call.body;
+    const { mandate, arguments: all } = call.body;
     if (approval !== undefined && mandate !== undefined) {
       throw fieldProblem('body', '/mandate', 'must be omitted when approval is sent');
     }
@@ -146,7 +139,7 @@ const makeDecision = defineRoute({
       ...(gatewayToken === undefined ? {} : { gatewayToken }),
       ...(approval === undefined ? {} : { approval }),
       ...(mandate === undefined ? {} : { mandate }),
-      ...(round === undefined ? {} : { round }),
+      ...(call.body.round === undefined ? {} : { round: call.body.round }),
       ...(all === undefined ? {} : { arguments: checkedArguments(all as JsonObject) }),
       ...(idempotency === undefined ? {} : { idempotency }),
     });
@@ -295,6 +288,7 @@ const listWaiting = defineRoute({
             resourceAttributes: asked.resourceAttributes,
             context: asked.context,
             arguments: asked.arguments,
+            caller: asked.caller,
             masked,
           };
           return { ref, principal, action, resource, ...details, reasons, by, at, expiresAt };

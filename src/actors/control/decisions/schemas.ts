@@ -1,7 +1,7 @@
 /** Response schemas of decisions, approvals and policies. */
 
 import { array, boolean, enums, optional, string } from 'superstruct';
-import { fields, jsonObject, name, time, yesOrNo } from '../../../http/schema/schema.js';
+import { fields, jsonObject, name, textLike, time, yesOrNo } from '../../../http/schema/schema.js';
 
 export const DECISIONS = enums(['allow', 'deny', 'needs_approval']);
 
@@ -13,6 +13,23 @@ export const approvalStatus = fields({
 });
 
 const party = fields({ type: name('The entity type.'), id: name('The entity ID.') });
+
+export const caller = fields({
+  user: optional(name('The device’s user, or the user whom the agent acts for.')),
+  teams: array(name('A team. The first one pays.')),
+  device: optional(name('The device, or the one that obtained the chain’s first token.')),
+  agent: optional(name('The current agent.')),
+  chain: optional(array(name('The first agent, then each one that was delegated to.'))),
+  workload: optional(name('The workload that obtained the chain’s first token.')),
+  root: optional(name('The ID of the chain’s first token.')),
+});
+
+export const round = textLike(
+  /^[\w-]{0,64}$/,
+  'up to 64 letters, digits, hyphens and underscores',
+  'For a tool call that may ask for more input: empty in its first round, and then the value ' +
+    'that was sent to `/continue`.',
+);
 
 export const madeDecision = fields({
   decision: DECISIONS,
@@ -44,6 +61,7 @@ export const pendingApproval = fields({
   resourceAttributes: jsonObject('The resource’s attributes, masked as in the audit log.'),
   context: jsonObject('The request’s context, masked as in the audit log.'),
   arguments: optional(jsonObject('All arguments of a tool call, masked as in the audit log.')),
+  caller: optional(caller),
   masked: optional(yesOrNo('Whether part of the request is hidden until it is revealed.')),
   reasons: array(string()),
   by: fields({

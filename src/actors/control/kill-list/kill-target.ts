@@ -12,6 +12,7 @@ import { canonicalHostPattern } from '../../../policy/request/resource-groups.js
 const KINDS = [
   'device',
   'user',
+  'team',
   'agent',
   'workload',
   'model',
@@ -61,6 +62,9 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
   }
+  if (kind === 'team' && (await isUnknownTeam(api, id))) {
+    return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
+  }
   if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
   if (kind === 'host' && canonicalHostPattern(id) === undefined) {
     return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
@@ -77,4 +81,11 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
   } catch (error) {
     return error instanceof ApiError && error.problem.status === 404;
   }
+}
+
+/** A failed request must not delay a kill. */
+async function isUnknownTeam(api: Api, id: string): Promise<boolean> {
+  const listed = await api.get('/api/v1/teams').catch(() => undefined);
+  const { items } = (listed ?? {}) as { readonly items?: readonly { name: string }[] };
+  return items?.every(({ name }) => name !== id) ?? false;
 }

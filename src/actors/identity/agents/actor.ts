@@ -8,6 +8,7 @@
 
 import { packAuthentication, stillAllowed } from '../../../credentials/auth-cache.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import type { Random } from '../../../runtime/random.js';
@@ -18,7 +19,9 @@ import type { StorageTypes } from '../../../writes/storage-types.js';
 import { type Reads, type SettledEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
+import { teamsOf } from '../directory/teams.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
+import { identify } from './identify.js';
 import { exchange, type Issuing, issuePersonal, isWorkload } from './issue.js';
 import { replayRows } from './replay.js';
 import { workloadsFile } from './settings.js';
@@ -78,6 +81,16 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         rejectionOf(snapshotOf(state, view), token) ??
         packAuthentication('', isLasting ? 'lasting' : 'once')
       );
+    },
+    identify: (state, input, view) => identify(snapshotOf(state, view), settings, input),
+    teams: (state, { user }, view) => {
+      const teams = settings.of(teamsFile);
+      const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));
+      const isKilled = (name: string) =>
+        killOf(snapshotOf(state, view), 'team', name) !== undefined;
+      return teams.all
+        .filter(({ name }) => user === undefined || own.has(name))
+        .map((team) => ({ ...team, killed: isKilled(team.name) }));
     },
     stillAllowed: (_state, _none, { position }) => stillAllowed(store, incarnation, position),
     revocations: (state, { after, limit }, { storeTimeMs }) =>

@@ -1,4 +1,6 @@
 /** The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies. */
+import type { Caller } from '../../../client/admission-types.js';
+import type { KillTarget } from '../../../client/frames.js';
 import type { AgentContext } from '../../../policy/request/agent-context.js';
 
 /** The audience of a token that only proves an agent's identity in a delegation. */
@@ -80,6 +82,37 @@ export function actOf(chain: readonly Link[]): Act {
 /** Whether the token is for that audience. An actor token is for none. */
 export function isFor({ aud }: Pick<Claims, 'aud'>, audience: string): boolean {
   return audience !== ACTOR_AUDIENCE && aud.includes(audience);
+}
+
+/** The caller of a token, as far as the token itself shows. */
+export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
+  const { root, chain } = claims.halo;
+  const user = userOf(claims);
+  return {
+    ...(user !== undefined && { user }),
+    ...(root.type !== 'session' && { [root.type]: root.id }),
+    agent: claims.client_id,
+    chain: actorsOf(chain),
+    root: chain[0]?.jti ?? '',
+  };
+}
+
+/** The token's kill targets, and the text that identifies its holder: see `Identified`. */
+export function holderOf(claims: Claims): { targets: KillTarget[]; identity: string } {
+  const { root, chain } = claims.halo;
+  const targets: KillTarget[] = [];
+  const replicas: string[] = [];
+  const addRoot = ({ type, id, holder }: Root, jti: string, user: string | undefined): void => {
+    targets.push({ kind: type, id }, ...(user === undefined ? [] : [{ kind: 'user', id: user }]));
+    // A holder key outlasts the workload token that it renews.
+    if (type === 'workload') replicas.push(holder ?? jti);
+  };
+  addRoot(root, chain[0]?.jti ?? '', userOf(claims));
+  for (const [at, { agent, actor }] of chain.entries()) {
+    if (at === 0 || actor !== undefined) targets.push({ kind: 'agent', id: agent });
+    if (actor !== undefined) addRoot(actor.root, actor.jti, actor.user);
+  }
+  return { targets, identity: JSON.stringify([...targets, ...replicas]) };
 }
 
 /** The value of `context.agent` for a token. */

@@ -1,17 +1,21 @@
 /** The calls of the agents actor. HTTP threads verify all signatures before they call it. */
 
+import type { Caller, Identified } from '../../../client/admission-types.js';
 import type { ForgetCredentials, StillAllowed } from '../../../credentials/auth-cache.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
+import type { KillTarget } from '../../control/kill-list/contract.js';
 import type { Claims } from './claims.js';
-import type { agentSummary, revocation } from './schemas.js';
+import type { agentSummary, revocation, teamSummary } from './schemas.js';
 
 /** A revoked token. */
 export type Revocation = View<typeof revocation>;
 /** An agent that the policy directory names. */
 export type AgentSummary = View<typeof agentSummary>;
+
+export type TeamSummary = View<typeof teamSummary>;
 
 /** The most that an entry of `workloads.yaml` grants. */
 export interface Grant {
@@ -67,6 +71,16 @@ export interface Revoke extends ByAdmin, Pick<Revocation, 'jti' | 'reason'> {}
 /** The claims that decide whether a token is still valid. */
 export type Standing = Pick<Claims, 'exp' | 'halo'>;
 
+/** A device that is already authenticated, or an agent with its `token`. */
+export interface Identify {
+  readonly caller: Omit<Caller, 'teams'>;
+  readonly token?: Standing;
+  /** The kill targets that the credential itself names. */
+  readonly targets: readonly KillTarget[];
+}
+
+export type CallerStanding = Pick<Caller, 'teams'> & Pick<Identified, 'watch'>;
+
 /** On the thread of the devices and sessions actors, whose views it shares. */
 export const agents = actor(
   'agents',
@@ -74,6 +88,10 @@ export const agents = actor(
   {
     /** Returns an empty `packAuthentication`, or fails with why the token is rejected. */
     check: read<Standing, string>(),
+    /** Like `check`, but also fails if an owner or a team is killed. */
+    identify: read<Identify, CallerStanding>(),
+    /** With a user: only that user's teams. In file order. */
+    teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
     /** Whether cached results are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
     /** Sorted by token ID. */

@@ -66,3 +66,11 @@ export const agentSummary = fields({
   personal: yesOrNo('Whether users can obtain tokens for the agent.'),
   killed: yesOrNo('Whether the agent is on the kill list.'),
 });
+
+export const teamSummary = fields({
+  name: name('Team name.'),
+  groups: array(string()),
+  users: array(string()),
+  agents: array(string()),
+  killed: yesOrNo('Whether the team is on the kill list.'),
+});

@@ -46,6 +46,7 @@ import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
 import { useKey } from './state.js';
+import { TEAM_VIEWS, TeamBudgets } from './team-budgets.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
 
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
@@ -53,9 +54,10 @@ const ROWS_MAX = 4_096;
 
 export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
   const { store, settings } = environment;
+  const teamBudgets = new TeamBudgets(settings);
   const known = (): KnownBudgets => {
     if (settings.isAwaited) throw refused(budgetProblems.budgets_awaited);
-    return settings.of(budgetsFile);
+    return teamBudgets.known;
   };
   return streamActor(
     budgets,
@@ -65,7 +67,11 @@ export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
       return {
         follows: [GATEWAYS_STREAM],
         appendsTo: [],
-        emptyState: () => new GatewaysState(),
+        shares: TEAM_VIEWS,
+        emptyState: (views) => {
+          teamBudgets.use(views);
+          return new GatewaysState();
+        },
         apply: followGateways,
         prefetch: (batch) => checkedRows(batch, settings.of(budgetsFile)),
         reads: {

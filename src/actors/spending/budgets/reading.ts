@@ -150,11 +150,24 @@ export class BudgetReader {
   }
 }
 
-function budgetView({ zone, weekStart, retainDays, ...budget }: Budget): BudgetView {
+function budgetView(whole: Budget): BudgetView {
+  const {
+    zone,
+    weekStart,
+    retainDays,
+    per,
+    models,
+    teamLimits,
+    payingTeamOf: _,
+    ...budget
+  } = whole;
   const isWeek = budget.period === 'week';
   const isCalendar = isWeek || budget.period === 'day' || budget.period === 'month';
   return {
     ...budget,
+    ...(per && { per }),
+    ...(models && { models }),
+    ...(teamLimits && { teamLimits: [...teamLimits].map(([team, limit]) => ({ team, limit })) }),
     ...(isCalendar ? { zone } : {}),
     ...(isWeek ? { weekStart } : {}),
     ...(retainDays === undefined ? {} : { retain: `${retainDays}d` }),

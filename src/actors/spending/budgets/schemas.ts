@@ -1,6 +1,7 @@
 /** Budget schemas for HTTP and for messages between threads. Amounts are in the budget's unit. */
 
 import { array, boolean, enums, nullable, optional } from 'superstruct';
+import { SUBJECT_KINDS } from '../../../client/admission-types.js';
 import {
   count,
   fields,
@@ -19,7 +20,7 @@ import {
 /** Just under $1 billion in microusd. Structured fields allow 15 digits (RFC 9651 §3.3.1). */
 export const AMOUNT_MAX = 999_999_999_999_999;
 
-const UNITS = ['microusd', 'tokens', 'requests'] as const;
+export const UNITS = ['microusd', 'tokens', 'requests'] as const;
 
 /** Ten years. */
 export const RETAIN_DAYS_MAX = 3_650;
@@ -39,6 +40,11 @@ export const budget = fields({
   weekStart: optional(name('The first day of the week.')),
   limit: count('The default limit for subjects without an override, in the budget’s unit.'),
   subjects: enums(['user', 'any']),
+  per: optional(word([...SUBJECT_KINDS], 'The kind of subject of a budget that applies itself.')),
+  models: optional(array(name('A pattern of the models that it covers.'))),
+  teamLimits: optional(
+    array(fields({ team: name('The paying team.'), limit: count('In the budget’s unit.') })),
+  ),
   alertAt: share('The fraction of the limit that triggers an alert.'),
   retain: optional(name('How long an unused counter of a `total` budget is kept, such as `30d`.')),
 });

@@ -1,6 +1,8 @@
 /** `budgets.yaml`: each budget's unit, limit and period. */
-import { array, defaulted, define, type Infer, object, optional } from 'superstruct';
+import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
+import { SUBJECT_KINDS } from '../../../client/admission-types.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { type Teams, teamsFile } from '../../../policy/files/teams-file.js';
 import type { YamlReader } from '../../../policy/files/yaml-reader.js';
 import { fraction, name, timeZone, word } from '../../../policy/files/yaml-values.js';
 import { parseDollars, unitWarning } from './dollars.js';
@@ -35,14 +37,25 @@ const budget = object({
   alertAt: defaulted(fraction, 0.8),
   /** How long a `total` counter outlives its last use. Default: permanently. */
   retain: optional(days),
+  /** Makes the budget apply to every admitted model call whose caller has this subject. */
+  per: optional(word(...SUBJECT_KINDS)),
+  /** Patterns of model names. Default: all. */
+  models: optional(array(name)),
+  /** By the paying team. */
+  teamLimits: optional(record(name, limit)),
 });
 /** A budget definition with defaults applied. */
-export interface Budget extends Omit<Infer<typeof budget>, 'limit' | 'retain'> {
+export interface Budget extends Omit<Infer<typeof budget>, 'limit' | 'retain' | 'teamLimits'> {
   /** In the budget's unit. */
   readonly limit: number;
   readonly retainDays?: number;
+  readonly teamLimits?: ReadonlyMap<string, number>;
+  /** See `team-budgets.ts`. */
+  readonly payingTeamOf?: (user: string) => string | undefined;
 }
 
+/** Each admission checks them all, and may lock a row for each. */
+const APPLIED_MAX = 100;
 const NO_ZONE =
   'a zone applies only to day, week and month; this is a rolling period (1m is a minute)';
 const NO_WEEK = 'weekStart applies only to the period week';
@@ -53,12 +66,23 @@ const NO_RETAIN = 'retain applies only to the period total; other counters expir
 export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
   name: 'budgets.yaml',
   absent: new Map(),
-  read: (yaml) => {
+  read: (yaml, earlier) => {
+    const teams = (earlier[teamsFile.name] as Teams | undefined)?.all.map((team) => team.name);
     const { budgets = [] } = yaml.read(object({ budgets: array(budget) })) ?? {};
     const byName = new Map<string, Budget>();
     for (const [index, one] of budgets.entries()) {
       if (byName.has(one.name)) yaml.atPath(['budgets', index], 'duplicate budget name');
       byName.set(one.name, validateBudget(yaml, index, one));
+      if (one.per === 'team' && !teams?.length) {
+        yaml.warnAt(['budgets', index, 'per'], 'per: team applies to nobody without teams.yaml');
+      }
+      for (const team of Object.keys(one.teamLimits ?? {})) {
+        if (teams?.includes(team)) continue;
+        yaml.atPath(['budgets', index, 'teamLimits', team], `teams.yaml has no team ${team}`);
+      }
+    }
+    if (budgets.filter(({ per }) => per !== undefined).length > APPLIED_MAX) {
+      yaml.atPath(['budgets'], `at most ${APPLIED_MAX} budgets can have per`);
     }
     return byName;
   },
@@ -66,7 +90,7 @@ export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
 
 /** Validates cross-field constraints, and converts dollars and days. */
 function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof budget>): Budget {
-  const { limit, retain, ...one } = written;
+  const { limit, retain, teamLimits, ...one } = written;
   const at = (field: string): (string | number)[] => ['budgets', index, field];
   if (one.period in ROLLING_PERIODS) yaml.warnAt(at('zone'), NO_ZONE);
   else if (!isCalendarZone(one.zone)) {
@@ -78,16 +102,51 @@ function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof b
   }
   if (one.period !== 'week') yaml.warnAt(at('weekStart'), NO_WEEK);
   if (one.period !== 'total') yaml.warnAt(at('retain'), NO_RETAIN);
-  if (typeof limit === 'number') {
-    const warning = one.unit === 'microusd' ? unitWarning(limit) : undefined;
-    if (warning !== undefined) yaml.warnAt(at('limit'), `limit: ${warning}`);
-  } else if (one.unit !== 'microusd') {
-    yaml.atPath(at('limit'), `limit: a dollar amount needs the unit microusd, not ${one.unit}`);
-  }
+  checkScope(yaml, index, written);
+  const amountOf = (value: number | string, ...path: string[]): number => {
+    const [where, label] = [['budgets', index, ...path], path.join('.')];
+    if (typeof value === 'number') {
+      const warning = one.unit === 'microusd' ? unitWarning(value) : undefined;
+      if (warning !== undefined) yaml.warnAt(where, `${label}: ${warning}`);
+      return value;
+    }
+    if (one.unit !== 'microusd') {
+      yaml.atPath(where, `${label}: a dollar amount needs the unit microusd, not ${one.unit}`);
+    }
+    return parseDollars(value) ?? 0;
+  };
+  const byTeam = Object.entries(teamLimits ?? {}).map(
+    ([team, value]) => [team, amountOf(value, 'teamLimits', team)] as const,
+  );
   const retainDays = one.period === 'total' ? parseDays(retain) : undefined;
   return {
     ...one,
-    limit: typeof limit === 'number' ? limit : (parseDollars(limit) ?? 0),
+    limit: amountOf(limit, 'limit'),
+    ...(one.per === 'user' && { subjects: 'user' }),
+    ...(byTeam.length > 0 && { teamLimits: new Map(byTeam) }),
     ...(retainDays === undefined ? {} : { retainDays }),
   };
+}
+
+function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budget>): void {
+  const { per, models, teamLimits, subjects } = written;
+  const report = (field: string, message: string): void =>
+    yaml.atPath(['budgets', index, field], message);
+  if (teamLimits && per !== 'user' && per !== 'team') {
+    report('teamLimits', 'teamLimits needs per: user or per: team');
+  }
+  if (models && per === undefined) report('models', 'models needs per');
+  if (models?.length === 0) report('models', 'models: list at least one, or remove the key');
+  if (subjects === 'user' && per !== undefined && per !== 'user') {
+    report('subjects', `subjects: user contradicts per: ${per}`);
+  }
+}
+
+/** A subject's limit unless it has an override. */
+export function defaultLimit(
+  { limit, teamLimits, per, payingTeamOf }: Budget,
+  subject: string,
+): number {
+  if (teamLimits === undefined) return limit;
+  return teamLimits.get((per === 'team' ? subject : payingTeamOf?.(subject)) ?? '') ?? limit;
 }

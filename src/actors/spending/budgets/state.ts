@@ -12,7 +12,7 @@ import {
   withOverride,
 } from './overrides.js';
 import { definitionOf, isSameCount, type Slots, slotsAt } from './periods.js';
-import type { Budget } from './settings.js';
+import { type Budget, defaultLimit } from './settings.js';
 
 const DAY_MS = 86_400_000;
 /** Exceeds the longest period, so it is safe under any replica's version of `budgets.yaml`. */
@@ -232,7 +232,7 @@ export class BudgetUse {
   }
 
   get limit(): number {
-    return this.use.ownLimit(this.budget)?.limit ?? this.budget.limit;
+    return this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject);
   }
 
   get used(): number {

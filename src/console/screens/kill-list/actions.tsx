@@ -11,6 +11,7 @@ const KINDS = [
   'model',
   'provider',
   'user',
+  'team',
   'device',
   'workload',
   'mcp-server',

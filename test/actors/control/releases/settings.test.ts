@@ -7,7 +7,7 @@ import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 function read(...releases: readonly string[]) {
   const issues: PolicyIssue[] = [];
   const text = `releases:\n${releases.map((one) => `  - {${one}}\n`).join('')}`;
-  const settings = releasesFile.read(new YamlReader({ name: 'releases.yaml', text }, issues));
+  const settings = releasesFile.read(new YamlReader({ name: 'releases.yaml', text }, issues), {});
   return { settings, errors: issues.map(({ line, message }) => `${line}: ${message}`) };
 }
 

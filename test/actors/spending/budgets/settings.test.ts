@@ -8,7 +8,7 @@ import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 function read(fields: string) {
   const issues: PolicyIssue[] = [];
   const file = { name: 'budgets.yaml', text: `budgets:\n  - {name: b, ${fields}}\n` };
-  const budget = budgetsFile.read(new YamlReader(file, issues))?.get('b');
+  const budget = budgetsFile.read(new YamlReader(file, issues), {})?.get('b');
   return { budget, issues: issues.map(({ severity, message }) => `${severity} ${message}`) };
 }
 

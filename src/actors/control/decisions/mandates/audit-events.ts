@@ -11,6 +11,7 @@ export const mandateAuditEvents = {
       publicKey: 'the key that verified it',
       digest: 'SHA-256 of its claims as canonical JSON',
       principal: '`type` and `id` of the agent',
+      user: 'the user whom the agent must act for, or null',
       actions: 'action IDs',
       resources: '`type` and `id` of each resource',
       uses: 'number of uses',

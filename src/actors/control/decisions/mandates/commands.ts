@@ -26,7 +26,10 @@ const entityText = ({ type, id }: Party): string => `${type}::${id}`;
 const COLUMNS: ReadonlyArray<Column<Listed>> = [
   { heading: 'ID', value: ({ id }) => id },
   { heading: 'STATUS', value: ({ status }) => status },
-  { heading: 'AGENT', value: ({ agent }) => entityText(agent) },
+  {
+    heading: 'AGENT',
+    value: ({ agent, user }) => entityText(agent) + (user ? ` for ${user}` : ''),
+  },
   { heading: 'ACTIONS', value: ({ actions }) => actions.join(', ') },
   { heading: 'RESOURCES', value: ({ resources }) => resources.map(entityText).join(', ') },
   { heading: 'USES LEFT', value: ({ remainingUses, uses }) => `${remainingUses} of ${uses}` },

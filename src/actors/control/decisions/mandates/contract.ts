@@ -15,6 +15,8 @@ export interface MandateTerms {
   /** The public key that verified it. */
   readonly key: string;
   readonly agent: Party;
+  /** The user whom the agent must act for. */
+  readonly user?: string;
   readonly actions: readonly string[];
   readonly resources: readonly Party[];
   readonly uses: number;

@@ -14,6 +14,7 @@ import {
   blockOf,
   MANDATE_KEPT_MS,
   type Mandate,
+  mandateBody,
   mandateKey,
   mandateOf,
   mandateView,
@@ -29,6 +30,8 @@ const REGISTER_WITHIN_MS = 5 * 60_000;
 export interface Redemption {
   readonly id: string;
   readonly request: PolicyRequest;
+  /** Whom the agent acts for, by its token. */
+  readonly user: string | undefined;
   /** Everyone whose kill stops the request. */
   readonly parties: readonly Party[];
   /** The users who may not approve it. */
@@ -73,6 +76,7 @@ export class MandatesDraft {
         publicKey: terms.key,
         digest: terms.digest,
         principal: { ...agent },
+        user: terms.user ?? null,
         actions: terms.actions,
         resources: terms.resources.map((resource) => ({ ...resource })),
         uses: terms.uses,
@@ -105,12 +109,13 @@ export class MandatesDraft {
   }
 
   /** The use that allows the request, or the reason why there is none. Changes nothing. */
-  check({ id, request, parties, requesters, isRetry }: Redemption): MandateUse | string {
+  check({ id, request, user, parties, requesters, isRetry }: Redemption): MandateUse | string {
     const { state } = this.at;
     const mandate = this.find(id);
     if (mandate === undefined) return 'mandate_unknown';
     // First, so that other agents learn nothing about its status.
-    if (!isSame(mandate.agent, request.principal)) return 'mandate_out_of_scope';
+    const isForUser = !mandate.user || state.links.namesOf(mandate.user).includes(user ?? '');
+    if (!isSame(mandate.agent, request.principal) || !isForUser) return 'mandate_out_of_scope';
     const status = statusOf(mandate, this.at, isRetry);
     if (status !== 'active') return `mandate_${status}`;
     const { budget, actions, resources } = mandate;
@@ -135,7 +140,7 @@ export class MandatesDraft {
   store(): void {
     for (const [id, mandate] of this.changed) {
       const keptUntilMs = mandate.expiresAtMs + MANDATE_KEPT_MS;
-      this.unit.putDocument(mandateKey(id), JSON.stringify(mandate), keptUntilMs);
+      this.unit.putDocument(mandateKey(id), mandateBody(mandate), keptUntilMs);
     }
   }
 

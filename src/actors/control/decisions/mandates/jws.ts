@@ -50,6 +50,7 @@ export async function verifyMandate(
     signer,
     key,
     agent: entityOf('sub', claims.sub),
+    ...(claims.user !== undefined && { user: canonicalUser(claims.user) }),
     actions: claims.actions,
     resources: claims.resources.map((one) => entityOf('Each resource', one)),
     uses: claims.uses,

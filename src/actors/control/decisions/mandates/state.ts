@@ -41,7 +41,16 @@ export function mandateKey(id: string): DocumentKey {
 
 /** Parses the body of its document. */
 export function mandateOf(body: string): Mandate {
-  return JSON.parse(body) as Mandate;
+  const { actionsForUser, ...mandate } = JSON.parse(body) as Mandate & {
+    actionsForUser?: string[];
+  };
+  return actionsForUser === undefined ? mandate : { ...mandate, actions: actionsForUser };
+}
+
+/** Older releases ignore `user`, so such a mandate appears to them to cover no action. */
+export function mandateBody(mandate: Mandate): string {
+  if (mandate.user === undefined) return JSON.stringify(mandate);
+  return JSON.stringify({ ...mandate, actions: [], actionsForUser: mandate.actions });
 }
 
 /** `ignoresUsage` is for a retry, whose use is already counted. */
@@ -99,12 +108,13 @@ export function warningsOf(mandate: Mandate, at: Standing): string[] {
 
 /** As the API returns it. */
 export function mandateView(mandate: Mandate, at: Standing): MandateView {
-  const { id, signer, agent, actions, resources, uses, budget, revoked } = mandate;
+  const { id, signer, agent, user, actions, resources, uses, budget, revoked } = mandate;
   return {
     id,
     status: statusOf(mandate, at),
     signer,
     agent,
+    ...(user && { user }),
     actions,
     resources,
     uses,

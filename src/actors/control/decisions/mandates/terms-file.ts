@@ -12,7 +12,10 @@ import { LIFETIME_MAX_MS, USES_MAX } from './schemas.js';
 
 /** The claims that the file determines. */
 export interface WrittenTerms {
-  readonly claims: Pick<MandateClaims, 'sub' | 'actions' | 'resources' | 'uses' | 'budget'>;
+  readonly claims: Pick<
+    MandateClaims,
+    'sub' | 'user' | 'actions' | 'resources' | 'uses' | 'budget'
+  >;
   readonly seconds: number;
 }
 
@@ -26,6 +29,7 @@ const hasItems = (list: readonly unknown[]): true | string =>
 
 const file = object({
   agent: entity,
+  user: optional(name),
   actions: refine(array(name), 'actions', hasItems),
   resources: refine(array(entity), 'resources', hasItems),
   uses: wholeNumber(1, USES_MAX),
@@ -45,9 +49,16 @@ export async function readTerms(path: string): Promise<WrittenTerms> {
   if (issue !== undefined || terms === undefined) {
     throw new UsageError(`${path}:${issue?.line}:${issue?.column}: ${issue?.message}`);
   }
-  const { agent, actions, resources, uses, budget } = terms;
+  const { agent, user, actions, resources, uses, budget } = terms;
   const ms = parseDurationMs(`${path}: for`, terms.for, { minMs: 1_000, maxMs: LIFETIME_MAX_MS });
-  const claims = { sub: agent, actions, resources, uses, ...(budget && { budget }) };
+  const claims = {
+    sub: agent,
+    actions,
+    resources,
+    uses,
+    ...(user && { user }),
+    ...(budget && { budget }),
+  };
   return { claims, seconds: Math.floor(ms / 1000) };
 }
 

@@ -2,7 +2,7 @@
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '../../../../http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '../../../../http/routes/route.js';
-import { fields, listOf, name, opaque } from '../../../../http/schema/schema.js';
+import { fields, listOf, name, opaque, userName } from '../../../../http/schema/schema.js';
 import type { View } from '../../../../http/schema/view.js';
 import { decisionProblems } from '../../../control/decisions/problems.js';
 import { deviceProblems } from '../../devices/problems.js';
@@ -14,6 +14,7 @@ import {
   agentSummary,
   explanation,
   revocation,
+  teamSummary,
   type tokenDetails,
   tokenResponse,
 } from '../schemas.js';
@@ -125,6 +126,26 @@ const listAgents = defineRoute({
   },
 });
 
+const listTeams = defineRoute({
+  operationId: 'listTeams',
+  summary: 'List the teams of teams.yaml in file order; a caller’s first team pays',
+  method: 'GET',
+  path: '/api/v1/teams',
+  callers: ['viewer'],
+  query: fields({ user: optional(userName()) }),
+  answers: [
+    {
+      status: 200,
+      description: 'All teams, or those of `user`.',
+      body: fields({ items: array(teamSummary) }),
+    },
+  ],
+  handle: async ({ query }, { ask }) => ({
+    status: 200,
+    view: { items: await ask(agents).teams({ user: query.user }) },
+  }),
+});
+
 const explainToken = defineRoute({
   operationId: 'explainAgentToken',
   summary: 'Show an agent token’s chain, and why it is rejected if it is',
@@ -163,6 +184,7 @@ export const agentRoutes: readonly Route[] = [
   ...oauthRoutes,
   issueCredential,
   listAgents,
+  listTeams,
   revokeToken,
   listRevocations,
   explainToken,

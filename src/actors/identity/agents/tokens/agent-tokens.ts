@@ -9,7 +9,7 @@ import { refused } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { AcceptedSettings } from '../../../../writes/accepted-settings.js';
 import type { AgentCredential } from '../../../control/decisions/credential.js';
-import { agentContextOf, type Claims, isFor, words } from '../claims.js';
+import { agentContextOf, type Claims, callerOf, isFor, words } from '../claims.js';
 import { agents, type IssuePersonal, type WorkloadToken } from '../contract.js';
 import { ACCESS_TOKEN_TYPE, EXCHANGE_GRANT, JWT_TYPE, TOKEN_PATH } from '../oauth-names.js';
 import type { AgentSettings } from '../options.js';
@@ -118,8 +118,7 @@ export class AgentTokens {
     const { claims, reason } = await this.inspect(token);
     if (reason !== undefined) return { rejected: reason };
     if (!isFor(claims, audience)) return { rejected: agentProblems.audience_mismatch.code };
-    const { type, id } = claims.halo.root;
-    return { agent: agentContextOf(claims), ...(type === 'device' ? { device: id } : {}) };
+    return { agent: agentContextOf(claims), caller: callerOf(claims) };
   }
 
   private async verified(

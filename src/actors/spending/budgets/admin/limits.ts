@@ -1,9 +1,11 @@
 /** Administrative changes for one subject: limit overrides and usage adjustments. */
+
 import { refused } from '../../../../runtime/problem.js';
 import { actTime } from '../../../../writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
 import { type BudgetsDraft, found } from '../draft.js';
 import { budgetProblems } from '../problems.js';
+import { defaultLimit } from '../settings.js';
 
 /** Idempotent. Throws `budget_unknown` or `limit_already_expired`. */
 export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
@@ -46,7 +48,7 @@ export function removeLimit(
     draft.unit.evidence.record({
       kind: 'budget.limit-removed',
       by: request.by,
-      data: { budget: budget.name, subject, limit: budget.limit, removed },
+      data: { budget: budget.name, subject, limit: defaultLimit(budget, subject), removed },
     });
     row.limitTo(undefined, budget);
   }

@@ -61,7 +61,7 @@ onEachBackend(
     for (const other of [
       { arguments: { ...CALL.arguments, options: { tags: ['a', 'b'], password: 'other' } } },
       { ...CALL, caller: { type: 'admin', id: 'eve' } as const },
-      { ...CALL, credential: { agent } },
+      { ...CALL, credential: { agent, caller: { user: agent.user } } },
     ]) {
       const { decision, approval, ref } = await deploy(one, other);
       t.same(

@@ -1,0 +1,143 @@
+/** Applies kills and policies to a request. Changes nothing. */
+import type { Party } from '../../../audit-format/event.js';
+import type { Caller } from '../../../client/admission-types.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
+import type { Owners, Policy } from '../../../policy/policy.js';
+import { isAgentType } from '../../../policy/request/agent-context.js';
+import { isUserType } from '../../../policy/request/user-name.js';
+import { teamsOf } from '../../identity/directory/teams.js';
+import type { Asked, MissingInputs } from './contract.js';
+import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
+import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
+import { missingPosture, principalPosture } from './posture.js';
+import { type DecisionsState, partiesOf } from './state.js';
+
+/** A request that the policies permit only with approval. */
+export interface Held {
+  readonly input: Asked;
+  readonly policy: Policy;
+  readonly reasons: readonly string[];
+  /** Everyone whose kill stops the request. */
+  readonly parties: readonly Party[];
+}
+
+export interface Final {
+  readonly decision: 'allow' | 'deny';
+  readonly reasons: readonly string[];
+}
+
+export class Evaluation {
+  constructor(
+    private readonly state: DecisionsState,
+    private readonly policy: Policy,
+    private readonly nowMs: number,
+  ) {}
+
+  /** What must be looked up before the other methods are called. */
+  missingFacts(input: Asked): MissingInputs | undefined {
+    const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
+    const devices = (usesOwners ? ownersOfChain(this.policy, input).devices : []).filter(
+      (id) => knownUserOf(input, id) === undefined,
+    );
+    const posture = missingPosture(this.policy, input);
+    return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
+  }
+
+  verdict(input: Asked): Final | Held {
+    const { state, policy } = this;
+    const { request, caller, credential } = input;
+    if (credential && 'rejected' in credential) return denied(`credential:${credential.rejected}`);
+    const teams = this.teams(input);
+    const parties = [request.principal, ...withGroups(request.resource), ...partiesOf(caller)];
+    parties.push(...this.partiesBehind(input, teams));
+    const killed = killedParty(state.kills, parties, this.nowMs);
+    if (killed !== undefined) return denied(`killed:${killed}`);
+    const gone = deprovisionedParty(state.directory, parties);
+    if (gone !== undefined) return denied(`deprovisioned:${gone}`);
+    const { decision, reasons } = policy.decide(...this.query(input, teams));
+    return decision === 'needs_approval'
+      ? { input, policy, reasons, parties }
+      : { decision, reasons };
+  }
+
+  alwaysDenies(input: Asked): boolean {
+    return this.policy.alwaysDenies(...this.query(input, this.teams(input)));
+  }
+
+  /** Null without a valid credential. */
+  callerOf(input: Asked): Caller | null {
+    const { credential } = input;
+    return credential && 'caller' in credential
+      ? { ...credential.caller, teams: this.teams(input) }
+      : null;
+  }
+
+  private query(input: Asked, teams: readonly string[]): Parameters<Policy['decide']> {
+    const { state, policy, nowMs } = this;
+    const agent = agentOf(input);
+    const grantsOf = ({ users, devices }: Owners) => {
+      if (state.grants.isEmpty) return [];
+      const all = agent ? usersOfAgent(agent) : [...users, ...usersOfDevices(input, devices)];
+      return state.grantsOf(all, nowMs);
+    };
+    const all = policy.settings(teamsFile);
+    const teamsOfUser = (user: string): readonly string[] => teamsOf(all, state, user);
+    const hasGroups = all.all.length > 0 || agent?.user !== undefined;
+    const membership = hasGroups
+      ? { actsFor: agent?.user, teams, teamsOf: teamsOfUser }
+      : undefined;
+    const { type, id } = input.caller;
+    return [
+      input.request,
+      { type, id },
+      nowMs,
+      grantsOf,
+      principalPosture(policy, input),
+      membership,
+    ];
+  }
+
+  private teams(input: Asked): readonly string[] {
+    const { type, id } = input.request.principal;
+    const agent = agentOf(input);
+    const user = isUserType(type) ? id : agent?.user;
+    const agents = agent?.actors ?? (isAgentType(type) ? [id] : []);
+    return teamsOf(this.policy.settings(teamsFile), this.state, user, agents);
+  }
+
+  /** Whether anyone is or was killed or deprovisioned. */
+  private get mayBlock(): boolean {
+    const { kills, directory, pastKills } = this.state;
+    return kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
+  }
+
+  /** The caller's teams, user, device, workload and agents, and the agents' owners. */
+  private partiesBehind(input: Asked, teams: readonly string[]): readonly Party[] {
+    if (!this.mayBlock) return [];
+    const { credential, request } = input;
+    const {
+      user,
+      device,
+      workload,
+      chain = [],
+    } = (credential && 'caller' in credential && credential.caller) || {};
+    const isUser = isUserType(request.principal.type);
+    const { users, devices } = isUser
+      ? { users: [], devices: [] }
+      : ownersOfChain(this.policy, input);
+    const byType = {
+      user: [...users, ...usersOfDevices(input, devices), user],
+      device: [...devices, device],
+      agent: chain,
+      workload: [workload],
+      team: teams,
+    };
+    return Object.entries(byType).flatMap(([type, ids]) =>
+      ids.flatMap((id) => (id ? { type, id } : [])),
+    );
+  }
+}
+
+export function denied(reason: string): Final {
+  return { decision: 'deny', reasons: [reason] };
+}

@@ -1,0 +1,46 @@
+/** Completes a caller with its teams, and lists everything whose kill stops it. */
+import type { Caller } from '../../../client/admission-types.js';
+import { httpProblems } from '../../../http/problems/problems.js';
+import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
+import type { Failure } from '../../../runtime/failure.js';
+import { refusal } from '../../../runtime/problem.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import type { KillTarget } from '../../control/kill-list/contract.js';
+import { userIn } from '../directory/state.js';
+import { teamsOf } from '../directory/teams.js';
+import type { CallerStanding, Identify } from './contract.js';
+import { agentProblems } from './problems.js';
+import { killOf, rejectionOf, type Snapshot } from './standing.js';
+
+export function identify(
+  at: Snapshot,
+  settings: AcceptedSettings,
+  { caller, token, targets }: Identify,
+): CallerStanding | Failure {
+  if (settings.isAwaited) return refusal(httpProblems.stale);
+  const rejection = token && rejectionOf(at, token);
+  if (rejection !== undefined) return rejection;
+  const { groups, bindings: links, directory } = at.state;
+  const teams = teamsOf(settings.of(teamsFile), { groups, links }, caller.user, caller.chain);
+  const owners = ownersOf(at, settings, caller);
+  const gone = owners.find(({ kind, id }) => kind === 'user' && !userIn(directory, id).active);
+  if (gone !== undefined) {
+    return refusal(agentProblems.agent_token_revoked, `Its owner ${gone.id} was deprovisioned.`);
+  }
+  const added = [...owners, ...teams.map((id) => ({ kind: 'team', id }))];
+  const killed = added.map(({ kind, id }) => killOf(at, kind, id)).find(Boolean);
+  return killed ?? { teams, watch: [...targets, ...added] };
+}
+
+function ownersOf(
+  { state }: Snapshot,
+  settings: AcceptedSettings,
+  { chain = [] }: Pick<Caller, 'chain'>,
+): KillTarget[] {
+  return chain.flatMap((agent) => {
+    const { device, user = state.devices.byId.get(device ?? '')?.user } =
+      settings.of(agentOwnersFile).get(agent) ?? {};
+    return Object.entries({ device, user }).flatMap(([kind, id]) => (id ? { kind, id } : []));
+  });
+}

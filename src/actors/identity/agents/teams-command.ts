@@ -1,0 +1,30 @@
+/** `halo teams`. */
+import { array } from 'superstruct';
+import type { CommandSpec } from '../../../command-line/command.js';
+import { type Column, tableText } from '../../../command-line/console.js';
+import { type Received, readAs } from '../../../command-line/read-response.js';
+import { fields } from '../../../http/schema/schema.js';
+import { teamSummary } from './schemas.js';
+
+const COLUMNS: ReadonlyArray<Column<Received<typeof teamSummary>>> = [
+  { heading: 'TEAM', value: ({ name }) => name },
+  { heading: 'STATUS', value: ({ killed }) => (killed ? 'killed' : 'active') },
+  { heading: 'GROUPS', value: ({ groups }) => groups.join(', ') },
+  { heading: 'USERS', value: ({ users }) => users.join(', ') },
+  { heading: 'AGENTS', value: ({ agents }) => agents.join(', ') },
+];
+
+export const TEAMS_COMMAND: CommandSpec = {
+  usage: 'teams',
+  description: 'List the teams of teams.yaml',
+  options: [{ name: 'user', value: 'NAME', help: 'Only this user’s teams; the first one pays' }],
+  prepare: ({ given }) => {
+    const user = given.text('user');
+    const query = user === undefined ? '' : `?user=${encodeURIComponent(user)}`;
+    return async (api) => {
+      const value = await api.get(`/api/v1/teams${query}`);
+      const { items } = readAs(fields({ items: array(teamSummary) }), value);
+      return { value, text: items.length === 0 ? 'No teams.\n' : tableText(COLUMNS, items) };
+    };
+  },
+};

@@ -1,0 +1,22 @@
+/** The teams of a caller, from `teams.yaml` and the current SCIM groups. */
+import { type Teams, teamsWith } from '../../../policy/files/teams-file.js';
+import type { UserGroups } from './scim/user-groups.js';
+
+export interface TeamViews {
+  readonly groups: UserGroups;
+  readonly links: { namesOf(user: string): readonly string[] };
+}
+
+/** A team's `agents` count only for a caller that acts for no user. */
+export function teamsOf(
+  teams: Teams,
+  { groups, links }: TeamViews,
+  user: string | undefined,
+  agents: readonly string[] = [],
+): string[] {
+  if (teams.all.length === 0) return [];
+  if (user === undefined) return teamsWith(teams, { users: [], groups: [], agents });
+  const users = links.namesOf(user);
+  const inGroups = users.flatMap((name) => groups.inDirectory(name));
+  return teamsWith(teams, { users, groups: inGroups, agents: [] });
+}

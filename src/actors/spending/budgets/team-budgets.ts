@@ -1,0 +1,37 @@
+/**
+ * Connects `teamLimits` to the current SCIM groups. The actor finds a user's team itself, so that
+ * reports, and gateways that know no teams, use the same limit as admissions.
+ */
+import { teamsFile } from '../../../policy/files/teams-file.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import type { Views } from '../../../writes/storage-types.js';
+import { linksView } from '../../identity/bindings/shared-views.js';
+import { groupsView } from '../../identity/directory/scim/user-groups.js';
+import { type TeamViews, teamsOf } from '../../identity/directory/teams.js';
+import type { KnownBudgets } from './draft.js';
+import { budgetsFile } from './settings.js';
+
+export const TEAM_VIEWS = [linksView, groupsView];
+
+export class TeamBudgets {
+  private views: TeamViews | undefined;
+  private readonly connected = new WeakMap<KnownBudgets, KnownBudgets>();
+
+  constructor(private readonly settings: AcceptedSettings) {}
+
+  use(views: Views): void {
+    this.views = { links: views.use(linksView), groups: views.use(groupsView) };
+  }
+
+  get known(): KnownBudgets {
+    const written = this.settings.of(budgetsFile);
+    let known = this.connected.get(written);
+    if (known === undefined) {
+      const teams = this.settings.of(teamsFile);
+      const payingTeamOf = (user: string) => this.views && teamsOf(teams, this.views, user)[0];
+      known = new Map([...written].map(([name, budget]) => [name, { ...budget, payingTeamOf }]));
+      this.connected.set(written, known);
+    }
+    return known;
+  }
+}

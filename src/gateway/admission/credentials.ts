@@ -1,0 +1,70 @@
+/** Credentials that Halos has accepted, with what it last said about their callers. */
+import { hash } from 'node:crypto';
+import type { Identified } from '../../client/admission-types.js';
+import type { Clock } from '../../runtime/time/clock.js';
+import { Rejection } from '../errors.js';
+
+/** About 100 MB. The credentials that were accepted longest ago are dropped first. */
+const ACCEPTED_MAX = 100_000;
+/** Visible ASCII, up to the size of the longest agent token. */
+const WELL_FORMED = /^[!-~]{1,6144}$/;
+
+export interface Presented {
+  /** A secret. Empty if there is none. */
+  readonly credential: string;
+  /** The audience that an agent token must have. */
+  readonly audience: string;
+  /** `X-Forwarded-For`, ending with the client's address, for the server's rate limiter. */
+  readonly clientAddress: string;
+}
+
+/** Throws `Rejection`. Also keeps a provider key that was sent by mistake from Halos. */
+export function requireWellFormed({ credential }: Presented, requireAgent: boolean): void {
+  if (credential === '') {
+    const message = 'Send a Halos device credential or agent token as the API key.';
+    throw new Rejection('credential_missing', message);
+  }
+  const isDevice = credential.startsWith('halo_device_');
+  if (!(isDevice || credential.startsWith('eyJ')) || !WELL_FORMED.test(credential)) {
+    const message = 'The API key is not a Halos device credential or agent token.';
+    throw new Rejection('credential_invalid', message);
+  }
+  if (isDevice && requireAgent) {
+    const message = 'This gateway accepts only agent tokens. Use `halod token --agent NAME`.';
+    throw new Rejection('agent_required', message);
+  }
+}
+
+export function keyOf({ audience, credential }: Presented): string {
+  return hash('sha256', `${audience} ${credential}`, 'base64');
+}
+
+export class AcceptedCredentials {
+  private readonly entries = new Map<string, { identified: Identified; atMs: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Undefined unless it was accepted that recently, and its token has not expired. */
+  find(key: string, withinMs: number): Identified | undefined {
+    const { identified, atMs = -Infinity } = this.entries.get(key) ?? {};
+    if (this.clock.monotonicMs() - atMs >= withinMs) return undefined;
+    const expiresAt = identified?.expiresAt;
+    return expiresAt && this.clock.wallMs() >= Date.parse(expiresAt) ? undefined : identified;
+  }
+
+  add(key: string, identified: Identified): void {
+    const { entries } = this;
+    entries.delete(key);
+    entries.set(key, { identified, atMs: this.clock.monotonicMs() });
+    if (entries.size <= ACCEPTED_MAX) return;
+    // A tenth at once: finding the first key of a map is slow after many deletions.
+    for (const oldest of entries.keys()) {
+      if (entries.size <= ACCEPTED_MAX * 0.9) break;
+      entries.delete(oldest);
+    }
+  }
+
+  delete(key: string): void {
+    this.entries.delete(key);
+  }
+}

@@ -1,0 +1,110 @@
+/** Translates Halos's reasons for not admitting a call into the gateway's errors. */
+import type { Intent, NotAdmitted } from '../../client/admission-types.js';
+import { type ErrorCode, Rejection } from '../errors.js';
+
+/** Carries the ref of an approval, in both directions. */
+export const APPROVAL_HEADER = 'x-halo-approval';
+/** Repeats the message for proxy clients, which discard the body of a rejected CONNECT. */
+export const POSTURE_HEADER = 'x-halo-posture';
+const POSTURE_REASONS_MAX = 5;
+const HEADER_LENGTH_MAX = 1_000;
+/** SDKs wait at most this long for a retry. */
+const RETRY_WITHIN_MS = 60_000;
+
+/** For arguments and headers that are too large, or have no single exact meaning. */
+const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
+  evidence_too_large: 'body_too_large',
+  body_too_large: 'body_too_large',
+  evidence_invalid: 'request_invalid',
+  body_invalid_json: 'request_invalid',
+  validation_failed: 'request_invalid',
+};
+/** Only invalid credentials are rate-limited, and clients would retry a 429. */
+const CREDENTIAL_ERRORS = /^(device_|agent_token_|audience_mismatch$|too_many_failures$)/;
+
+/** Whether the credential itself was rejected, so that it must not pass during an outage. */
+export function rejectsCredential({ code }: NotAdmitted): boolean {
+  return code.endsWith('_killed') || CREDENTIAL_ERRORS.test(code);
+}
+
+export function rejectionOf(
+  result: NotAdmitted,
+  intent: Intent | undefined,
+  nowMs: number,
+): Rejection {
+  const { code, detail, decision } = result;
+  if (code.endsWith('_killed'))
+    return new Rejection('killed', `The caller is killed (${code}). ${detail}`);
+  if (CREDENTIAL_ERRORS.test(code)) {
+    return new Rejection(
+      'credential_invalid',
+      `Halos rejected the credential (${code}). ${detail}`,
+    );
+  }
+  if (code === 'posture_noncompliant' || code === 'posture_unknown')
+    return noncompliant(code, result);
+  if (code === 'budget_subject_missing') return new Rejection(code, detail);
+  if (code === 'budget_exhausted') return exhausted(result, nowMs);
+  if (decision && intent) return denied(result, decision, intent);
+  const cause = REQUEST_ERRORS[code];
+  if (cause) return new Rejection(cause, `Halos cannot evaluate the call: ${detail}`);
+  return new Rejection('gateway_misconfigured', `Halos cannot admit calls (${code}). ${detail}`);
+}
+
+function denied(
+  { code, detail }: NotAdmitted,
+  { ref, approval = ref, reasons }: NonNullable<NotAdmitted['decision']>,
+  { action, resource, arguments: all }: Intent,
+): Rejection {
+  if (code !== 'approval_pending') {
+    const what = `${action} on ${resource.type}::${JSON.stringify(resource.id)}`;
+    const isKill = reasons[0]?.startsWith('killed:');
+    const message = `Halos denied ${what}: ${detail} (decision ${ref}).`;
+    return new Rejection(isKill ? 'killed' : 'policy_denied', message);
+  }
+  const unusable = reasons.find((reason) => reason.startsWith('mandate_'));
+  const sentences = [
+    `This call needs approval ${approval}. Repeat it once it is approved.`,
+    all !== undefined && 'Use the same arguments.',
+    unusable && `The mandate does not apply (${unusable}).`,
+  ];
+  return new Rejection(code, sentences.filter(Boolean).join(' '), { [APPROVAL_HEADER]: approval });
+}
+
+function noncompliant(code: ErrorCode, { detail, reasons = [] }: NotAdmitted): Rejection {
+  const shown = reasons
+    .slice(0, POSTURE_REASONS_MAX)
+    .flatMap((one) => [one.detail, one.hint ?? '']);
+  const sentences = [detail, ...new Set(shown)].filter((one) => one !== '');
+  const more = reasons.length - POSTURE_REASONS_MAX;
+  if (more > 0) sentences.push(`Run \`halod status\` for ${more} more.`);
+  const message = sentences.map((one) => (/[.!?/]$/.test(one) ? one : `${one}.`)).join(' ');
+  // Facts and hints are free text, and a header is visible ASCII.
+  const ascii = message.replaceAll('’', "'").replace(/[^ -~]+/g, '?');
+  return new Rejection(code, message, { [POSTURE_HEADER]: ascii.slice(0, HEADER_LENGTH_MAX) });
+}
+
+function exhausted({ refusedBy = [], items = [] }: NotAdmitted, nowMs: number): Rejection {
+  let waitMs = 0;
+  const causes = refusedBy.map(({ budget, subject, limit, used, resetAt }) => {
+    const { amount = 0, unit } = items.find((item) => item.budget === budget) ?? {};
+    const canFit = resetAt !== undefined && amount <= limit;
+    waitMs = Math.max(waitMs, canFit ? Date.parse(resetAt) - nowMs : Infinity);
+    const text = unit === 'microusd' ? dollars : String;
+    const counted = `${text(used)} of ${text(limit)}${unit === 'microusd' ? '' : ` ${unit}`}`;
+    return (
+      `The budget ${budget} of ${subject} is full: ${counted} are used, and this call needs ` +
+      `up to ${text(amount)}.${canFit ? ` Usage next expires at ${resetAt}.` : ''}`
+    );
+  });
+  // A rolling minute counts usage for up to two seconds more.
+  if (waitMs > RETRY_WITHIN_MS + 2_000)
+    return new Rejection('insufficient_quota', causes.join(' '));
+  const seconds = Math.max(1, Math.ceil(Math.min(waitMs, RETRY_WITHIN_MS) / 1000));
+  return new Rejection('rate_limit_exceeded', causes.join(' '), { 'retry-after': `${seconds}` });
+}
+
+/** Such as `$50.00` or `$0.012345`. */
+function dollars(microusd: number): string {
+  return `$${(microusd / 1e6).toFixed(6).replace(/0{1,4}$/, '')}`;
+}

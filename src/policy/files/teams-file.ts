@@ -1,0 +1,62 @@
+/** `teams.yaml`: who belongs to which team. */
+import { array, defaulted, define, object } from 'superstruct';
+import { canonicalUser } from '../request/user-name.js';
+import type { SettingsFile } from './settings-file.js';
+import { name } from './yaml-values.js';
+
+const TEAMS_MAX = 1_000;
+const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
+
+export type Members = { readonly [Kind in (typeof MEMBER_KINDS)[number]]: readonly string[] };
+
+export interface Team extends Members {
+  readonly name: string;
+}
+
+export interface Teams {
+  /** In file order. */
+  readonly all: readonly Team[];
+  /** Indexes into `all`, by the kind and name of a member, such as `users ann`. */
+  readonly byMember: ReadonlyMap<string, readonly number[]>;
+}
+
+/** Kills and budgets trim names and reject control characters. */
+const teamName = define<string>('name', (value) => {
+  const isName = typeof value === 'string' && /^[^\p{Cc}\p{Cs}]{1,256}$/u.test(value);
+  return (isName && value === value.trim()) || 'must be a name of 1 to 256 characters';
+});
+const names = defaulted(array(name), []);
+const file = object({
+  teams: array(object({ name: teamName, groups: names, users: names, agents: names })),
+});
+
+export const teamsFile: SettingsFile<Teams> = {
+  name: 'teams.yaml',
+  absent: { all: [], byMember: new Map() },
+  read: (yaml) => {
+    const written = yaml.read(file)?.teams;
+    if (written === undefined) return undefined;
+    if (written.length > TEAMS_MAX) yaml.atPath(['teams'], `teams: list at most ${TEAMS_MAX}`);
+    const all = written.map((team) => ({ ...team, users: team.users.map(canonicalUser) }));
+    const [seen, byMember] = [new Set<string>(), new Map<string, number[]>()];
+    for (const [index, team] of all.entries()) {
+      const folded = team.name.toLowerCase();
+      if (seen.has(folded)) yaml.atPath(['teams', index, 'name'], 'duplicate team name');
+      seen.add(folded);
+      const keys = keysOf(team);
+      if (keys.length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
+      for (const key of keys) byMember.set(key, [...(byMember.get(key) ?? []), index]);
+    }
+    return { all, byMember };
+  },
+};
+
+/** The names of the teams that list any of these, in file order. */
+export function teamsWith({ all, byMember }: Teams, members: Members): string[] {
+  const indexes = new Set(keysOf(members).flatMap((key) => byMember.get(key) ?? []));
+  return [...indexes].sort((one, other) => one - other).flatMap((at) => all[at]?.name ?? []);
+}
+
+function keysOf(members: Members): string[] {
+  return MEMBER_KINDS.flatMap((kind) => members[kind].map((one) => `${kind} ${one}`));
+}

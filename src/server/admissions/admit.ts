@@ -1,0 +1,208 @@
+/**
+ * One admission: the caller, its posture, the decision and then the hold, so that a denial holds
+ * nothing. If an approval or a mandate would be used up, the hold comes first instead, so that a
+ * full budget wastes neither.
+ */
+import { hash } from 'node:crypto';
+import type { Infer } from 'superstruct';
+import type { Decide } from '../../actors/control/decisions/contract.js';
+import { resourceIdOf } from '../../actors/control/decisions/credential.js';
+import { decide, listDenied } from '../../actors/control/decisions/decision-flow.js';
+import { killTargetsOf } from '../../actors/control/decisions/kill-history.js';
+import { fleet } from '../../actors/identity/fleet/contract.js';
+import { budgets } from '../../actors/spending/budgets/contract.js';
+import { release } from '../../actors/spending/budgets/release.js';
+import type { JsonObject } from '../../audit-format/canonical-json.js';
+import type {
+  Admission,
+  AdmissionRequest,
+  Admitted,
+  Decision,
+  Intent,
+  NotAdmitted,
+} from '../../client/admission-types.js';
+import { planHold } from '../../client/hold-plan.js';
+import type { HoldItem } from '../../client/hold-types.js';
+import { parseJsonBody } from '../../http/request/json-body.js';
+import type { RouteContext } from '../../http/routes/route.js';
+import { timeText } from '../../http/schema/schema.js';
+import { checkedArguments } from '../../policy/request/arguments.js';
+import { canonicalRequest } from '../../policy/request/request.js';
+import { isRecord } from '../../runtime/is-record.js';
+import type { AcceptedSettings } from '../../writes/accepted-settings.js';
+import { type Found, identify } from './identify.js';
+import type { admissionRequest } from './schemas.js';
+
+const HOLD_TTL_SECONDS = 900;
+
+declare module '../../http/routes/route.js' {
+  interface RouteContext {
+    readonly settings: AcceptedSettings;
+    /** How the API would report the error. With an address, a failed attempt counts against it. */
+    reportOf(error: unknown, address?: string): Promise<Omit<NotAdmitted, 'admitted'>>;
+  }
+}
+
+/** Ends an admission with a result that is not an error of the API. */
+class Denial extends Error {
+  constructor(
+    readonly code: string,
+    detail: string,
+    readonly facts: Partial<NotAdmitted> = {},
+  ) {
+    super(detail);
+  }
+}
+
+/** Never rejects. */
+export async function admit(
+  sent: Infer<typeof admissionRequest>,
+  gateway: string,
+  context: RouteContext,
+): Promise<Admission> {
+  const request = sent as AdmissionRequest;
+  let found: Found | undefined;
+  try {
+    if (request.recheck && (request.decision || request.hold || request.list)) {
+      throw new Denial('validation_failed', 'A recheck takes no decision, hold or list.');
+    }
+    found = await identify(request, context);
+    return await new Steps(sent.id, request, found, gateway, context).run();
+  } catch (error) {
+    const report =
+      error instanceof Denial
+        ? { code: error.code, detail: error.message, retryable: false, ...error.facts }
+        : await context.reportOf(error, request.recheck ? undefined : request.clientAddress);
+    return { admitted: false, ...found?.identified, ...report };
+  }
+}
+
+class Steps {
+  private posture: Decide['posture'];
+  private items: readonly HoldItem[] = [];
+  private isHeld = false;
+
+  constructor(
+    private readonly id: string,
+    private readonly request: AdmissionRequest,
+    private readonly found: Found,
+    private readonly gateway: string,
+    private readonly context: RouteContext,
+  ) {}
+
+  async run(): Promise<Admitted> {
+    const { requirePosture, hold, decision: intent, list } = this.request;
+    const { identified } = this.found;
+    if (requirePosture) await this.requireCompliance();
+    const { items = [], lacking } = hold ? planHold(identified.budgets, hold) : {};
+    if (lacking !== undefined) throw new Denial('budget_subject_missing', lacking);
+    this.items = items;
+    const denied = list && (await this.listDenied(list));
+    const decision = intent && (await this.decide(intent));
+    await this.hold().catch(async (error: unknown) => {
+      if (error instanceof Denial) throw error;
+      const { detail, retryable } = await this.context.reportOf(error);
+      // Everything else has passed, so a gateway that fails open on budgets can go ahead.
+      throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
+    });
+    const resource = intent && { type: intent.resource.type, id: this.resourceId(intent) };
+    return {
+      admitted: true,
+      ...identified,
+      ...(resource && { watch: [...identified.watch, ...killTargetsOf(resource)] }),
+      ...(decision && { decision }),
+      ...(this.isHeld && { hold: { id: this.id, items } }),
+      ...(denied && { denied }),
+    };
+  }
+
+  private async requireCompliance(): Promise<void> {
+    const { device } = this.found.identified.caller;
+    if (device === undefined) {
+      const detail =
+        'A compliant device is required, but a workload or a session obtained the token.';
+      throw new Denial('posture_unknown', detail);
+    }
+    const { posture, reasons } = await this.context.ask(fleet).devicePosture({ id: device });
+    this.posture = { subject: `device/${device}`, value: posture };
+    if (posture === 'compliant') return;
+    const detail =
+      posture === 'unknown'
+        ? `The posture of device ${device} is unknown.`
+        : `Device ${device} is not compliant.`;
+    throw new Denial(`posture_${posture}`, detail, { reasons });
+  }
+
+  private async decide(intent: Intent): Promise<Decision> {
+    const { id, gateway, context } = this;
+    const { approval, mandate, round } = intent;
+    const input = {
+      ...this.decisionRequest(intent),
+      ...(approval && { approval }),
+      ...(mandate && !approval && { mandate }),
+      ...(round !== undefined && { round }),
+      awaitsHold: this.items.length > 0,
+    };
+    const {
+      pending: _,
+      isFollowUp: __,
+      ...decision
+    } = await decide(context.ask, input, {
+      idempotency: () => ({
+        principal: `gateway:${gateway}`,
+        call: `admission ${id}`,
+        bodyHmac: hash('sha256', JSON.stringify([this.request.credential, intent])),
+      }),
+      hold: () => this.hold(),
+    });
+    if (decision.decision === 'allow') return decision;
+    // Another call has used the approval since the hold was taken.
+    if (this.isHeld) await release(context.ask, { gateway, id });
+    const isPending = decision.decision !== 'deny' || decision.reasons.includes('approval_pending');
+    const code = isPending ? 'approval_pending' : 'policy_denied';
+    throw new Denial(code, decision.reasons.join(', '), { decision });
+  }
+
+  private listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
+    const [resource = { type: '', id: '' }] = resources;
+    return listDenied(this.context.ask, {
+      ...this.decisionRequest({ action, resource }),
+      resources,
+    });
+  }
+
+  /** With arguments, even empty ones, the server finds the approval of an identical call. */
+  private decisionRequest(intent: Intent): Decide {
+    const { identified, credential } = this.found;
+    const { agent, user = '' } = identified.caller;
+    const principal =
+      agent === undefined ? { type: 'User', id: user } : { type: 'Agent', id: agent };
+    const resource = { type: intent.resource.type, id: this.resourceId(intent) };
+    const all = intent.arguments === undefined ? {} : parseJsonBody(Buffer.from(intent.arguments));
+    if (!isRecord(all)) throw new Denial('validation_failed', 'arguments must be a JSON object.');
+    return {
+      request: canonicalRequest({ principal, action: intent.action, resource }),
+      caller: { type: 'gateway', id: this.gateway },
+      credential,
+      arguments: checkedArguments(all as JsonObject),
+      ...(this.posture && { posture: this.posture }),
+    };
+  }
+
+  private resourceId(intent: Intent): string {
+    return resourceIdOf({ ...intent, credential: this.request.credential });
+  }
+
+  private async hold(): Promise<void> {
+    const { id, gateway, items } = this;
+    if (this.isHeld || items.length === 0) return;
+    const ttlMs = (this.request.hold?.ttlSeconds ?? HOLD_TTL_SECONDS) * 1_000;
+    const made = await this.context.ask(budgets).hold({ gateway, id, items, ttlMs });
+    this.isHeld = made.allowed;
+    if (made.allowed) return;
+    const refusedBy = made.refusedBy.map(({ resetAtMs, ...full }) =>
+      resetAtMs === null ? full : { ...full, resetAt: timeText(resetAtMs) as string },
+    );
+    throw new Denial('budget_exhausted', 'A budget is full.', { items, refusedBy });
+  }
+}

@@ -1,0 +1,90 @@
+/** Determines an admission's caller from its credential, which is checked only here. */
+import type { AgentCredential } from '../../actors/control/decisions/credential.js';
+import { agentContextOf, callerOf, holderOf, isFor } from '../../actors/identity/agents/claims.js';
+import { agents } from '../../actors/identity/agents/contract.js';
+import { agentProblems } from '../../actors/identity/agents/problems.js';
+import { allowedId, allowedUser, devices } from '../../actors/identity/devices/contract.js';
+import { deviceProblems } from '../../actors/identity/devices/problems.js';
+import { budgetsFile } from '../../actors/spending/budgets/settings.js';
+import type {
+  AdmissionRequest,
+  BudgetRule,
+  Caller,
+  CallerBudget,
+  Identified,
+} from '../../client/admission-types.js';
+import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
+import { httpProblems } from '../../http/problems/problems.js';
+import type { RouteContext } from '../../http/routes/route.js';
+import { teamsFile } from '../../policy/files/teams-file.js';
+import { refused } from '../../runtime/problem.js';
+import type { AcceptedSettings } from '../../writes/accepted-settings.js';
+
+export interface Found {
+  readonly identified: Identified;
+  readonly credential: AgentCredential;
+}
+
+/** Rejects with the credential's problem, or with that of a kill. */
+export async function identify(request: AdmissionRequest, context: RouteContext): Promise<Found> {
+  if (context.settings.isAwaited) throw refused(httpProblems.stale);
+  const isToken = request.credential.startsWith('eyJ');
+  const { credential, ...found } = await (isToken ? ofAgent : ofDevice)(request, context);
+  const budgets = budgetsOf(found.caller, request.budgets ?? [], context.settings);
+  return { identified: { ...found, budgets }, credential };
+}
+
+type Partly = Omit<Identified, 'budgets'> & Pick<Found, 'credential'>;
+
+async function ofDevice({ credential }: AdmissionRequest, context: RouteContext): Promise<Partly> {
+  const { ask, settings } = context;
+  if (!isWellFormedSecret(credential, 'device')) throw refused(deviceProblems.device_unknown);
+  const packed = await ask(devices).authenticate(digestOf(credential));
+  const caller = { user: allowedUser(packed), device: allowedId(packed) };
+  const targets = [
+    { kind: 'device', id: caller.device },
+    { kind: 'user', id: caller.user },
+  ];
+  const { teams, watch } =
+    settings.of(teamsFile).all.length === 0
+      ? { teams: [], watch: targets }
+      : await ask(agents).identify({ caller, targets });
+  const identity = JSON.stringify(targets);
+  return { caller: { ...caller, teams }, identity, watch, credential: { caller } };
+}
+
+async function ofAgent(
+  request: AdmissionRequest,
+  { ask, agentTokens }: RouteContext,
+): Promise<Partly> {
+  const claims = await agentTokens.keys.verify(request.credential);
+  if (claims === undefined) throw refused(agentProblems.agent_token_invalid);
+  const [caller, { targets, identity }] = [callerOf(claims), holderOf(claims)];
+  const token = { exp: request.recheck ? Infinity : claims.exp, halo: claims.halo };
+  const { teams, watch } = await ask(agents).identify({ caller, token, targets });
+  if (!isFor(claims, request.audience)) {
+    throw refused(agentProblems.audience_mismatch, `It needs ${request.audience}.`);
+  }
+  const expiresAt = new Date(claims.exp * 1000).toISOString();
+  const credential = { caller, agent: agentContextOf(claims) };
+  return { caller: { ...caller, teams }, identity, expiresAt, watch, credential };
+}
+
+/** A listed budget is charged as it is listed, like by a gateway that knows only its own list. */
+function budgetsOf(
+  caller: Caller,
+  listed: readonly BudgetRule[],
+  settings: AcceptedSettings,
+): CallerBudget[] {
+  const subjects = { ...caller, team: caller.teams[0], all: 'all' };
+  const withSubject = (rule: CallerBudget): CallerBudget => {
+    const subject = subjects[rule.per];
+    return subject === undefined ? rule : { ...rule, subject };
+  };
+  const all = listed.map((rule) => withSubject({ ...rule, listed: true }));
+  for (const { name, unit, per, models } of settings.of(budgetsFile).values()) {
+    if (per === undefined || listed.some((rule) => rule.name === name)) continue;
+    all.push(withSubject(models ? { name, unit, per, models } : { name, unit, per }));
+  }
+  return all;
+}
