@@ -17,13 +17,29 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const CALLS_PER_ROUND = 30;
 const WITHIN_MS = 60_000;
-const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: total, limit: 1000000}]';
+/** Most calls share a team's budget of so many calls. */
+const TEAM_CALLS = Math.floor((ROUNDS * CALLS_PER_ROUND) / 3);
+const BUDGETS = `budgets:
+  - {name: spend, unit: microusd, period: total, limit: 1000000}
+  - {name: team, per: team, unit: microusd, period: total, limit: $1000}
+  - {name: calls, per: team, unit: requests, period: total, limit: 1000000,
+     teamLimits: {limited: ${TEAM_CALLS}}}`;
+const usersOf = (round: number): string[] =>
+  Array.from({ length: CALLS_PER_ROUND }, (_, index) => `u${round}-${index}`);
+const everyone = Array.from({ length: ROUNDS }, (_, round) => usersOf(round));
+/** The first four calls of a round must start. */
+const limited = new Set([...everyone.flatMap((users) => users.slice(4)), 'last']);
+const TEAMS = [
+  { name: 'limited', users: [...limited] },
+  { name: 'free', users: everyone.flat() },
+];
 
 t.comment(`SEED=${SEED}`);
 const dice = new Dice(SEED);
 const { directory } = newInstallation();
 mkdirSync(join(directory, 'policy'));
 writeFileSync(join(directory, 'policy/budgets.yaml'), BUDGETS);
+writeFileSync(join(directory, 'policy/teams.yaml'), JSON.stringify({ teams: TEAMS }));
 const site = await Site.start({
   replicas: 2,
   extra: () => ['--policy-dir', join(directory, 'policy')],
@@ -71,7 +87,7 @@ async function playRound(round: number): Promise<Attempt[]> {
   await site.ready(WITHIN_MS);
   const victim = round % 3 === 1 ? undefined : dice.pick(gateways);
   const replica = round % 3 === 0 ? undefined : dice.pick(site.replicas);
-  const users = Array.from({ length: CALLS_PER_ROUND }, (_, index) => `u${round}-${index}`);
+  const users = usersOf(round);
   const devices = await Promise.all(users.map((user) => admin().enrol(user)));
   const attempt = async (index: number): Promise<Attempt> => {
     const [user, gateway] = [users[index]!, gateways[index % 2]!];
@@ -131,10 +147,23 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
     return found;
   };
   await eventually(async () => (await violations()).length === 0, WITHIN_MS).catch(() => undefined);
+  const { credential } = await admin().enrol('last');
+  const last = gateways[0]!.process;
+  await last.ready();
+  let more = 0;
+  const next = () => call(last.url, credential, streamOf('messages', { user: `last-${more}` }));
+  while ((await next()).status === 200) more += 1;
   // Stopping delivers whatever is still buffered, so a record that counts twice shows now.
   for (const { process } of gateways) await process.ready().then(() => process.stop());
   t.same(await violations(), []);
   t.same(new Set(reached.values()), new Set([1]), 'no call reached the provider twice');
+  const usedOf = async (budget: string, subject: string): Promise<number> =>
+    (await admin().admin('GET', `/api/v1/budgets/${budget}?explain=${subject}`)).json.used;
+  const charged = await Promise.all([...limited].map((user) => usedOf('spend', user)));
+  t.equal(await usedOf('team', 'limited'), charged.reduce((sum, one) => sum + one));
+  // A hold that was lost with its gateway counts like a call.
+  const granted = charged.slice(0, -1).filter((one) => one > 0).length + more;
+  t.same([granted, await usedOf('calls', 'limited')], [TEAM_CALLS, TEAM_CALLS]);
   const cut = attempts.filter(({ user, isComplete }) => reached.has(user) && !isComplete);
   const complete = attempts.filter(({ isComplete }) => isComplete);
   t.ok(cut.length >= 2 && complete.length >= 2, `${cut.length} cut, ${complete.length} complete`);

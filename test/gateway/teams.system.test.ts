@@ -1,0 +1,309 @@
+/** Teams and admissions, with two replicas on PostgreSQL and a gateway in front of each. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { dirname, join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import t from 'tap';
+import { runHalo } from '../../src/cli/halo/program.js';
+import { publicKeyOf } from '../../src/command-line/signing-key.js';
+import { GATEWAY_AUDIENCE } from '../../src/gateway/models/model-routes.js';
+import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';
+import { COST } from '../fixtures/gateway/replies.js';
+import { GATEWAY_URL, GatewaySite, spawnProgram, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
+import { runInProcess } from '../fixtures/programs/run-in-process.js';
+import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
+
+const SCHEMA = `entity Team; entity User in [Team]; entity Agent in [User, Team];
+entity Model; entity Mcp_Server; entity Tool;
+action "model:call" appliesTo { principal: [User, Agent], resource: [Model] };
+action "mcp:use" appliesTo { principal: [User, Agent], resource: [Mcp_Server] };
+action "tool:call" appliesTo { principal: [User, Agent], resource: [Tool],
+  context: { arguments?: { force?: Bool } } };`;
+const POLICIES = `permit (principal is User, action, resource);
+permit (principal is Agent, action, resource);
+forbid (principal in Team::"contractors", action, resource == Model::"claude");
+forbid (principal in Team::"contractors", action, resource == Tool::"ops/drop");
+forbid (principal, action == Action::"tool:call", resource == Tool::"ops/push")
+  when { context has arguments && context.arguments has force && context.arguments.force };
+@approval("required") permit (principal in Team::"careful", action, resource is Model);`;
+const TEAMS = `teams:
+  - {name: contractors, groups: [external], users: [Cy]}
+  - {name: payments, groups: [staff], agents: [coder]}
+  - {name: small, users: [s0, s1, s2, s3]}
+  - {name: careful, users: [dee, eve, fay, gus]}
+  - {name: doomed, users: [hal, ivy]}`;
+const BUDGETS = `budgets:
+  - {name: spend, per: user, unit: microusd, period: total, limit: $10, teamLimits: {small: $3}}
+  - {name: team, per: team, unit: microusd, period: total, limit: $100}
+  - {name: calls, per: team, unit: requests, period: total, limit: 1000, teamLimits: {small: 25}}
+  - {name: large, per: all, models: ["cl*"], unit: requests, period: total, limit: 1000}`;
+const MCP = `${GATEWAY_URL}/mcp/ops`;
+
+const site = await GatewaySite.start(
+  t,
+  {
+    'schema.cedarschema': SCHEMA,
+    'main.cedar': POLICIES,
+    'halos.yaml': 'version: 1\nagents: {actAsUser: true}',
+    'teams.yaml': TEAMS,
+    'budgets.yaml': BUDGETS,
+    'roles.yaml': MANDATE_POLICY['roles.yaml'],
+    'mandates.yaml': MANDATE_POLICY['mandates.yaml'],
+  },
+  2,
+);
+const { server, scim } = site;
+
+const upstream = createServer(async (request, response) => {
+  const { id } = (await json(request)) as any;
+  const tools = ['read', 'drop', 'push'].map((name) => ({ name, inputSchema: { type: 'object' } }));
+  const text = JSON.stringify({ jsonrpc: '2.0', id, result: { tools, nextCursor: 'more' } });
+  if (id === 'json') response.setHeader('content-type', 'application/json').end(text);
+  else response.setHeader('content-type', 'text/event-stream').end(`id: 7\ndata: ${text}\n\n`);
+}).listen(0, '127.0.0.1');
+await once(upstream, 'listening');
+t.teardown(() => upstream.close().closeAllConnections());
+
+const config = {
+  budgets: [],
+  decide: true,
+  publicUrl: GATEWAY_URL,
+  mcp: [{ name: 'ops', url: `http://127.0.0.1:${(upstream.address() as AddressInfo).port}/mcp` }],
+};
+const gateways = await Promise.all(
+  site.servers.map(({ url }) => site.gateway(t, { config, serverUrls: [url] })),
+);
+const first = gateways[0]!;
+const CLAUDE = { path: '/v1/messages', body: requestFor('messages') };
+const settled = () => Promise.all(gateways.map((gateway) => gateway.settled()));
+const used = async (subject: string, budget: string) => (await site.spent(subject, budget)).used;
+const halo = (...args: string[]) =>
+  runInProcess(runHalo, [...args, '--url', server.url, '--token-file', `${site.directory}/tokens`]);
+
+const staff = (await scim('POST', '/Groups', { displayName: 'staff' })).json.id;
+const external = (await scim('POST', '/Groups', { displayName: 'external' })).json.id;
+
+/** A member of the groups, with a device and an agent. */
+async function member(userName: string, ...groups: string[]) {
+  const { id } = (await scim('POST', '/Users', { userName })).json;
+  const change = (op: string, group: string) =>
+    scim('PATCH', `/Groups/${group}`, {
+      Operations: [{ op, path: 'members', value: [{ value: id }] }],
+    });
+  for (const group of [staff, ...groups]) await change('add', group);
+  const device = await site.device(userName);
+  const token = await site.personalToken(device.credential, [GATEWAY_AUDIENCE, MCP]);
+  return { ...device, token, change };
+}
+
+async function approve(reply: { headers: Record<string, unknown> }): Promise<void> {
+  const path = `/api/v1/decisions/${reply.headers['x-halo-approval']}/approve`;
+  await server.admin('POST', path, { reason: 'fine' });
+}
+
+t.test('a group change alters the next call’s policy and paying team everywhere', async (t) => {
+  const { credential, token, change } = await member('ann', external);
+  for (const [round, isExternal] of [true, false, true, false].entries()) {
+    if (round > 0) await change(isExternal ? 'add' : 'remove', external);
+    const payer = isExternal ? 'contractors' : 'payments';
+    const before = await used(payer, 'team');
+    const outcomes = [];
+    for (const gateway of gateways.toReversed()) {
+      for (const one of [token, credential]) {
+        outcomes.push((await gateway.call(one, CLAUDE)).outcome);
+        await gateway.call(one);
+      }
+    }
+    t.same(new Set(outcomes), new Set([isExternal ? '403 policy_denied' : '200']));
+    await settled();
+    t.equal((await used(payer, 'team')) - before, (isExternal ? 4 : 8) * COST);
+  }
+  t.equal(await used('ann', 'spend'), 24 * COST);
+  t.equal(await used('all', 'large'), 8, 'only the matching model counts');
+  t.match((await halo('teams', '--user', 'Ann')).out, 'payments');
+});
+
+t.test('two gateways and two replicas grant a team budget exactly', async (t) => {
+  const devices = await Promise.all(['s0', 's1', 's2', 's3'].map((user) => site.device(user)));
+  const replies = await Promise.all(
+    Array.from({ length: 80 }, (_, at) => gateways[at % 2]!.call(devices[at % 3]!.credential)),
+  );
+  const count = (outcome: string) => replies.filter((reply) => reply.outcome === outcome).length;
+  t.same([count('200'), count('429 insufficient_quota')], [25, 55]);
+  await settled();
+  t.same([await used('small', 'calls'), await used('small', 'team')], [25, 25 * COST]);
+  const limit = async () =>
+    (await server.admin('GET', '/api/v1/budgets/spend?explain=s3')).json.limit;
+  t.equal(await limit(), 3e6, 'the paying team’s limit');
+  await site.setLimit('s3', 7);
+  t.equal(await limit(), 7, 'an override takes precedence');
+});
+
+t.test('a workload pays through its team, and is rejected without any subject', async (t) => {
+  const before = await used('payments', 'team');
+  t.equal((await first.call(await site.agentToken('coder'))).outcome, '200');
+  await settled();
+  t.equal(await used('payments', 'team'), before + COST);
+  const teamless = await site.agentToken('tester');
+  t.match((await first.call(teamless)).text, /charged per user.*budget_subject_missing/);
+  const free = { body: requestFor('chat', { model: 'free' }) };
+  t.equal((await first.call(teamless, free)).outcome, '200');
+});
+
+t.test('a denial holds nothing, and a full budget wastes no approval', async (t) => {
+  const { token } = await member('dee');
+  const pending = await first.call(token);
+  t.equal(pending.outcome, '403 approval_pending');
+  t.equal(await used('dee', 'spend'), 0);
+  const { items } = (await server.admin('GET', '/api/v1/approvals')).json;
+  t.match(items.at(-1).caller, { user: 'dee', agent: 'assistant', teams: ['payments', 'careful'] });
+  await approve(pending);
+  await site.setLimit('dee', 1);
+  t.equal((await first.call(token)).outcome, '429 insufficient_quota');
+  await site.setLimit('dee', 1e6);
+  const replies = await Promise.all([0, 1, 0, 1].map((at) => gateways[at]!.call(token)));
+  t.equal(replies.filter(({ status }) => status === 200).length, 1);
+  await settled();
+  t.same(await site.spent('dee'), { used: COST, held: 0 });
+  const isFound = async () =>
+    (await halo('audit', 'tail', '--target', 'dee', '--kind', 'decision.made')).out !== '';
+  await eventually(isFound, WITHIN_MS, 'the agent’s decisions under its user');
+});
+
+t.test('a retry after a lost response holds and redeems nothing twice', async (t) => {
+  const [proxy, url] = await site.proxy(t);
+  const gateway = await site.gateway(t, { config, serverUrls: [url, site.servers[1]!.url] });
+  const { token } = await member('eve');
+  await approve(await gateway.call(token));
+  let lost = 0;
+  proxy.watchAnswers((chunk) => (chunk.includes('"hold"') && ++lost ? 'cut' : 'pass'));
+  t.equal((await gateway.call(token)).outcome, '200');
+  t.equal(lost, 1);
+  await gateway.settled();
+  t.same(await site.spent('eve'), { used: COST, held: 0 });
+  t.equal((await gateway.call(token)).outcome, '403 approval_pending');
+});
+
+t.test('a mandate with a user covers only the agent that acts for that user', async (t) => {
+  const [fay, gus] = [await member('fay'), await member('gus')];
+  const signer = await server.admin('GET', `/api/v1/mandate-signers/${publicKeyOf(KEYS.boss)}`);
+  const terms = { sub: 'Agent::assistant', actions: ['model:call'], resources: ['Model::mini'] };
+  const jws = await signed(claimsOf(signer.json.audience, { ...terms, user: 'fay' }));
+  const { id } = (await server.admin('POST', '/api/v1/mandates', { jws })).json;
+  const sent = { headers: { 'x-halo-mandate': id } };
+  t.equal((await first.call(gus.token, sent)).outcome, '403 approval_pending');
+  t.equal((await first.call(fay.token, sent)).outcome, '200');
+});
+
+t.test('lists omit what the policy always denies, and audit nothing', async (t) => {
+  const [cy, bob] = [await member('cy'), await member('bob')];
+  const models = async (token: string) =>
+    (await first.call(token, { method: 'GET', path: '/v1/models' })).json.data.map(
+      ({ id }: any) => id,
+    );
+  t.ok((await models(bob.token)).includes('claude'));
+  t.same(await models(cy.token), (await models(bob.token)).filter((id: string) => id !== 'claude'));
+  for (const id of ['json', 'events']) {
+    const tools = async (token: string) => {
+      const body = { jsonrpc: '2.0', id, method: 'tools/list' };
+      const { text } = await first.call(token, { path: '/mcp/ops', body });
+      const { result } = JSON.parse(text.slice(text.indexOf('{')));
+      return [...result.tools.map(({ name }: any) => name), result.nextCursor];
+    };
+    t.same(await tools(cy.token), ['read', 'push', 'more'], id);
+    t.same(await tools(bob.token), ['read', 'drop', 'push', 'more'], id);
+  }
+  await first.call(cy.token, CLAUDE);
+  const records = async () =>
+    (await halo('audit', 'tail', '--target', 'cy', '--kind', 'decision.made', '--json')).out;
+  await eventually(async () => (await records()).includes('claude'), WITHIN_MS, 'the last call');
+  t.notMatch(await records(), /ops\/|mini/);
+});
+
+t.test('a team’s kill ends its members’ calls, also one that is being admitted', async (t) => {
+  const [proxy, url] = await site.proxy(t);
+  const slow = await site.gateway(t, { config, serverUrls: [url] });
+  const [hal, ivy] = [await member('hal'), await member('ivy')];
+  const [running] = await gateways[1]!.begin(hal.token, streamOf('chat'));
+  await slow.call(ivy.token);
+  const calls = site.provider.calls.length;
+  // The response is delivered by hand, after the kill.
+  const delivery = new Promise<() => void>((resolve) =>
+    proxy.watchAnswers((chunk, { client }) => {
+      if (!chunk.includes('"hold"')) return 'pass';
+      resolve(() => client.write(chunk));
+      return 'drop';
+    }),
+  );
+  const admitting = slow.call(ivy.token);
+  const deliver = await delivery;
+  await site.kill(t, 'team', 'doomed');
+  deliver();
+  t.equal((await admitting).outcome, '403 killed');
+  t.match((await running.ended).text, 'The team doomed is killed');
+  t.equal((await first.call(hal.credential)).outcome, '403 killed');
+  t.equal(site.provider.calls.length, calls);
+  await slow.settled();
+  t.same(await site.spent('ivy'), { used: COST, held: 0 });
+});
+
+t.test('requireAgent rejects a device credential', async (t) => {
+  const gateway = await site.gateway(t, { config: { ...config, requireAgent: true } });
+  const { credential, token } = await member('jo');
+  t.equal((await gateway.call(credential)).outcome, '403 agent_required');
+  t.equal((await gateway.call(token)).outcome, '200');
+});
+
+t.test('a model call takes one request, whose 404 leads to the next server', async (t) => {
+  const old = createServer((_, response) => {
+    response.writeHead(404, { 'content-type': 'application/problem+json' });
+    response.end('{"code":"route_not_found","status":404}');
+  }).listen(0, '127.0.0.1');
+  await once(old, 'listening');
+  t.teardown(() => old.close().closeAllConnections());
+  const [proxy, url] = await site.proxy(t);
+  const oldUrl = `http://127.0.0.1:${(old.address() as AddressInfo).port}`;
+  const gateway = await site.gateway(t, { config, serverUrls: [oldUrl, url] });
+  const { token } = await member('kim');
+  t.equal((await gateway.call(token)).outcome, '200');
+  await gateway.settled();
+  const paths: string[] = [];
+  proxy.watch((chunk) => {
+    paths.push(...(String(chunk).match(/(?<=^[A-Z]+ \/api\/v1\/)(?!usage|gateway)\S+/) ?? []));
+    return 'pass';
+  });
+  t.equal((await gateway.call(token)).outcome, '200');
+  t.same(paths, ['admissions']);
+});
+
+t.test('failed attempts count against the client’s address, not the gateway’s', async (t) => {
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'other' })).json;
+  const admit = async (clientAddress: string) => {
+    const one = { id: 'a', credential: 'eyJ.wrong.token', audience: MCP, clientAddress };
+    const body = { admissions: [one] };
+    return (await server.call('POST', '/api/v1/admissions', { token, body })).json.results[0].code;
+  };
+  const isLimited = async () => (await admit('192.0.2.1')) === 'too_many_failures';
+  await eventually(async () => (await Promise.all(Array.from({ length: 20 }, isLimited))).includes(true), WITHIN_MS);
+  t.equal(await admit('192.0.2.2'), 'agent_token_invalid');
+  t.equal(await server.authenticate('hdc_wrong'), 'device_unknown');
+});
+
+testWithRelease(t, LAST_RELEASE, 'a released gateway shares the budgets', async (t, program) => {
+  const files = await site.gatewayFiles({ decide: true });
+  const released = spawnProgram(join(dirname(program), 'halo-gateway.js'), files, server.url);
+  t.teardown(() => released.stop('SIGKILL'));
+  await released.ready();
+  const { credential, token } = await member('lee', external);
+  for (const one of [credential, token]) {
+    t.equal((await call(released.url, one)).outcome, '200');
+    t.equal((await first.call(one)).outcome, '200');
+  }
+  t.equal((await call(released.url, token, CLAUDE)).outcome, '403 policy_denied');
+  await eventually(async () => (await used('lee', 'spend')) === 4 * COST, WITHIN_MS, 'settlement');
+  await site.setLimit('lee', 4 * COST);
+  t.equal((await call(released.url, token)).outcome, '429 insufficient_quota');
+});
