@@ -160,7 +160,10 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
   const usedOf = async (budget: string, subject: string): Promise<number> =>
     (await admin().admin('GET', `/api/v1/budgets/${budget}?explain=${subject}`)).json.used;
   const charged = await Promise.all([...limited].map((user) => usedOf('spend', user)));
-  t.equal(await usedOf('team', 'limited'), charged.reduce((sum, one) => sum + one));
+  t.equal(
+    await usedOf('team', 'limited'),
+    charged.reduce((sum, one) => sum + one),
+  );
   // A hold that was lost with its gateway counts like a call.
   const granted = charged.slice(0, -1).filter((one) => one > 0).length + more;
   t.same([granted, await usedOf('calls', 'limited')], [TEAM_CALLS, TEAM_CALLS]);

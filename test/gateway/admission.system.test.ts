@@ -135,7 +135,7 @@ t.test('a call that awaits its hold during a kill is never forwarded', async (t)
   const { user, credential } = await site.device();
   let deliver: (() => void) | undefined;
   proxy.watchAnswers((chunk, { client }) => {
-    if (!chunk.includes('"allowed":true')) return 'pass';
+    if (!chunk.includes('"hold"')) return 'pass';
     deliver = () => client.write(chunk);
     return 'drop';
   });
@@ -162,9 +162,8 @@ t.test('the model list omits killed models and needs a credential', async (t) =>
 });
 
 t.test('revocation ends a running call at its next recheck, and expiry does not', async (t) => {
-  const [proxy, url] = await site.proxy(t);
-  const limits = { recheckMs: 20, sweepMs: 10 };
-  const checking = await site.gateway(t, { config: { budgets }, limits, serverUrls: [url] });
+  const limits = { recheckMs: 200, sweepMs: 10 };
+  const checking = await site.gateway(t, { config: { budgets }, limits });
   const device = await site.device();
   const token = await site.agentToken('reviewer');
   const [ofDevice] = await checking.begin(device.credential, streamOf('chat'));
@@ -174,20 +173,13 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
   t.match((await ofDevice.ended).text, 'device_revoked');
   t.match((await ofAgent.ended).text, 'agent_token_revoked');
 
-  // A token lives at least ten seconds, so the proxy gives the server's response to an expired one.
-  const [expiring, upstream] = await checking.begin(
-    await site.agentToken('reviewer'),
-    streamOf('chat'),
-  );
-  let rechecks = 0;
-  proxy.watch((chunk, { client }) => {
-    if (!chunk.includes('/api/v1/auth/agent')) return 'pass';
-    const body = '{"code":"agent_token_expired"}';
-    client.write(`HTTP/1.1 401 Unauthorized\r\ncontent-length: ${body.length}\r\n\r\n${body}`);
-    rechecks += 1;
-    return 'drop';
-  });
-  await eventually(() => rechecks >= 3, WITHIN_MS);
+  const [kept, leaked] = [await site.agentToken('brief'), await site.agentToken('brief')];
+  const [expiring, upstream] = await checking.begin(kept, streamOf('chat'));
+  const [revoked] = await checking.begin(leaked, streamOf('chat'));
+  const isExpired = async () => (await checking.call(leaked)).text.includes('agent_token_expired');
+  await eventually(isExpired, WITHIN_MS, 'the expiry');
+  await server.admin('PUT', `/api/v1/revocations/${claimsOf(leaked).jti}`, { reason: 'leaked' });
+  t.match((await revoked.ended).text, 'agent_token_revoked');
   upstream.finish(1);
   t.equal((await expiring.ended).outcome, '200');
 });

@@ -205,7 +205,10 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
       ({ id }: any) => id,
     );
   t.ok((await models(bob.token)).includes('claude'));
-  t.same(await models(cy.token), (await models(bob.token)).filter((id: string) => id !== 'claude'));
+  t.same(
+    await models(cy.token),
+    (await models(bob.token)).filter((id: string) => id !== 'claude'),
+  );
   for (const id of ['json', 'events']) {
     const tools = async (token: string) => {
       const body = { jsonrpc: '2.0', id, method: 'tools/list' };
@@ -284,10 +287,14 @@ t.test('failed attempts count against the client’s address, not the gateway’
   const admit = async (clientAddress: string) => {
     const one = { id: 'a', credential: 'eyJ.wrong.token', audience: MCP, clientAddress };
     const body = { admissions: [one] };
-    return (await server.call('POST', '/api/v1/admissions', { token, body })).json.results[0].code;
+    return (await server.call('POST', '/api/v1/admissions', { token, body })).json.admissions[0]
+      .code;
   };
   const isLimited = async () => (await admit('192.0.2.1')) === 'too_many_failures';
-  await eventually(async () => (await Promise.all(Array.from({ length: 20 }, isLimited))).includes(true), WITHIN_MS);
+  await eventually(
+    async () => (await Promise.all(Array.from({ length: 20 }, isLimited))).includes(true),
+    WITHIN_MS,
+  );
   t.equal(await admit('192.0.2.2'), 'agent_token_invalid');
   t.equal(await server.authenticate('hdc_wrong'), 'device_unknown');
 });

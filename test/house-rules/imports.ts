@@ -82,6 +82,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'writes',
     'effects',
     'verify',
+    'client',
     ...BELOW,
   ],
   shadow: ['service', 'actors', 'http', 'command-line', 'client', 'pricing', ...BELOW],

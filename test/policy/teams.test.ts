@@ -84,6 +84,8 @@ t.test('a paid call is never unlimited because its caller lacks a subject', asyn
   t.equal(plan('m', rule('user', { listed: true }), team), 'rejected');
   t.equal(plan('m', rule('user', { models: ['other'] }), all), 'all');
   const patterned = { ...team, models: ['a*b*a', 'x.y'] };
-  const covered = ['aba', 'a-b-b-a', 'x.y', 'ab', 'a', 'xzy', 'x.yz'].map((m) => plan(m, patterned));
+  const covered = ['aba', 'a-b-b-a', 'x.y', 'ab', 'a', 'xzy', 'x.yz'].map((m) =>
+    plan(m, patterned),
+  );
   t.same(covered, ['team', 'team', 'team', '', '', '', '']);
 });
