@@ -18,8 +18,8 @@ import {
 import { nameOf, ResultCache } from './engine/result-cache.js';
 import { idIn, type ScopedPolicy } from './engine/slices.js';
 import { shapeOf, ValidationCache } from './engine/validation-cache.js';
+import { type EntityUid, entityKey } from './entity-uid.js';
 import { DeclaredTexts } from './files/declared-entities.js';
-import { type EntityUid, entityKey } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
 import { actionKeyOf } from './request/action-name.js';
 import type { AgentContext } from './request/agent-context.js';

@@ -28,7 +28,8 @@ forbid (principal in Team::"contractors", action, resource == Model::"claude");
 forbid (principal in Team::"contractors", action, resource == Tool::"ops/drop");
 forbid (principal, action == Action::"tool:call", resource == Tool::"ops/push")
   when { context has arguments && context.arguments has force && context.arguments.force };
-@approval("required") permit (principal in Team::"careful", action, resource is Model);`;
+@approval("required") permit (principal in Team::"careful", action, resource is Model);
+@approval("required") permit (principal in Team::"careful", action, resource is Tool);`;
 const TEAMS = `teams:
   - {name: contractors, groups: [external], users: [Cy]}
   - {name: payments, groups: [staff], agents: [coder]}
@@ -82,6 +83,9 @@ const settled = () => Promise.all(gateways.map((gateway) => gateway.settled()));
 const used = async (subject: string, budget: string) => (await site.spent(subject, budget)).used;
 const halo = (...args: string[]) =>
   runInProcess(runHalo, [...args, '--url', server.url, '--token-file', `${site.directory}/tokens`]);
+
+const decisionsOf = async (user: string) =>
+  (await server.admin('GET', `/api/v1/audit?kind=decision.made&target=${user}`)).text;
 
 const staff = (await scim('POST', '/Groups', { displayName: 'staff' })).json.id;
 const external = (await scim('POST', '/Groups', { displayName: 'external' })).json.id;
@@ -148,7 +152,7 @@ t.test('a workload pays through its team, and is rejected without any subject', 
   await settled();
   t.equal(await used('payments', 'team'), before + COST);
   const teamless = await site.agentToken('tester');
-  t.match((await first.call(teamless)).text, /charged per user.*budget_subject_missing/);
+  t.equal((await first.call(teamless)).outcome, '403 budget_subject_missing');
   const free = { body: requestFor('chat', { model: 'free' }) };
   t.equal((await first.call(teamless, free)).outcome, '200');
 });
@@ -168,8 +172,7 @@ t.test('a denial holds nothing, and a full budget wastes no approval', async (t)
   t.equal(replies.filter(({ status }) => status === 200).length, 1);
   await settled();
   t.same(await site.spent('dee'), { used: COST, held: 0 });
-  const isFound = async () =>
-    (await halo('audit', 'tail', '--target', 'dee', '--kind', 'decision.made')).out !== '';
+  const isFound = async () => (await decisionsOf('Dee')).includes('assistant');
   await eventually(isFound, WITHIN_MS, 'the agent’s decisions under its user');
 });
 
@@ -190,12 +193,13 @@ t.test('a retry after a lost response holds and redeems nothing twice', async (t
 t.test('a mandate with a user covers only the agent that acts for that user', async (t) => {
   const [fay, gus] = [await member('fay'), await member('gus')];
   const signer = await server.admin('GET', `/api/v1/mandate-signers/${publicKeyOf(KEYS.boss)}`);
-  const terms = { sub: 'Agent::assistant', actions: ['model:call'], resources: ['Model::mini'] };
+  const terms = { sub: 'Agent::assistant', actions: ['tool:call'], resources: ['Tool::ops/read'] };
   const jws = await signed(claimsOf(signer.json.audience, { ...terms, user: 'fay' }));
   const { id } = (await server.admin('POST', '/api/v1/mandates', { jws })).json;
-  const sent = { headers: { 'x-halo-mandate': id } };
-  t.equal((await first.call(gus.token, sent)).outcome, '403 approval_pending');
-  t.equal((await first.call(fay.token, sent)).outcome, '200');
+  const body = { jsonrpc: '2.0', id: 'json', method: 'tools/call', params: { name: 'read' } };
+  const sent = { path: '/mcp/ops', body, headers: { 'x-halo-mandate': id } };
+  t.match((await first.call(gus.token, sent)).text, 'The mandate does not apply');
+  t.match((await first.call(fay.token, sent)).text, 'nextCursor');
 });
 
 t.test('lists omit what the policy always denies, and audit nothing', async (t) => {
@@ -220,8 +224,7 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
     t.same(await tools(bob.token), ['read', 'drop', 'push', 'more'], id);
   }
   await first.call(cy.token, CLAUDE);
-  const records = async () =>
-    (await halo('audit', 'tail', '--target', 'cy', '--kind', 'decision.made', '--json')).out;
+  const records = () => decisionsOf('cy');
   await eventually(async () => (await records()).includes('claude'), WITHIN_MS, 'the last call');
   t.notMatch(await records(), /ops\/|mini/);
 });

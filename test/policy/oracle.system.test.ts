@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import t from 'tap';
 import type { Json, JsonObject } from '../../src/audit-format/canonical-json.js';
-import type { EntityUid } from '../../src/policy/files/halos-file.js';
+import type { EntityUid } from '../../src/policy/entity-uid.js';
 import type { PolicyVerdict } from '../../src/policy/policy.js';
 import { checkPolicy } from '../../src/policy/validation/check-policy.js';
 import type { PolicyFile } from '../../src/policy/validation/issue.js';

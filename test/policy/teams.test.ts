@@ -1,5 +1,6 @@
 /** `teams.yaml`, budgets with `per`, and the warnings about who a policy misses. */
 import t from 'tap';
+import { workloadsFile } from '../../src/actors/identity/agents/settings.js';
 import { budgetsFile } from '../../src/actors/spending/budgets/settings.js';
 import type { CallerBudget } from '../../src/client/admission-types.js';
 import { planHold } from '../../src/client/hold-plan.js';
@@ -8,6 +9,7 @@ import { YamlReader } from '../../src/policy/files/yaml-reader.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import type { PolicyIssue } from '../../src/policy/validation/issue.js';
 
+const PERMIT = 'permit (principal is User, action, resource);';
 const TEAMS = 'teams:\n  - {name: a, users: [Ann]}\n  - {name: b, groups: [g], agents: [bot]}';
 
 function read(teamsText: string, budget?: string) {
@@ -36,7 +38,7 @@ t.test('invalid settings name the file, the line and the cause', async (t) => {
     ['models: [m]', 'models needs per'],
     ['per: team, subjects: user', 'contradicts'],
     ['per: group', 'per'],
-  ]) {
+  ] as const) {
     t.match(read(TEAMS, fields).issues, [new RegExp(`^budgets.yaml:2 .*${cause}`)], fields);
   }
 });
@@ -47,11 +49,12 @@ t.test('the check reports memberships and forbids that miss agents', async (t) =
       action use appliesTo { principal: [User, Agent], resource: [Model] };`;
     const files = [
       { name: 'schema.cedarschema', text: schema },
-      { name: 'main.cedar', text: `forbid (principal ${scope}, action, resource);` },
+      { name: 'main.cedar', text: `${PERMIT} forbid (principal ${scope}, action, resource);` },
       { name: 'halos.yaml', text: `version: 1\nagents: {actAsUser: ${actAsUser}}` },
       { name: 'teams.yaml', text: TEAMS },
+      { name: 'workloads.yaml', text: 'workloads: []' },
     ];
-    const { issues } = acceptPolicy(files, [teamsFile]);
+    const { issues } = acceptPolicy(files, [teamsFile, workloadsFile]);
     return issues.map(({ severity, code }) => `${severity} ${code}`);
   };
   const whole = 'entity User in [Team]; entity Agent in [User, Team];';

@@ -1,7 +1,7 @@
 /** The schema information that decisions need about actions and entity types. */
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import { declaresAgent, resemblesAgent } from '../request/agent-context.js';
 import { declaredArguments } from '../request/arguments.js';
 import { declaresGrants, GRANTS } from '../request/grants.js';

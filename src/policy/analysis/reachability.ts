@@ -9,7 +9,7 @@
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { isRecord } from '../../runtime/is-record.js';
-import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 
 /** Plain data. */
 export interface Reach {

@@ -4,7 +4,7 @@
  * `principal in Team::"sre"`, so that matching only compares strings.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 
 /**
  * A policy can apply to a request that has at least one mark of each of these lists; others it

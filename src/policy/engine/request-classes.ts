@@ -6,7 +6,7 @@
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import type { Observation } from '../analysis/observations.js';
 import { applicablePolicies } from '../analysis/scopes.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyQuery } from '../request/policy-query.js';
 import type { ReadyPolicy } from '../validation/check-policy.js';
 import { ResultCache } from './result-cache.js';

@@ -3,8 +3,9 @@
  */
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type Cedar, callCedar } from '../engine/cedar.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyIssue } from '../validation/issue.js';
-import { type DeclaredEntity, type EntityUid, entityKey, HALOS_FILE } from './halos-file.js';
+import { type DeclaredEntity, HALOS_FILE } from './halos-file.js';
 
 /** Faults that are told one by one; looking for each takes some milliseconds. */
 const FAULTS_MAX = 20;

@@ -7,17 +7,12 @@
 import { isMap, isScalar } from 'yaml';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { isRecord } from '../../runtime/is-record.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 import { fillEmptyKeys, isEmptyNode } from '../yaml-empty-keys.js';
 import { type KnownKeys, type YamlLocation, YamlReader } from './yaml-reader.js';
 import { isTimeZone } from './yaml-values.js';
-
-/** A thing that policies speak of. */
-export interface EntityUid {
-  readonly type: string;
-  readonly id: string;
-}
 
 /** What `halos.yaml` says of one entity. */
 export interface DeclaredEntity {
@@ -206,17 +201,4 @@ class Reader {
     this.yaml.at(node, 'an entity needs type and id');
     return undefined;
   }
-}
-
-/** One name for an entity, for maps. */
-export function entityKey({ type, id }: EntityUid): string {
-  return `${type}::${JSON.stringify(id)}`;
-}
-
-/** All entities that are written out in `value`, however deep. */
-export function* entitiesIn(value: unknown): Generator<EntityUid> {
-  if (typeof value !== 'object' || value === null) return;
-  const { type, id } = value as Partial<EntityUid>;
-  if (typeof type === 'string' && typeof id === 'string') yield { type, id };
-  for (const part of Object.values(value)) yield* entitiesIn(part);
 }

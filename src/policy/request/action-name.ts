@@ -1,7 +1,7 @@
 /** Resolves an action as requests name it: by its ID, or as `Namespace::Action::"id"`. */
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { ACTION_TYPE } from '../analysis/schema-types.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 
 /** An action with its type, where several namespaces have one of that id. */
 const FULL_ACTION = /^((?:[A-Za-z_]\w*::)*Action)::"(.+)"$/s;

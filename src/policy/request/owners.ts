@@ -1,6 +1,7 @@
 /** Finds the users and devices that a principal belongs to, from the owners in `halos.yaml`. */
+
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { DeclaredTexts } from '../files/declared-entities.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
 import { isDeviceType, isUserType } from './user-name.js';
 
 /** Users by canonical name and devices by ID, nearest first. */

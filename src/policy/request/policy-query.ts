@@ -3,7 +3,7 @@
 import type { JsonObject } from '../../audit-format/canonical-json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 import { resolvedAction } from './action-name.js';
 import { type AgentContext, withAgent } from './agent-context.js';
 import { withArguments } from './arguments.js';

@@ -14,7 +14,7 @@ import {
   type SchemaType,
   SchemaTypes,
 } from '../analysis/schema-types.js';
-import { type EntityUid, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entityKey } from '../entity-uid.js';
 
 /** The attributes of a question, with what is declared of the resource. */
 export interface QueryAttributes {

@@ -1,5 +1,5 @@
 /** The groups that a host or a tool is in because of its name. Policies and kills both use them. */
-import type { EntityUid } from '../files/halos-file.js';
+import type { EntityUid } from '../entity-uid.js';
 import { canonicalHost, isHostType } from './egress.js';
 
 const TOOL_TYPE = /^((?:\w+::)*)Tool$/;

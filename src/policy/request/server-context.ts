@@ -4,7 +4,7 @@
  */
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
-import type { EntityUid } from '../files/halos-file.js';
+import type { EntityUid } from '../entity-uid.js';
 
 export type ServerName = 'caller' | 'now' | 'hour';
 

@@ -15,19 +15,14 @@ import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
 import { type Cedar, CedarDied, callCedar, newCedar } from '../engine/cedar.js';
 import { loadPolicies, type ScopedPolicy, textOf } from '../engine/slices.js';
+import { entitiesIn, entityKey } from '../entity-uid.js';
 import { agentOwnersOf } from '../files/agent-owners.js';
 import {
   checkDeclared,
   declaredTexts,
   withOptionalAttributes,
 } from '../files/declared-entities.js';
-import {
-  entitiesIn,
-  entityKey,
-  HALOS_FILE,
-  NO_HALOS_FILE,
-  readHalosFile,
-} from '../files/halos-file.js';
+import { HALOS_FILE, NO_HALOS_FILE, readHalosFile } from '../files/halos-file.js';
 import { packPolicy } from '../files/policy-archive.js';
 import { readSettings, type SettingsByFile, type SettingsFile } from '../files/settings-file.js';
 import { type Teams, teamsFile } from '../files/teams-file.js';

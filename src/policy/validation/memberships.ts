@@ -3,7 +3,7 @@ import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { observationsOf } from '../analysis/observations.js';
 import { ACTION_TYPE, inNamespace } from '../analysis/schema-types.js';
-import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import type { Teams } from '../files/teams-file.js';
 import { isAgentType } from '../request/agent-context.js';
 import { isTeamType, isUserType } from '../request/user-name.js';

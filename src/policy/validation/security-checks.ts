@@ -1,7 +1,7 @@
 /** Security checks for mistakes that a valid policy can still contain. */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { conditionsOf } from '../analysis/conditions.js';
-import { entitiesIn, entityKey } from '../files/halos-file.js';
+import { entitiesIn, entityKey } from '../entity-uid.js';
 import { canonicalEntity } from '../request/user-name.js';
 import { issueAt, neverApplies, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';

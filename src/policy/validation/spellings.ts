@@ -5,13 +5,8 @@
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { observationsOf } from '../analysis/observations.js';
-import {
-  type DeclaredEntity,
-  type EntityUid,
-  entitiesIn,
-  entityKey,
-  HALOS_FILE,
-} from '../files/halos-file.js';
+import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
+import { type DeclaredEntity, HALOS_FILE } from '../files/halos-file.js';
 import { isHostType } from '../request/egress.js';
 import { canonicalHostPattern, serverTypeOf } from '../request/resource-groups.js';
 import { canonicalUser } from '../request/user-name.js';

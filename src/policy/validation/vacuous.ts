@@ -5,7 +5,7 @@
 import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { pathOf } from '../analysis/observations.js';
 import { inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
-import { type EntityUid, entitiesIn, entityKey } from '../files/halos-file.js';
+import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import { serverTypeOf } from '../request/resource-groups.js';
 import { issueAt, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';

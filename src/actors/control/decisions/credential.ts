@@ -2,7 +2,7 @@
 import type { Caller } from '../../../client/admission-types.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
-import type { EntityUid } from '../../../policy/files/halos-file.js';
+import type { EntityUid } from '../../../policy/entity-uid.js';
 import { type AgentContext, isAgentType } from '../../../policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '../../../policy/request/egress.js';
 
