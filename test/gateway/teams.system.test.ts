@@ -69,7 +69,6 @@ await once(upstream, 'listening');
 t.teardown(() => upstream.close().closeAllConnections());
 
 const config = {
-  budgets: [],
   decide: true,
   publicUrl: GATEWAY_URL,
   mcp: [{ name: 'ops', url: `http://127.0.0.1:${(upstream.address() as AddressInfo).port}/mcp` }],

@@ -1,8 +1,9 @@
 /** The policy that `init` writes and the demo runs with. It covers models, tools and hosts. */
 
 const SCHEMA = `// What halo-gateway asks about. If you have a schema already, merge this into it.
-entity User;
-entity Agent in [User];
+entity Team;
+entity User in [Team];
+entity Agent in [User, Team];
 entity Model;
 entity Mcp_Server;
 entity Tool in [Mcp_Server];

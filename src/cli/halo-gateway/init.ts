@@ -124,10 +124,11 @@ models:
 ${modelLines.join('')}
 pricesFile: ${PRICES_FILE}
 
-# Each budget must also be in the server's budgets.yaml, with the same unit, for example:
-#   budgets: [{name: spend, unit: microusd, period: month, limit: $50, subjects: user}]
+# Budgets with per in the server's budgets.yaml apply without being listed here. A listed one
+# must exist there, with the same unit, for example:
+#   budgets: [{name: spend, per: user, unit: microusd, period: month, limit: $50}]
 budgets:
-  - {name: spend, unit: microusd, per: user} # or per device, agent, root or all
+  - {name: spend, unit: microusd, per: user} # or per team, device, agent, root or all
 
 # With true, the agent, or else the user, needs a policy that permits model:call on the Model.
 decide: false

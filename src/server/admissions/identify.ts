@@ -70,7 +70,7 @@ async function ofAgent(
   return { caller: { ...caller, teams }, identity, expiresAt, watch, credential };
 }
 
-/** A listed budget is charged as it is listed, like by a gateway that knows only its own list. */
+/** If a listed budget differs from its definition, it is charged as listed, as older gateways do. */
 function budgetsOf(
   caller: Caller,
   listed: readonly BudgetRule[],
@@ -81,10 +81,11 @@ function budgetsOf(
     const subject = subjects[rule.per];
     return subject === undefined ? rule : { ...rule, subject };
   };
-  const all = listed.map((rule) => withSubject({ ...rule, listed: true }));
+  const all = new Map(listed.map((rule) => [rule.name, withSubject({ ...rule, listed: true })]));
   for (const { name, unit, per, models } of settings.of(budgetsFile).values()) {
-    if (per === undefined || listed.some((rule) => rule.name === name)) continue;
-    all.push(withSubject(models ? { name, unit, per, models } : { name, unit, per }));
+    const same = all.get(name) ?? { unit, per };
+    if (per === undefined || same.per !== per || same.unit !== unit) continue;
+    all.set(name, withSubject(models ? { name, unit, per, models } : { name, unit, per }));
   }
-  return all;
+  return [...all.values()];
 }
