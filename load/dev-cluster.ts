@@ -9,7 +9,7 @@ import { postJson } from './data/devices.js';
 import { LoadDatabases } from './servers/databases.js';
 import { startHalo } from './servers/halo-servers.js';
 
-/** Each block is for a terminal of its own, in the folder of the checkout. */
+/** Instructions for the user. Each block runs in its own terminal, in the checkout. */
 function commands([one, two]: readonly string[], files: string): string {
   return [
     `Two replicas on one PostgreSQL: ${one} and ${two}`,
@@ -33,7 +33,7 @@ async function main(): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'halos-dev-cluster-'));
   process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
   const stopped = new Promise<void>((resolve) => {
-    // Not once: below npm a Ctrl-C comes twice, and the second would end this before it cleaned up.
+    // Not `once`: under npm, Ctrl-C arrives twice, and the second signal would interrupt cleanup.
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve());
   });
   process.stderr.write('Starting PostgreSQL and two replicas …\n');

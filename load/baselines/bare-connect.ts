@@ -1,4 +1,4 @@
-/** The least that a CONNECT proxy can do. It checks nothing, and reaches only one server. */
+/** Minimal CONNECT proxy. It checks nothing and connects to only one server. */
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';

@@ -14,7 +14,6 @@ import { RequestIds } from '../../src/http/request/request-id.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
 
-/** One device as the map holds it, by its digest. */
 export interface KnownDevice {
   readonly id: string;
   readonly user: string;

@@ -1,6 +1,4 @@
-/**
- * The least that a model proxy can do, with the gateway's libraries. It reads and checks nothing.
- */
+/** Minimal model proxy, built on the gateway's libraries. It parses and checks nothing. */
 import { createServer } from 'node:http';
 import { Pool } from 'undici';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';

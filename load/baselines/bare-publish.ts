@@ -7,7 +7,7 @@
 import uWS from 'uWebSockets.js';
 import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
 
-/** As long as a delta with one kill. */
+/** Pads the message to the size of a delta with one kill. */
 const PADDING = 'x'.repeat(150);
 
 function serve(readyFile: string): void {

@@ -11,7 +11,7 @@ import uWS from 'uWebSockets.js';
 import { readFileSync } from 'node:fs';
 import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
 
-/** An answer as it is sent: the server adds what the library always adds, and the length. */
+/** The headers exclude `content-length` and those that uWebSockets.js always adds. */
 export interface ConstantAnswer {
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly body: string;
@@ -20,7 +20,7 @@ export interface ConstantAnswer {
 function serve(readyFile: string, answer: ConstantAnswer): void {
   const [first, ...rest] = answer.headers;
   if (first === undefined) throw new Error('The constant response needs at least one header.');
-  // One native call for all headers is the cheapest way this library has, and this is the limit.
+  // One native call for all headers is the cheapest method, which suits an upper bound.
   const [firstName, firstValue] = first;
   const value = [firstValue, ...rest.map(([name, text]) => `${name}: ${text}`)].join('\r\n');
   const body = answer.body;

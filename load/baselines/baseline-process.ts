@@ -5,7 +5,7 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 
-/** Reads `--ready-file` and the named options from the command line; all of them are needed. */
+/** Reads `--ready-file` and the named options from the command line. All are required. */
 export function baselineOptions<Name extends string>(
   names: readonly Name[],
 ): Record<Name | 'ready-file', string> {
@@ -20,8 +20,8 @@ export function baselineOptions<Name extends string>(
 }
 
 /**
- * Writes the ready file whole, as `halo-server --ready-file` does, and prints the address. `pid` is
- * whose processor time is measured.
+ * Writes the ready file atomically, like `halo-server --ready-file`, and prints the address. `pid`
+ * is the process whose CPU time is measured.
  */
 export function announceReady(readyFile: string, url: string, pid = process.pid): void {
   writeFileSync(`${readyFile}.new`, `${JSON.stringify({ pid, url })}\n`);
@@ -29,7 +29,7 @@ export function announceReady(readyFile: string, url: string, pid = process.pid)
   process.stdout.write(`${url}\n`);
 }
 
-/** Listens on a free port of the loopback address until SIGTERM, and says where. */
+/** Listens on a free loopback port until SIGTERM, and announces the address. */
 export function listenUntilSigterm(app: TemplatedApp, readyFile: string): void {
   app.listen('127.0.0.1', 0, (socket) => {
     if (!socket) throw new Error('The baseline cannot listen on the loopback address.');
@@ -41,9 +41,9 @@ export function listenUntilSigterm(app: TemplatedApp, readyFile: string): void {
   });
 }
 
-/** The same for a `node:http` server. */
+/** Like `listenUntilSigterm`, for a `node:http` server. */
 export function serveUntilSigterm(server: Server, readyFile: string): void {
-  // Connections stay open between rounds, so that no request meets one that is closing.
+  // Connections stay open between rounds, so that no request races with an idle close.
   server.keepAliveTimeout = 0;
   process.once('SIGTERM', () => process.exit(0));
   server.listen(0, '127.0.0.1', () => {

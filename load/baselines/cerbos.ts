@@ -11,7 +11,7 @@ import { announceReady, baselineOptions } from './baseline-process.js';
 
 const HEALTH_POLL_MS = 50;
 
-/** Agents call tools; dear calls need somebody else, which Cerbos can only refuse. */
+/** Agents call tools. Cerbos has no approvals, so it denies expensive calls instead. */
 const POLICY = {
   apiVersion: 'api.cerbos.dev/v1',
   resourcePolicy: {

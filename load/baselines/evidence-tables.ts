@@ -27,15 +27,14 @@ const TABLES = `
   CREATE TABLE head (seq bigint NOT NULL, hash text NOT NULL);
   INSERT INTO head VALUES (0, '${EMPTY_CHAIN.hash}')`;
 
-/** The baselines on a database of their own. */
 export interface EvidenceTables {
-  /** One `INSERT`, which is a transaction. */
+  /** One `INSERT` in its own transaction. */
   insert(event: EvidenceEvent): Promise<void>;
-  /** Locks the head, links and signs in this thread, inserts, moves the head. */
+  /** Locks the head row, links and signs in this thread, inserts, and advances the head. */
   append(event: EvidenceEvent): Promise<void>;
 }
 
-/** Both ends with the run. `connections`: as many as ask at once, so that nobody waits for one. */
+/** The pool closes with the run. `connections` should equal the number of concurrent clients. */
 export async function openEvidenceTables(
   context: RunContext,
   databases: LoadDatabases,
@@ -45,7 +44,7 @@ export async function openEvidenceTables(
 ): Promise<EvidenceTables> {
   const connectionString = readFileSync(await databases.create(name), 'utf8').trim();
   const pool = new pg.Pool({ connectionString, max: connections });
-  // The server may end one that is idle, at the end of the run, before it has said good-bye.
+  // At the end of the run, the server may terminate an idle connection before the pool closes it.
   pool.on('error', () => undefined);
   context.onEnd(() => pool.end());
   await pool.query(TABLES);

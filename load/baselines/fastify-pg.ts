@@ -47,7 +47,7 @@ const pool = new pg.Pool({
   connectionString: readFileSync(options['database-url-file'], 'utf8').trim(),
   max: POOL_MAX,
 });
-// A pool without this listener turns an idle connection's end into an uncaught exception.
+// Without this listener, losing an idle connection is an uncaught exception.
 pool.on('error', () => undefined);
 const app = build(pool);
 process.once('SIGTERM', () => {

@@ -10,7 +10,7 @@ const BODY = JSON.stringify(bodyFor(''));
 const words = Array.from({ length: STREAM_EVENTS - eventsFor('', []).length }, () => ' word');
 const EVENTS = eventsFor('', words);
 
-/** The number of events that each has been sent. */
+/** The number of events sent so far on each streamed response. */
 const streams = new Map<ServerResponse, number>();
 setInterval(() => {
   for (const [response, sent] of streams) {

@@ -1,4 +1,4 @@
-/** Runs the Portkey gateway. It has no option to listen only on loopback, so this makes it. */
+/** Runs the Portkey gateway. It has no option to bind to loopback, so `listen` is patched. */
 import { Server } from 'node:http';
 import { pathToFileURL } from 'node:url';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';

@@ -1,4 +1,4 @@
-/** Behind the proxies of `gateway-tools`: a POST gets a tool result, and a GET endless bytes. */
+/** Upstream of the `gateway-tools` proxies: POST returns a tool result, and GET endless bytes. */
 import { createServer } from 'node:http';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';
 

@@ -6,26 +6,24 @@
 import type { HttpAnswer } from '../generators/http-connections.js';
 import type { LoadDevice } from './devices.js';
 
-/** A revocation that was sent may hold or not until it was answered; then it holds for good. */
-type Standing = 'live' | 'being-revoked' | 'revoked';
+/** While a revocation is in flight, either outcome is valid. Once acknowledged, it is permanent. */
+type DeviceState = 'live' | 'being-revoked' | 'revoked';
 
-/** One device as the generator knows it. */
 export interface FleetDevice {
   readonly device: LoadDevice;
-  standing: Standing;
+  standing: DeviceState;
 }
 
-/** An authentication that is owed: what one replica has answered, the others must know. */
+/** An authentication to send, to check that a change is visible on the given replica. */
 export interface PendingCheck {
   readonly known: FleetDevice;
   readonly replica: number;
 }
 
-/** Everything that is known of the devices, and the checks that follow from it. */
 export class ChurnFleet {
   private readonly live: FleetDevice[];
   private readonly revokedDevices: LoadDevice[] = [];
-  private readonly owed: PendingCheck[] = [];
+  private readonly pendingChecks: PendingCheck[] = [];
 
   constructor(
     devices: readonly LoadDevice[],
@@ -42,17 +40,17 @@ export class ChurnFleet {
     return this.revokedDevices;
   }
 
-  /** Any device that is let in; `fraction` chooses. */
+  /** Picks an active device. `fraction` is a random number in [0, 1). */
   pick(fraction: number): FleetDevice | undefined {
     return this.live[Math.floor(fraction * this.live.length)];
   }
 
-  /** The check that is owed longest. */
+  /** The oldest pending check. */
   nextOwed(): PendingCheck | undefined {
-    return this.owed.shift();
+    return this.pendingChecks.shift();
   }
 
-  /** A revocation is about to be sent: from now on nobody can say what the device gets. */
+  /** Call before sending a revocation: from then on, the device may be allowed or denied. */
   revoking(known: FleetDevice): void {
     const at = this.live.indexOf(known);
     const last = this.live.pop();
@@ -60,34 +58,35 @@ export class ChurnFleet {
     known.standing = 'being-revoked';
   }
 
-  /** The revocation was answered: every replica has to refuse what begins later. */
+  /** The revocation was acknowledged: every replica must deny requests that start later. */
   wasRevoked(known: FleetDevice): void {
     known.standing = 'revoked';
     this.revokedDevices.push(known.device);
-    for (let replica = 0; replica < this.replicas; replica += 1) this.owed.push({ known, replica });
+    for (let replica = 0; replica < this.replicas; replica += 1)
+      this.pendingChecks.push({ known, replica });
   }
 
-  /** The enrollment was answered by that replica: the others have to know the device, too. */
+  /** Replica `by` acknowledged the enrollment: the others must accept the device too. */
   wasEnrolled(device: LoadDevice, by: number): void {
     const known: FleetDevice = { device, standing: 'live' };
     this.live.push(known);
     for (let replica = 0; replica < this.replicas; replica += 1) {
-      if (replica !== by || this.replicas === 1) this.owed.push({ known, replica });
+      if (replica !== by || this.replicas === 1) this.pendingChecks.push({ known, replica });
     }
   }
 }
 
 /**
- * What is wrong with an authentication's answer, '' when nothing is. `sentAs` is how the device
- * stood when the request was sent.
+ * Describes an incorrect authentication response, or returns ''. `sentAs` is the device's state
+ * when the request was sent.
  */
-export function faultOf(known: FleetDevice, sentAs: Standing, answer: HttpAnswer): string {
+export function faultOf(known: FleetDevice, sentAs: DeviceState, answer: HttpAnswer): string {
   const { id, user } = known.device;
   const allowed = answer.status === 200 && answer.body === JSON.stringify({ device: { id, user } });
-  const refused = answer.status === 403 && answer.body.includes('"code":"device_revoked"');
-  if (sentAs === 'revoked') return refused ? '' : fault('A revoked device', answer);
+  const denied = answer.status === 403 && answer.body.includes('"code":"device_revoked"');
+  if (sentAs === 'revoked') return denied ? '' : fault('A revoked device', answer);
   if (known.standing === 'live') return allowed ? '' : fault('An active device', answer);
-  return allowed || refused ? '' : fault('A device that is being revoked', answer);
+  return allowed || denied ? '' : fault('A device that is being revoked', answer);
 }
 
 function fault(who: string, { status, body }: HttpAnswer): string {

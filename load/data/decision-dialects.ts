@@ -2,7 +2,7 @@
 
 export type DecisionKind = 'allow' | 'needs_approval' | 'deny';
 
-/** What is to be decided; by its `env` no request is like another. */
+/** `env` makes each request unique. */
 export interface DecisionQuestion {
   readonly agent: string;
   readonly tool: string;
@@ -27,7 +27,7 @@ const halos: DecisionDialect = {
   isRight: (kind, body) => body.includes(`"decision":"${kind}"`),
 };
 
-/** It knows no approvals: what needs one is refused. */
+/** Cerbos has no approvals, so it denies requests that need one. */
 const cerbos: DecisionDialect = {
   path: '/api/check/resources',
   body: ({ agent, tool, amount, env }) => ({

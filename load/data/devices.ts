@@ -12,12 +12,12 @@ export interface LoadDevice {
   readonly credential: string;
 }
 
-/** Calls under way at once while enrolling and checking: enough to fill the server's batches. */
+/** Concurrent requests while enrolling and checking: enough to fill the server's batches. */
 const CALLS_MAX = 64;
-/** As people have. */
+/** A realistic number. */
 export const DEVICES_PER_USER = 4;
 
-/** Enrolls `count` devices, each with an enrollment token of its own, several at a time. */
+/** Enrolls `count` devices concurrently, each with its own enrollment token. */
 export function enrollDevices(
   url: string,
   adminToken: string,
@@ -39,7 +39,7 @@ export function enrollDevices(
   });
 }
 
-/** The id of the device that every list of devices begins with. */
+/** The ID of the first device in the device list. */
 export async function firstDevice(url: string, adminToken: string): Promise<string> {
   const headers = { authorization: `Bearer ${adminToken}` };
   const response = await fetch(`${url}/api/v1/devices?limit=1`, { headers });
@@ -53,8 +53,8 @@ export async function revokeDevice(url: string, adminToken: string, id: string):
 }
 
 /**
- * Asks with each credential on its own and returns the answers, byte for byte. Throws when one is
- * not the device's: what the generators compare with later is checked here.
+ * Authenticates each credential and returns the exact responses, which the generators later expect.
+ * Throws if a response does not match its device.
  */
 export function checkedResponses(
   url: string,
@@ -77,15 +77,15 @@ export function checkedResponses(
 
 export interface Refusal {
   readonly what: string;
-  /** Absent: no Authorization header at all. */
+  /** Omit to send no Authorization header. */
   readonly credential?: string;
   readonly status: number;
   readonly code: string;
-  /** Counts as a failed attempt, of which an address has only ten on all replicas together. */
+  /** Counts as a failed attempt. Each address is allowed ten across all replicas. */
   readonly isGuess: boolean;
 }
 
-/** Credentials that must not get in, made from one that does and one of a revoked device. */
+/** Credentials that must be rejected, derived from a valid one and a revoked one. */
 export function refusals(valid: LoadDevice, revoked: LoadDevice): Refusal[] {
   const unknown = { status: 401, code: 'device_unknown', isGuess: true };
   return [
@@ -107,7 +107,7 @@ export function refusals(valid: LoadDevice, revoked: LoadDevice): Refusal[] {
   ];
 }
 
-/** Throws when one is let in, or refused for another reason. */
+/** Throws if a credential is accepted, or rejected with an unexpected error. */
 export async function checkRefusals(url: string, expected: readonly Refusal[]): Promise<void> {
   await mapConcurrently(expected, async ({ what, credential, status, code }) => {
     const answer = await authenticate(url, credential);
@@ -121,17 +121,17 @@ export async function checkRefusals(url: string, expected: readonly Refusal[]): 
   });
 }
 
-/** The headers of an allowed answer that the server chose, without those of the connection. */
+/** The headers of a successful authentication, without transport headers. */
 export async function answerHeaders(url: string, device: LoadDevice): Promise<[string, string][]> {
   return chosenHeaders((await authenticate(url, device.credential)).headers);
 }
 
-/** Those of an answer that the server chose, without those of the connection. */
+/** Removes transport headers. */
 export function chosenHeaders(headers: Headers): [string, string][] {
   return [...headers].filter(([name]) => !CONNECTION_HEADERS.has(name));
 }
 
-/** What uWebSockets.js and fetch add or need by themselves. */
+/** Headers that uWebSockets.js and fetch manage automatically. */
 const CONNECTION_HEADERS = new Set([
   'connection',
   'content-length',
@@ -176,7 +176,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Maps with at most `CALLS_MAX` calls under way; the first error ends it. */
+/** Maps with at most `CALLS_MAX` calls in flight. Rejects on the first error. */
 export async function mapConcurrently<Item, Result>(
   items: readonly Item[],
   map: (item: Item) => Promise<Result>,

@@ -14,12 +14,12 @@ import type { Format } from '../../src/storage/envelope.js';
 import type { HaloStorage } from '../servers/halo-servers.js';
 import { withStore } from '../servers/halo-store.js';
 
-/** Records in one unit of work: well within the time that it may take. */
-const PEOPLE_PER_UNIT = 1_000;
+/** Users per unit of work: few enough to stay well within its time limit. */
+const USERS_PER_COMMIT = 1_000;
 /** The binding of a user who has never signed in. */
 const UNBOUND = { issuer: '', subject: '', externalId: '', isOpen: false, barred: '' };
 
-/** How a group is known, and who is in it from the start: so many of the first people. */
+/** A group whose initial members are the first `members` users. */
 export interface SeededGroup {
   readonly id: string;
   readonly members: number;
@@ -33,7 +33,7 @@ export function personIdOf(ordinal: number): string {
   return `person-${ordinal}`;
 }
 
-/** Writes the records of so many people, and of the groups: there is no server yet. */
+/** Writes user and group records directly to storage, before a server starts. */
 export function seedDirectory(
   storage: HaloStorage,
   people: number,
@@ -42,9 +42,9 @@ export function seedDirectory(
   const streams = [DIRECTORY_STREAM, SCIM_STREAM, BINDINGS_STREAM];
   return withStore(storage, async (store) => {
     let position = await store.replay(streams, () => undefined);
-    for (let first = 0; first < people; first += PEOPLE_PER_UNIT) {
+    for (let first = 0; first < people; first += USERS_PER_COMMIT) {
       const ordinals = Array.from(
-        { length: Math.min(PEOPLE_PER_UNIT, people - first) },
+        { length: Math.min(USERS_PER_COMMIT, people - first) },
         (_, index) => first + index,
       );
       const committed = await store.commit({ streams, position }, ({ writeFormat }) => {
@@ -102,7 +102,7 @@ function attributesOf(userName: string): string {
   });
 }
 
-/** A token of a directory service, and the options with which a server knows it. */
+/** Creates a SCIM token, and returns it with the server options that configure it. */
 export function serviceToken(directory: string): {
   readonly token: string;
   readonly args: readonly string[];
@@ -113,7 +113,7 @@ export function serviceToken(directory: string): {
   return { token, args: ['--scim-token-file', file] };
 }
 
-/** One request of a directory service; throws for any answer that is no success. */
+/** Sends one SCIM request. Throws unless the status is 2xx. */
 export async function callService(
   url: string,
   token: string,
@@ -131,7 +131,7 @@ export async function callService(
   return text === '' ? undefined : JSON.parse(text);
 }
 
-/** As a provider tells of somebody new. */
+/** The SCIM body that creates a user. */
 export function newPerson(userName: string): object {
   return {
     schemas: ['urn:ietf:params:scim:schemas:core:2.0:User'],

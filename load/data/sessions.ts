@@ -15,7 +15,7 @@ import { mapConcurrently } from './devices.js';
 
 export const SESSION_AUTH_PATH = '/api/v1/auth/session';
 
-/** Somebody who is signed in. */
+/** A signed-in user. */
 export interface LoadUser {
   readonly id: string;
   readonly user: string;
@@ -25,7 +25,7 @@ export interface LoadUser {
 
 const DAY_MS = 86_400_000;
 
-/** Signs so many people in, by writing their records: there is no server yet. */
+/** Writes session records directly to storage, before a server starts. */
 export function seedSessions(storage: HaloStorage, count: number): Promise<LoadUser[]> {
   const people = Array.from({ length: count }, (_, index): LoadUser => {
     const nowMs = systemClock.wallMs();
@@ -61,13 +61,13 @@ function sessionOf({ id, user, groups, secret }: LoadUser, slot: number): Sessio
   };
 }
 
-/** One question of a proxy. */
+/** Sends one forward-auth request, as a reverse proxy would. */
 export function checkSession(url: string, secret: string): Promise<Response> {
   const headers = Object.fromEntries([credentialHeader('people', secret)]);
   return fetch(url + SESSION_AUTH_PATH, { headers });
 }
 
-/** As `checkedResponses` does for devices: throws when an answer is not the person's own. */
+/** Like `checkedResponses`, for sessions. Throws if a response does not match its user. */
 export function checkedUsers(
   url: string,
   people: readonly LoadUser[],

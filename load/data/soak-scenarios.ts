@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { DIALECTS } from './decision-dialects.js';
 
-/** What scenarios run against. The lists are fixed, so that most requests store nothing new. */
+/** Shared by all scenarios. The credentials are fixed, so that most requests store nothing new. */
 export interface SoakFleet {
   readonly adminToken: string;
   readonly gatewayToken: string;
@@ -80,7 +80,7 @@ const requestAndDeny: Scenario = async ({ call, cookie, adminToken: token }) => 
   await call(`POST /api/v1/requests/${id}/deny`, { token, body: { reason } });
 };
 
-/** Each with its share of 1,000 scenarios. */
+/** Each scenario with its frequency per 1,000. */
 const MIX: ReadonlyArray<readonly [number, Scenario]> = [
   [350, ({ call, credential }) => call('GET /api/v1/auth/device', { token: credential })],
   [200, ({ call, cookie }) => call('GET /api/v1/auth/session', { cookie })],
@@ -114,7 +114,6 @@ const SCHEDULE = MIX.flatMap(([share, scenario]) => Array<Scenario>(share).fill(
 /** Shares no factor with the schedule's length, so stepping by it interleaves the scenarios. */
 const STRIDE = 617;
 
-/** Runs the scenario that is due in this round. */
 export function runScenario(fleet: SoakFleet, round: number): Promise<unknown> {
   return (SCHEDULE[(round * STRIDE) % SCHEDULE.length] as Scenario)(fleet, round);
 }

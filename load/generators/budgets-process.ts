@@ -9,34 +9,34 @@ import { type HttpAnswer, HttpConnections } from './http-connections.js';
 import { serveJobs } from './job-process.js';
 import { allAnswered, nowMs } from './open-loop.js';
 
-/** All that is sent counts for this budget. */
+/** The budget that all requests are charged to. */
 export const BUDGET = 'load';
 
 export interface BudgetsJob {
-  /** One for each replica; the connections are spread over them evenly. */
+  /** One per replica. Connections are spread evenly over them. */
   readonly urls: readonly string[];
   readonly token: string;
-  readonly asks: keyof typeof QUESTIONS;
+  readonly asks: keyof typeof REQUEST_KINDS;
   readonly connections: number;
   readonly durationMs: number;
-  /** The requests name them in turn; with one, all want the same row. */
+  /** Requests cycle through the subjects. With one, all contend for the same row. */
   readonly subjects: number;
-  /** Holds, or records of usage, of one request. */
+  /** Holds or usage records per request. */
   readonly records: number;
-  /** What ids begin with: those of another job begin with something else. */
+  /** ID prefix, unique to this job. */
   readonly name: string;
 }
 
-interface Question {
+interface RequestKind {
   readonly path: string;
-  /** What is in the answer to a request that did what it asked for. */
+  /** Text that every successful response contains. */
   readonly right: string;
   body(job: BudgetsJob, n: number): string;
 }
 
 const subjectOf = ({ subjects }: BudgetsJob, n: number): string => `s${n % subjects}`;
 
-const QUESTIONS = {
+const REQUEST_KINDS = {
   hold: {
     path: '/api/v1/holds',
     right: '"allowed":true',
@@ -47,7 +47,7 @@ const QUESTIONS = {
   },
   holds: {
     path: '/api/v1/hold-batches',
-    // Of the last one: each is judged alike.
+    // One match is enough, because all holds in a batch are alike.
     right: '"allowed":true',
     body: (job, n) => {
       const holds = Array.from({ length: job.records }, (_, index) => {
@@ -82,23 +82,23 @@ const QUESTIONS = {
     right: '"allowed":true',
     body: (job, n) => JSON.stringify({ subject: subjectOf(job, n) }),
   },
-} as const satisfies Readonly<Record<string, Question>>;
+} as const satisfies Readonly<Record<string, RequestKind>>;
 
-class Asker {
+class BudgetsClient {
   readonly latency = new LatencyHistogram();
   answered = 0;
   wrong = 0;
   firstWrong = '';
   broken = 0;
   out = 0;
-  private readonly question: Question;
+  private readonly question: RequestKind;
   private readonly servers: HttpConnections[];
   private readonly head: string;
   private sent = 0;
   private untilMs = 0;
 
   constructor(private readonly job: BudgetsJob) {
-    this.question = QUESTIONS[job.asks];
+    this.question = REQUEST_KINDS[job.asks];
     const each = Math.ceil(job.connections / job.urls.length);
     this.servers = job.urls.map((url) => new HttpConnections(new URL(url), each));
     this.head =
@@ -106,7 +106,7 @@ class Asker {
       `authorization: Bearer ${job.token}\r\ncontent-length: `;
   }
 
-  /** Resolves when the last request is answered, with how long all of it took. */
+  /** Resolves with the elapsed milliseconds after the last response. */
   async run(): Promise<number> {
     for (const server of this.servers) await server.fill();
     const startedMs = nowMs();
@@ -131,13 +131,13 @@ class Asker {
       },
       answered: (answer) => {
         this.out -= 1;
-        this.judge(answer, nowMs() - sentMs);
+        this.validate(answer, nowMs() - sentMs);
         if (nowMs() < this.untilMs) this.send();
       },
     });
   }
 
-  private judge({ status, body }: HttpAnswer, latencyMs: number): void {
+  private validate({ status, body }: HttpAnswer, latencyMs: number): void {
     if (status === 0) {
       this.broken += 1;
       return;
@@ -151,11 +151,11 @@ class Asker {
 }
 
 async function run(job: BudgetsJob): Promise<LoadResult> {
-  const asker = new Asker(job);
+  const client = new BudgetsClient(job);
   const cpuBefore = process.cpuUsage();
-  const elapsedMs = await asker.run();
+  const elapsedMs = await client.run();
   const cpu = process.cpuUsage(cpuBefore);
-  const { answered, wrong, firstWrong, broken, out, latency } = asker;
+  const { answered, wrong, firstWrong, broken, out, latency } = client;
   return {
     answered,
     elapsedMs,

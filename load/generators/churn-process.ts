@@ -16,7 +16,7 @@ export interface ChurnJob {
   readonly adminToken: string;
   readonly devices: readonly LoadDevice[];
   readonly ratePerSecond: number;
-  /** Sent and checked before anything is counted. */
+  /** Warm-up requests are validated but not measured. */
   readonly warmUpMs: number;
   readonly durationMs: number;
   readonly seed: number;
@@ -27,10 +27,10 @@ export interface ChurnResult {
   readonly sent: number;
   readonly wrong: number;
   readonly firstWrong: string;
-  /** 503 of any code: nobody is let in wrongly, but somebody is kept out. */
+  /** 503 responses with any code: not a security failure, but a valid request was denied. */
   readonly unavailable: number;
   readonly firstUnavailable: string;
-  /** Connections that broke, and requests without an answer. */
+  /** Broken connections and requests without a response. */
   readonly broken: number;
   readonly lateP99Ms: number;
   readonly generatorCpuMs: number;
@@ -39,11 +39,11 @@ export interface ChurnResult {
   readonly revoked: readonly LoadDevice[];
 }
 
-/** What of all requests are enrollments, revocations and guesses (issue 3). */
+/** Fractions of all requests: enrollments, revocations and invalid credentials. */
 const ENROLMENTS = 0.01;
 const REVOCATIONS = 0.01;
 const GUESSES = 0.001;
-/** Answers of 50 ms at 5,000 requests/s need 250 connections; a stall needs them all. */
+/** At 5,000 requests/s, a latency of 50 ms needs 250 connections. A stall uses all of them. */
 const CONNECTIONS_PER_REPLICA = 256;
 
 class Churn {
@@ -88,11 +88,11 @@ class Churn {
   }
 
   private authenticateAny(replica: number, dueMs: number): void {
-    const owed = this.fleet.nextOwed();
-    if (owed !== undefined) {
-      const isRevoked = owed.known.standing === 'revoked';
+    const pending = this.fleet.nextOwed();
+    if (pending !== undefined) {
+      const isRevoked = pending.known.standing === 'revoked';
       const kind = isRevoked ? 'authenticate, just revoked' : 'authenticate, just enrolled';
-      this.authenticate(kind, owed.known, owed.replica, dueMs);
+      this.authenticate(kind, pending.known, pending.replica, dueMs);
       return;
     }
     const known = this.fleet.pick(this.fraction());
@@ -108,7 +108,9 @@ class Churn {
     this.send(kind, replica, dueMs, text, (answer) => faultOf(known, sentAs, answer));
   }
 
-  /** An unknown credential, each from an address of its own: the limiter counts by address. */
+  /**
+   * Sends an unknown credential from a new address, because the rate limiter counts per address.
+   */
   private guess(replica: number, dueMs: number): void {
     this.serial += 1;
     const { serial } = this;
@@ -147,7 +149,7 @@ class Churn {
     this.send('mint a token', replica, dueMs, text, ({ status, body }) => {
       if (status !== 201) return `Minting a token got ${status} ${body}`;
       const { token } = JSON.parse(body) as { token: string };
-      // A token that was minted here has to be good anywhere.
+      // A token issued by one replica must be valid on all of them.
       this.enroll(Math.floor(this.fraction() * this.replicas.length), user, token);
       return '';
     });
@@ -174,7 +176,7 @@ class Churn {
     replica: number,
     dueMs: number,
     text: () => string,
-    judge: (answer: HttpAnswer) => string,
+    validate: (answer: HttpAnswer) => string,
   ): void {
     this.sent += 1;
     this.out += 1;
@@ -184,19 +186,23 @@ class Churn {
       answered: (answer) => {
         this.out -= 1;
         tally.record(kind, nowMs() - dueMs);
-        this.judged(kind, answer, judge);
+        this.tallyResponse(kind, answer, validate);
         this.loop.sendDue();
       },
     });
   }
 
-  private judged(kind: string, answer: HttpAnswer, judge: (answer: HttpAnswer) => string): void {
+  private tallyResponse(
+    kind: string,
+    answer: HttpAnswer,
+    validate: (answer: HttpAnswer) => string,
+  ): void {
     if (answer.status === 0) this.broken += 1;
     else if (answer.status === 503) {
       this.unavailable += 1;
       if (this.firstUnavailable === '') this.firstUnavailable = `${kind}: ${answer.body}`;
     } else {
-      const fault = judge(answer);
+      const fault = validate(answer);
       if (fault === '') return;
       this.wrong += 1;
       if (this.firstWrong === '') this.firstWrong = `${kind}: ${fault}`;

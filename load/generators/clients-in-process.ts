@@ -2,7 +2,6 @@
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { LatencyHistogram } from '../report/statistics.js';
 
-/** What so many clients came to. */
 export interface ClientsResult {
   readonly answered: number;
   readonly perSecond: number;
@@ -11,7 +10,7 @@ export interface ClientsResult {
   readonly p99Ms: number;
 }
 
-/** `act` is one request of a client; what it rejects with ends the run. */
+/** `act` sends one request. If it rejects, the run fails. */
 export async function runClients(
   clients: number,
   durationMs: number,

@@ -15,9 +15,9 @@ export interface DecisionsJob {
   readonly urls: readonly string[];
   readonly dialect: keyof typeof DIALECTS;
   readonly gatewayToken: string;
-  /** Over all servers. */
+  /** Total over all servers. */
   readonly connections: number;
-  /** Absent: each connection asks again as soon as it is answered. */
+  /** If omitted, each connection sends its next request immediately after a response. */
   readonly ratePerSecond?: number;
   readonly warmUpMs: number;
   readonly durationMs: number;
@@ -25,11 +25,11 @@ export interface DecisionsJob {
 }
 
 export interface DecisionsResult {
-  /** By what was to be decided; without the warm-up. */
+  /** Latencies by expected decision, excluding the warm-up. */
   readonly kinds: KindSamples;
-  /** All that were right, the warm-up's too. */
+  /** Correct responses, including the warm-up. */
   readonly answered: number;
-  /** Of the evidence of each of them, where a server gives any. */
+  /** The audit ref of each correct response, if the server returns one. */
   readonly refs: readonly string[];
   readonly wrong: number;
   readonly firstWrong: string;
@@ -39,7 +39,7 @@ export interface DecisionsResult {
   readonly elapsedMs: number;
 }
 
-/** What policies say of the three kinds of request that are sent, and how many each is. */
+/** A request kind: its expected decision and its cumulative share of all requests. */
 interface Kind {
   readonly kind: DecisionKind;
   readonly upTo: number;
@@ -51,11 +51,11 @@ const KINDS: readonly Kind[] = [
   { kind: 'needs_approval', upTo: 0.9, differs: { amount: 500 } },
   { kind: 'deny', upTo: 1, differs: { tool: 'wipe' } },
 ];
-/** Agents and tools that are told apart: as many as a mid-sized fleet has. */
+/** Distinct agents and tools, as in a mid-sized fleet. */
 const NAMES = 1_000;
 const REF = /"ref":"(ev_[0-9a-f-]{36})"/;
 
-class Asker {
+class DecisionsClient {
   readonly tally = new KindTally();
   readonly loop: OpenLoop;
   readonly refs: string[] = [];
@@ -124,7 +124,7 @@ class Asker {
       text: () => this.text(body),
       answered: (answer) => {
         this.out -= 1;
-        this.judge(kind, answer, measuring ? nowMs() - dueMs : undefined);
+        this.validate(kind, answer, measuring ? nowMs() - dueMs : undefined);
         if (this.job.ratePerSecond !== undefined) this.loop.sendDue();
         else if (nowMs() < this.untilMs) this.send(nowMs());
       },
@@ -139,7 +139,7 @@ class Asker {
     );
   }
 
-  private judge(
+  private validate(
     kind: DecisionKind,
     { status, body }: HttpAnswer,
     latencyMs: number | undefined,
@@ -159,12 +159,12 @@ class Asker {
 }
 
 async function run(job: DecisionsJob): Promise<DecisionsResult> {
-  const asker = new Asker(job);
+  const client = new DecisionsClient(job);
   const cpuBefore = process.cpuUsage();
-  const elapsedMs = await asker.run();
+  const elapsedMs = await client.run();
   const cpu = process.cpuUsage(cpuBefore);
-  asker.stop();
-  const { tally, answered, refs, wrong, firstWrong, broken, out, loop } = asker;
+  client.stop();
+  const { tally, answered, refs, wrong, firstWrong, broken, out, loop } = client;
   return {
     kinds: tally.samples(),
     answered,

@@ -17,10 +17,10 @@ import {
   shareOf,
 } from './generator.js';
 
-/** How often autocannon looks whether the duration is over. */
+/** How often autocannon checks whether the duration has elapsed. */
 const SAMPLE_INTERVAL_MS = 50;
 
-/** What the 'headers' event brings: names and values in turn. */
+/** Payload of the 'headers' event. Header names and values alternate. */
 interface RawAnswerHead {
   readonly statusCode: number;
   readonly headers: readonly string[];
@@ -32,12 +32,12 @@ class Tally {
   requested = 0;
   wrong = 0;
   firstWrong = '';
-  /** The answer that the body verified next must equal: set just before autocannon asks. */
+  /** The next expected body. Set just before autocannon calls `verifyBody`. */
   private expectedBody = '';
 
   constructor(private readonly expectedIntervalUs: number) {}
 
-  /** Follows one connection: which request is out, and whether its answer's head was right. */
+  /** Tracks one connection's request in flight, and validates its status and headers. */
   follow(client: autocannon.Client, answers: readonly ExpectedResponse[]): void {
     let next = 0;
     let current: ExpectedResponse | undefined;
@@ -82,8 +82,8 @@ class Tally {
 }
 
 async function runJob(job: LoadJob): Promise<LoadResult> {
-  // A connection's share of the rate is sent as fast as it is answered, from each full second on
-  // (autocannon's way); the correction counts what a steady sender would have seen meanwhile.
+  // At the start of each second, autocannon sends a connection's share of the rate in a burst. The
+  // correction adds the latencies that a steady sender would have seen.
   const tally = new Tally(
     job.ratePerSecond === undefined ? 0 : (job.connections * 1e6) / job.ratePerSecond,
   );
@@ -114,7 +114,7 @@ async function runJob(job: LoadJob): Promise<LoadResult> {
   });
   const elapsedMs = Number(process.hrtime.bigint() - startedAt) / 1e6;
   const cpu = process.cpuUsage(cpuBefore);
-  // At the end one request of each connection may still be out; more were lost without an error.
+  // Each connection may end with one request in flight. Any others were silently lost.
   const lost = Math.max(0, tally.requested - tally.answered - clients);
   return {
     answered: tally.answered,

@@ -4,9 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { endChild, spawnTracked } from '../harness/child-processes.js';
 import type { Generator, LoadJob, LoadResult } from './generator.js';
 
-/** A job that lasts this much longer than asked for hangs. */
+/** A job that overruns its duration by this much is considered hung. */
 const JOB_GRACE_MS = 15_000;
-/** The process ends at once when asked to; the bound is for a machine that is busy. */
+/** The process exits immediately on SIGTERM. The grace period allows for a busy machine. */
 const STOP_GRACE_MS = 2_000;
 
 export class AutocannonGenerator implements Generator {

@@ -20,14 +20,14 @@ import {
   shareOf,
 } from './generator.js';
 
-/** wrk ends by itself after its duration; one that does not within this time more is killed. */
+/** wrk is killed if it overruns its duration by this much. */
 const JOB_GRACE_MS = 15_000;
-/** The script is not compiled: it stands beside the sources, outside `dist`. */
+/** The script is not compiled, so it lives with the sources, outside `dist`. */
 const SCRIPT = fileURLToPath(
   new URL('../../../load/generators/wrk-device-auth.lua', import.meta.url),
 );
 
-/** What the script wrote: see the end of wrk-device-auth.lua. */
+/** The script's output. See the end of wrk-device-auth.lua. */
 interface WrkOutcome {
   readonly answered: number;
   readonly elapsedMs: number;
@@ -40,7 +40,7 @@ export class WrkGenerator implements Generator {
   readonly name = 'wrk';
   private readonly running = new Set<ChildProcess>();
 
-  /** `directory` takes the files that wrk reads and writes. */
+  /** `directory` holds wrk's input and output files. */
   constructor(private readonly directory: string) {}
 
   static isInstalled(): boolean {
@@ -114,7 +114,7 @@ function asLines({ asks }: LoadJob, answers: readonly ExpectedResponse[]): strin
     .join('');
 }
 
-/** Reads what the script wrote, and records its latencies. */
+/** Parses the script's output and records its latencies. */
 export function readOutcome(text: string, latency: LatencyHistogram): WrkOutcome {
   const [totals = '', wrongLine = '', ...latencies] = text.trimEnd().split('\n');
   const [answered = 0, durationUs = 0, errors = 0, wrong = 0, maxUs = 0] = totals

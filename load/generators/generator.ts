@@ -1,20 +1,18 @@
 /** A load generator's jobs and results: plain data, because it runs in another process. */
 import type { LatencySamples } from '../report/statistics.js';
 
-/** One credential and the one right answer to it, byte for byte. */
+/** A credential and the exact response expected for it. */
 export interface ExpectedResponse {
   readonly credential: string;
-  /** The value of `x-halo-device`; '' where the answer has none. */
+  /** The value of `x-halo-device`, or '' if the response has none. */
   readonly device: string;
   /** The value of `x-halo-user`. */
   readonly user: string;
   readonly body: string;
 }
 
-/** Whose credentials are sent. */
 export type CredentialKind = 'devices' | 'people';
 
-/** The header in which a credential is sent. */
 export function credentialHeader(
   asks: CredentialKind | undefined,
   credential: string,
@@ -25,29 +23,29 @@ export function credentialHeader(
 }
 
 export interface LoadJob {
-  /** One for each replica; the connections are spread over them evenly. */
+  /** One per replica. Connections are spread evenly over them. */
   readonly urls: readonly string[];
   readonly path: string;
   /** Default: devices. */
   readonly asks?: CredentialKind;
   readonly connections: number;
   readonly durationMs: number;
-  /** Requests/s over all connections; absent: each connection asks again at once when answered. */
+  /** Total requests/s. If omitted, each connection sends as fast as responses arrive. */
   readonly ratePerSecond?: number;
-  /** The connections share these out; each cycles through its own. Every answer is checked. */
+  /** Each connection cycles through its share of these. Every response is validated. */
   readonly answers: readonly ExpectedResponse[];
 }
 
 export interface LoadResult {
-  /** Answers that arrived, right or wrong. */
+  /** Responses received, correct or not. */
   readonly answered: number;
-  /** From the first connection attempt to the end of the last answer. */
+  /** From the first connection attempt to the end of the last response. */
   readonly elapsedMs: number;
-  /** Refused or broken connections, timeouts, and requests whose answer never came. */
+  /** Refused or broken connections, timeouts, and requests without a response. */
   readonly errors: number;
-  /** Answers with another status, header or body than expected. */
+  /** Responses with an unexpected status, header or body. */
   readonly wrong: number;
-  /** The first wrong answer, for people; '' when there was none. */
+  /** Describes the first incorrect response, or ''. */
   readonly firstWrong: string;
   readonly latency: LatencySamples;
   /** CPU time that the generator itself used. */
@@ -64,7 +62,7 @@ export interface Generator {
 export const GENERATOR_NAMES = ['autocannon', 'wrk'] as const;
 export type GeneratorName = (typeof GENERATOR_NAMES)[number];
 
-/** An answer later than this counts as an error: the server's own deadlines are shorter. */
+/** A slower response counts as an error, because the server's own deadlines are shorter. */
 export const ANSWER_TIMEOUT_SECONDS = 10;
 
 /** The part of `all` that connection `index` of `count` cycles through; never empty. */

@@ -4,15 +4,15 @@
  */
 import { connect, type Socket } from 'node:net';
 
-/** An answer as it came; `status` 0 when the connection broke first. */
+/** `status` is 0 if the connection broke before the response arrived. */
 export interface HttpAnswer {
   readonly status: number;
   readonly body: string;
 }
 
-/** One request: its text is made when a connection is free, and that is when it is sent. */
+/** One request. Its text is built lazily, at the moment it is sent. */
 export interface HttpExchange {
-  /** The whole request, with an empty line, and its body. */
+  /** The complete request: head, empty line and body. */
   text(): string;
   answered(answer: HttpAnswer): void;
 }
@@ -21,11 +21,11 @@ const BROKEN: HttpAnswer = { status: 0, body: '' };
 const HEAD_END = '\r\n\r\n';
 const LENGTH = /\r\ncontent-length: (\d+)/i;
 
-/** At most so many connections; those that are closed while idle are opened again when needed. */
+/** A bounded pool. Connections that close while idle are reopened on demand. */
 export class HttpConnections {
   /**
-   * The one that was idle for longest is used first, as many clients would: the server would close
-   * the others all at once, in the middle of a run.
+   * Used in FIFO order, which mimics many clients. Otherwise the server would close the unused
+   * connections together in the middle of a run.
    */
   private readonly idle = new Set<Connection>();
   private readonly waiting: HttpExchange[] = [];
@@ -38,12 +38,12 @@ export class HttpConnections {
     private readonly connectionsMax: number,
   ) {}
 
-  /** Requests that wait for a connection. */
+  /** The number of requests waiting for a connection. */
   get inLine(): number {
     return this.waiting.length - this.next;
   }
 
-  /** Opens all connections, some at a time, so that no later request pays for that. */
+  /** Opens all connections in advance, so that no request pays for a handshake. */
   async fill(): Promise<void> {
     const worker = async (): Promise<void> => {
       while (this.open < this.connectionsMax) {
@@ -78,7 +78,7 @@ export class HttpConnections {
     return oldest;
   }
 
-  /** Closes every connection; what is out is answered as broken. */
+  /** Closes idle connections now, and busy ones after their response. */
   stop(): void {
     this.stopped = true;
     for (const connection of this.idle) connection.destroy();
@@ -116,16 +116,16 @@ export class HttpConnections {
   }
 }
 
-/** What was read is copied out of it before anything else is: one is enough for all. */
+/** Shared by all sockets: the data is copied out before the next read. */
 const READ_BUFFER = Buffer.alloc(64 * 1024);
-/** Handshakes under way at once: more only wait in the server's backlog. */
+/** Concurrent handshakes. More would only wait in the server's backlog. */
 const OPENING_MAX = 64;
 /**
- * An older one is not used again: the server closes what is idle for 10 s, and a request that meets
- * that is lost. `docs/operations/reverse-proxy.md` asks the same of proxies.
+ * A connection idle for longer is not reused: the server closes it after 10 s, and a request that
+ * races with the close is lost. `docs/operations/reverse-proxy.md` requires the same of proxies.
  */
 const IDLE_MAX_MS = 5_000;
-/** The line is moved up when so many of it have been served: seldom, and never much at once. */
+/** Served requests are removed from the queue in batches of this size, to amortize the cost. */
 const COMPACT_AT = 4_096;
 
 interface ConnectionOwner {

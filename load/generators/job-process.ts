@@ -3,26 +3,25 @@ import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { endChild, spawnTracked } from '../harness/child-processes.js';
 
-/** A process that has answered has nothing to lose. */
+/** Short, because a process that has returned its result has no state to save. */
 const STOP_GRACE_MS = 2_000;
 
 /**
- * A generator has one core, or less, for all of its threads: collections of its garbage have to be
- * few, and done by itself, or answers that have arrived wait for them and count as slow.
+ * A generator has at most one core for all its threads. Garbage collections must be rare and need
+ * few helper threads, or received responses wait for them and appear slow.
  */
 const NODE_OPTIONS = ['--min-semi-space-size=32', '--max-semi-space-size=64', '--v8-pool-size=1'];
 
-/** What a generator's process is started with. */
 export interface JobSpec<Job> {
-  /** Beside this file, as it is called once compiled. */
+  /** The compiled script's path, relative to this file. */
   readonly script: string;
   readonly job: Job;
   readonly withinMs: number;
-  /** Cores that it may run on, as `taskset` takes them; absent: all. */
+  /** CPU list in `taskset` syntax. Default: all cores. */
   readonly cores?: string;
 }
 
-/** Runs the job and ends the process. Rejects with what it failed with, or when it takes longer. */
+/** Runs one job in a new process. Rejects if the job fails or times out. */
 export async function runJob<Job, Result>(spec: JobSpec<Job>): Promise<Result> {
   const worker = new JobWorker<Job, Result>(spec.script, spec.cores);
   try {
@@ -32,7 +31,7 @@ export async function runJob<Job, Result>(spec: JobSpec<Job>): Promise<Result> {
   }
 }
 
-/** A generator's process that takes one job after the other: its code is compiled only once. */
+/** A generator process that is reused for several jobs, so that its code is JIT-compiled once. */
 export class JobWorker<Job, Result> {
   private readonly child: ChildProcess;
 
@@ -47,7 +46,7 @@ export class JobWorker<Job, Result> {
     });
   }
 
-  /** Rejects with what it failed with, when it takes longer, or when the process ends. */
+  /** Rejects if the job fails or times out, or if the process exits. */
   run(job: Job, withinMs: number): Promise<Result> {
     const { child } = this;
     return new Promise((resolve, reject) => {
@@ -76,7 +75,7 @@ export class JobWorker<Job, Result> {
   }
 }
 
-/** The process's side: answers each job that it is sent. */
+/** Called in the generator process: runs each job from the parent and sends back the result. */
 export function serveJobs<Job, Result>(run: (job: Job) => Promise<Result>): void {
   process.on('message', (job) => {
     run(job as Job).then(

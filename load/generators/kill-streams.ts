@@ -3,10 +3,10 @@ import type { RunContext } from '../harness/run-context.js';
 import { gatewayTokens, STREAM_PATH, StreamClients } from './stream-clients.js';
 import type { StreamAnswer, StreamCommand } from './stream-clients-process.js';
 
-/** Streams of one process of clients: as many as it can read within a fan-out. */
+/** Connections per client process: as many as it can read during one fan-out. */
 const STREAMS_PER_PROCESS = 5_000;
 
-/** So many streams on one server. */
+/** A group of WebSocket connections to one server. */
 export class KillStreamLot {
   private constructor(
     private readonly url: string,
@@ -15,7 +15,7 @@ export class KillStreamLot {
     private readonly processes: readonly StreamClients[],
   ) {}
 
-  /** Makes the gateways and opens the streams; they end with the run. */
+  /** Creates the gateways and opens the connections, which close when the run ends. */
   static async open(
     context: RunContext,
     url: string,
@@ -35,36 +35,36 @@ export class KillStreamLot {
     return lot;
   }
 
-  /** Opens them, again after a cut; `since` is what they hold then. */
+  /** Opens or reopens all connections. `since` is the kill list version that they resume from. */
   openAll(since?: string): Promise<StreamAnswer> {
     const each = this.streams / this.processes.length;
-    return this.askEach((index) => ({
+    return this.sendToAll((index) => ({
       type: 'open',
       url: this.url,
       path: STREAM_PATH,
-      // A token may have a hundred streams: each process has tokens of its own.
+      // A token is limited to 100 connections, so each process has its own tokens.
       tokens: this.tokens.filter((_, at) => at % this.processes.length === index),
       count: Math.round(each * (index + 1)) - Math.round(each * index),
       ...(since === undefined ? {} : { since }),
     }));
   }
 
-  /** When the last stream had the frame with that version. */
+  /** Resolves when the last connection has received this version. */
   reached(version: number): Promise<StreamAnswer> {
-    return this.askEach(() => ({ type: 'version', version }));
+    return this.sendToAll(() => ({ type: 'version', version }));
   }
 
-  /** How many are open. */
+  /** Counts the open connections. */
   count(): Promise<StreamAnswer> {
-    return this.askEach(() => ({ type: 'count' }));
+    return this.sendToAll(() => ({ type: 'count' }));
   }
 
-  /** Cuts all of them at once. */
+  /** Drops all connections. */
   cut(): Promise<StreamAnswer> {
-    return this.askEach(() => ({ type: 'cut' }));
+    return this.sendToAll(() => ({ type: 'cut' }));
   }
 
-  private async askEach(command: (index: number) => StreamCommand): Promise<StreamAnswer> {
+  private async sendToAll(command: (index: number) => StreamCommand): Promise<StreamAnswer> {
     const answers = await Promise.all(
       this.processes.map((clients, index) => clients.ask(command(index))),
     );

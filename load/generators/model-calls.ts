@@ -3,7 +3,7 @@ import { Client, type Dispatcher } from 'undici';
 import { LatencyHistogram } from '../report/statistics.js';
 import type { LoadResult } from './generator.js';
 
-/** What each connection sends, again and again. */
+/** The request that each connection sends repeatedly. */
 export interface Calls {
   readonly url: string;
   readonly connections: number;

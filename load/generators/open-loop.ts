@@ -6,9 +6,9 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { LatencyHistogram } from '../report/statistics.js';
 
-/** The finest that a timer of Node can do; answers that arrive in between send what is due, too. */
+/** Node's timer resolution. Responses that arrive between ticks also trigger due requests. */
 const TICK_MS = 1;
-/** After the last request is due, so long is waited for answers: the server's longest deadline. */
+/** How long to wait for responses after the last request: the server's longest deadline. */
 const LAST_ANSWERS_MS = 8_000;
 const POLL_MS = 5;
 
@@ -18,12 +18,10 @@ export function nowMs(): number {
   return seconds * 1000 + nanoseconds / 1e6;
 }
 
-/** What is sent, and when it was due. */
 export type Send = (dueMs: number) => void;
 
-/** Sends at an even rate. */
 export class OpenLoop {
-  /** How late requests were handed over for sending: the generator's own fault. */
+  /** How far behind schedule requests were sent. This delay is caused by the generator. */
   readonly late = new LatencyHistogram();
   private sent = 0;
   private startMs = Number.NaN;
@@ -34,7 +32,7 @@ export class OpenLoop {
     private readonly send: Send,
   ) {}
 
-  /** Resolves when the last request was handed over. */
+  /** Resolves when the last request has been sent. */
   async run(durationMs: number): Promise<void> {
     this.sent = 0;
     this.total = Math.floor((durationMs * this.ratePerSecond) / 1000);
@@ -45,10 +43,10 @@ export class OpenLoop {
     }
   }
 
-  /** Sends whatever is due by now; cheap when nothing is. */
+  /** Sends all requests that are due. Cheap when there are none. */
   sendDue(): void {
     while (this.sent < this.total) {
-      // Each time: sending takes time, too, and may itself be what makes the next one late.
+      // Read on every iteration, because sending takes time and may delay the next request.
       const now = nowMs();
       const dueMs = this.startMs + (this.sent * 1000) / this.ratePerSecond;
       if (dueMs > now) return;
@@ -59,8 +57,8 @@ export class OpenLoop {
   }
 }
 
-/** Waits until nothing is out any more, or nobody can still expect an answer. */
-export async function allAnswered(out: () => number): Promise<void> {
+/** Waits until no request is in flight, or the server's longest deadline has passed. */
+export async function allAnswered(inFlight: () => number): Promise<void> {
   const endMs = nowMs() + LAST_ANSWERS_MS;
-  while (out() > 0 && nowMs() < endMs) await wait(POLL_MS);
+  while (inFlight() > 0 && nowMs() < endMs) await wait(POLL_MS);
 }

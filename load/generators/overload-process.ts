@@ -16,21 +16,21 @@ export interface OverloadJob {
   readonly url: string;
   readonly adminToken: string;
   readonly devices: readonly LoadDevice[];
-  /** Of the device that every list begins with. */
+  /** The ID of the first device in the device list. */
   readonly firstId: string;
   readonly connections: number;
   readonly durationMs: number;
-  /** Absent: each connection asks again as soon as it is answered. */
+  /** If omitted, each connection sends its next request immediately after a response. */
   readonly ratePerSecond?: number;
-  /** Sent and checked before anything is counted. */
+  /** Warm-up requests are validated but not measured. */
   readonly warmUpMs: number;
-  /** Whose processor time is noted meanwhile. */
+  /** The process whose CPU time is measured. */
   readonly serverPid: number;
   readonly seed: number;
 }
 
 export interface OverloadResult {
-  /** By `Kind`, and the same with `, refused`. */
+  /** Keyed by `Kind`, with the suffix `, refused` for rejected requests. */
   readonly kinds: KindSamples;
   readonly accepted: number;
   readonly refused: number;
@@ -38,9 +38,9 @@ export interface OverloadResult {
   readonly firstWrong: string;
   readonly broken: number;
   readonly lateP99Ms: number;
-  /** How long answers that had arrived waited for this process to read those before them. */
+  /** How long received responses waited for this process to read earlier ones. */
   readonly unreadP99Ms: number;
-  /** Requests that waited for a connection at the end: the generator's connections were too few. */
+  /** Requests still queued at the end, which means that the generator had too few connections. */
   readonly inLine: number;
   readonly generatorCpuMs: number;
   readonly serverCpuMs: number;
@@ -48,9 +48,9 @@ export interface OverloadResult {
 }
 
 /**
- * What a request costs the server has to be well above what sending it costs this process (some
- * 25 µs), or one core cannot offer twice what another serves, and the answers wait here. So most
- * requests are what operators' tools ask for: a device, and a page of them.
+ * A request must cost the server much more than it costs the generator (about 25 µs), or one core
+ * cannot offer twice what another serves. So most requests are the costlier admin reads: one
+ * device, or a page of devices.
  */
 const MIX = [
   [0.25, 'authenticate'],
@@ -60,16 +60,16 @@ const MIX = [
 type Kind = (typeof MIX)[number][1];
 const PAGE = 20;
 /**
- * Parts of the warm-up, and of the rate meanwhile. A process whose code is not compiled yet takes
- * up to a third of a second to read what has arrived, and would charge the server with that: so it
- * gets to know refusals, too. Then the server has half of what it can serve, so that the overload
- * starts afresh.
+ * Warm-up phases, as fractions of the warm-up time and of the rate. Before JIT compilation, the
+ * generator takes up to 0.3 s to read responses, which would count as server latency, so the first
+ * phase also exercises rejections. The second runs at half the server's capacity to drain its
+ * queues.
  */
 const WARM_UP = [
   [0.75, 1],
   [0.25, 0.25],
 ] as const;
-/** The start of an overload is not measured: the server serves it in full, as a burst. */
+/** The start of an overload is not measured, because the server absorbs it as a burst. */
 const ONSET_MS = 1_000;
 
 class Overload {
@@ -93,7 +93,7 @@ class Overload {
     this.connections = new HttpConnections(new URL(job.url), job.connections);
   }
 
-  /** Sends for so long, at that part of the rate if there is one. */
+  /** `part` scales the job's rate, if it has one. */
   async run(durationMs: number, part: number): Promise<void> {
     const { ratePerSecond, connections } = this.job;
     if (ratePerSecond === undefined) {
@@ -119,14 +119,14 @@ class Overload {
         this.out -= 1;
         const now = nowMs();
         this.noteUnread(now);
-        this.judge(kind, answer, device, now - dueMs);
+        this.validate(kind, answer, device, now - dueMs);
         if (this.loop !== undefined) this.loop.sendDue();
         else if (nowMs() < this.closedUntilMs) this.send(nowMs());
       },
     });
   }
 
-  /** What is read in one turn of the event loop had arrived, most of it, when the turn began. */
+  /** Most responses read in one event-loop iteration had already arrived when it began. */
   private noteUnread(now: number): void {
     if (this.readsSinceMs === undefined) {
       this.readsSinceMs = now;
@@ -152,7 +152,7 @@ class Overload {
     return `GET ${path} HTTP/1.1\r\nhost: load\r\nauthorization: Bearer ${token}\r\n\r\n`;
   }
 
-  private judge(kind: Kind, answer: HttpAnswer, device: LoadDevice, latencyMs: number): void {
+  private validate(kind: Kind, answer: HttpAnswer, device: LoadDevice, latencyMs: number): void {
     const { status, body } = answer;
     const isRight =
       kind === 'list' ? body.startsWith(this.pageBegin) : body.includes(`"id":"${device.id}"`);

@@ -6,9 +6,8 @@
 import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 
-/** What the parent asks. */
 export type StreamCommand =
-  /** Opens so many streams, with the tokens in turn; `since` when they come back. */
+  /** Opens `count` connections, cycling through the tokens. `since` is set when reconnecting. */
   | {
       readonly type: 'open';
       readonly url: string;
@@ -17,22 +16,22 @@ export type StreamCommand =
       readonly count: number;
       readonly since?: string;
     }
-  /** Waits until every stream has had a frame with this version. */
+  /** Waits until every connection has received this version. */
   | { readonly type: 'version'; readonly version: number }
-  /** Says how many are open. */
+  /** Counts the open connections. */
   | { readonly type: 'count' }
-  /** Cuts all of them. */
+  /** Drops all connections. */
   | { readonly type: 'cut' };
 
-/** What it answers: monotonic times, which all processes of a machine share. */
+/** The reply to a command. `lastMs` is on the monotonic clock, which all processes share. */
 export interface StreamAnswer {
   readonly lastMs: number;
   readonly streams: number;
-  /** CPU time that this process has used so far: what the clients themselves take of the time. */
+  /** CPU time of this process so far, to show the clients' share of the measured latency. */
   readonly cpuMs: number;
 }
 
-/** Handshakes under way at once: more only wait in the server's backlog. */
+/** Concurrent handshakes. More would only wait in the server's backlog. */
 const OPENING_MAX = 200;
 
 const sockets = new Set<Socket>();
@@ -44,18 +43,18 @@ function nowMs(): number {
   return seconds * 1000 + nanoseconds / 1e6;
 }
 
-/** An empty ping, and the masked pong that says that somebody is there. */
+/** An empty ping frame, and the masked pong frame that answers it. */
 const PING = '\x89\x00';
 const PONG = Buffer.from([0x8a, 0x80, 0, 0, 0, 0]);
-/** What brings a stream to a version: a delta, or a snapshot of a list that fits on one page. */
+/** Matches the frames that advance the version: a delta, or a single-page snapshot. */
 const VERSION = /"type":"(?:delta"(?:,"from":\d+)?|snapshot","epoch":"[0-9a-f]+"),"version":(\d+)/g;
 const HEARTBEAT = '"type":"heartbeat"';
-/** A heartbeat alone, perhaps with a ping. */
+/** The maximum size of a chunk with only a heartbeat and perhaps a ping. */
 const HEARTBEAT_BYTES_MAX = 90;
-/** What was read is copied out of it before anything else is: one is enough for all. */
+/** Shared by all sockets: the data is copied out before the next read. */
 const READ_BUFFER = Buffer.alloc(64 * 1024);
 
-/** Small frames only: a version is found in the text, without parsing it. */
+/** Handles only small frames: it searches the text for versions without parsing frames. */
 function received(socket: Socket, text: string): void {
   if (text.includes(PING)) socket.write(PONG);
   if (text.length < HEARTBEAT_BYTES_MAX && text.includes(HEARTBEAT)) return;
@@ -88,7 +87,7 @@ function openOne(url: URL, path: string, token: string): Promise<void> {
   let opened: () => void = () => undefined;
   let failed: () => void = () => undefined;
   let isOpen = false;
-  /** The answer to the handshake, and whatever came right behind it. */
+  /** Handles the handshake response and any frames that follow it in the same chunk. */
   const began = (text: string): void => {
     head += text;
     const end = head.indexOf('\r\n\r\n');

@@ -8,18 +8,18 @@ import type { StreamAnswer, StreamCommand } from './stream-clients-process.js';
 
 const SCRIPT = fileURLToPath(new URL('./stream-clients-process.js', import.meta.url));
 export const STREAM_PATH = '/api/v1/kill-list/stream';
-/** Below what the server lets one token have on one front thread. */
+/** Below the server's connection limit per token and HTTP thread. */
 const STREAMS_PER_TOKEN = 50;
-/** A child that does not end by itself when asked has nothing to lose. */
+/** The child has no state to save, so it is killed soon after SIGTERM. */
 const STOP_GRACE_MS = 2_000;
 
-/** One process of gateways; one command at a time. */
+/** Send only one command at a time. */
 export class StreamClients {
   private readonly child: ChildProcess = spawnTracked(process.execPath, [SCRIPT], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
 
-  /** Rejects when the process says that it failed, or ends. */
+  /** Rejects if the process reports an error or exits. */
   ask(command: StreamCommand): Promise<StreamAnswer> {
     return new Promise((resolve, reject) => {
       const ended = (): void => reject(new Error('the gateway process exited'));
@@ -38,7 +38,7 @@ export class StreamClients {
   }
 }
 
-/** Tokens for so many streams. */
+/** Creates enough gateway tokens for that many connections. */
 export function gatewayTokens(url: string, adminToken: string, streams: number): Promise<string[]> {
   const count = Math.ceil(streams / STREAMS_PER_TOKEN);
   return mapConcurrently(
@@ -54,7 +54,7 @@ export function gatewayTokens(url: string, adminToken: string, streams: number):
   );
 }
 
-/** Kills an agent; the version, and the monotonic time at which that was asked. */
+/** Kills an agent. Returns the new version and the monotonic time when the request was sent. */
 export async function timedKill(
   url: string,
   adminToken: string,

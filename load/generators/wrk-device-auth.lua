@@ -51,7 +51,7 @@ function response(status, headers, body)
   end
 end
 
--- Lines for the generator: totals, the first wrong answer, then each latency and how often.
+-- Output for the generator: totals, the first incorrect response, then each latency with its count.
 function done(summary, latency)
   local total, bad, first = 0, 0, ''
   for _, thread in ipairs(threads) do

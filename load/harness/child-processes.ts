@@ -4,7 +4,7 @@ import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 const running = new Set<ChildProcess>();
 let guarded = false;
 
-/** Spawns a child that is killed, by its pid, when this process ends, in whatever way. */
+/** Spawns a child that is killed by pid when this process exits, for any reason. */
 export function spawnTracked(
   command: string,
   args: readonly string[],
@@ -24,20 +24,20 @@ export function spawnTracked(
 }
 
 /**
- * A shell that waits for the end of its input, which comes when this process ends even by SIGKILL,
- * and then kills the child. It is killed itself as soon as the child has ended.
+ * Starts a shell that kills the child when its stdin closes, which happens even if this process
+ * gets SIGKILL. The shell is killed as soon as the child exits.
  */
 function startWatchdog(pid: number): ChildProcess {
   const watchdog = spawn('/bin/sh', ['-c', 'read -r line; kill -KILL "$1"', 'sh', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
-    // A signal to the terminal's group is for the run, which ends its children itself.
+    // Keeps terminal signals away from the watchdog. The run handles them and stops its children.
     detached: true,
   });
   watchdog.unref();
   return watchdog;
 }
 
-/** Resolves when the child has ended: its exit code, or 128 and more for a signal. */
+/** Resolves with the child's exit code, or `EXIT_SIGNALLED` if a signal ended it. */
 export function exitOf(child: ChildProcess): Promise<number> {
   return new Promise((resolve) => {
     if (child.exitCode !== null) resolve(child.exitCode);
@@ -49,12 +49,12 @@ export function exitOf(child: ChildProcess): Promise<number> {
   });
 }
 
-/** What a shell would say of a process that a signal ended, without naming the signal. */
+/** The shell's base exit code for a process that died of a signal. */
 export const EXIT_SIGNALLED = 128;
 
 /**
- * Asks the child to end by SIGTERM, kills it after `graceMs`, and returns its exit code: one that
- * had to be killed says `EXIT_SIGNALLED`.
+ * Sends SIGTERM, then SIGKILL after `graceMs`. Returns the exit code, which is `EXIT_SIGNALLED` if
+ * the child had to be killed.
  */
 export async function endChild(child: ChildProcess, graceMs: number): Promise<number> {
   const exit = exitOf(child);
@@ -72,7 +72,7 @@ function guardExit(): void {
     for (const child of running) child.kill('SIGKILL');
   });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // Not once: a second signal would end the process while it cleans up.
+    // Not `once`: a second signal would interrupt cleanup.
     process.on(signal, () => process.exit(EXIT_SIGNALLED + 2));
   }
 }

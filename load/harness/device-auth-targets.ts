@@ -6,20 +6,20 @@ import { cpuRatio, type Measured } from './rounds.js';
 
 /** The number of connections that most targets are set for. */
 const CONNECTIONS = 64;
-/** The number with which batches are large. */
+/** Enough connections to produce large batches. */
 const CONNECTIONS_MANY = 256;
 
 /** How Halos compares with each baseline, round by round. */
 export interface DeviceAuthRatios {
-  /** Server CPU per request, in units of bare uWebSockets.js. */
+  /** Server CPU per request, relative to bare uWebSockets.js. */
   readonly cpuOfBare: number;
-  /** In units of the same with a digest, a look-up and all headers in one thread. */
+  /** Relative to bare uWebSockets.js with an in-thread digest, lookup and all headers. */
   readonly cpuOfLookUp: number;
-  /** µs per request beyond that: the hop to the actor's thread and its catch-up. */
+  /** Additional µs per request: the hop to the actor's thread and its catch-up read. */
   readonly hopAndCatchUpUs: number;
-  /** Server CPU per request of Fastify and pg, in units of Halos. */
+  /** Server CPU per request of Fastify and pg, relative to Halos. */
   readonly fastifyCpuOfHalos: number;
-  /** The same with what each makes PostgreSQL use. */
+  /** The same ratio, including PostgreSQL's CPU time. */
   readonly fastifyCpuOfHalosWithDatabase: number;
 }
 
@@ -43,7 +43,7 @@ export function deviceAuthVerdicts(measured: readonly Measured[], options: LoadO
   const { backend, connections, rate, replicas } = options;
   const { cpuOfBare, fastifyCpuOfHalos } = deviceAuthRatios(measured);
   const verdicts = mandatoryVerdicts(measured);
-  // The targets hold for one server at saturation; below it batches are small and dear.
+  // The targets apply to one saturated server. Below saturation, batches are small and costly.
   if (rate !== undefined || replicas > 1) return verdicts;
   const bare = (limit: number): Verdict =>
     verdict('CPU / bare uWebSockets.js', cpuOfBare, ['at most', limit, ' times']);

@@ -2,18 +2,18 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Enough for a p99 that two outliers decide, in a second on a slow disk. */
+/** Enough for a p99 that tolerates two outliers, and about a second on a slow disk. */
 const APPENDS = 200;
-/** A page, as of a small group commit. */
+/** One page, the size of a small group commit. */
 const APPEND_BYTES = 4 * 1024;
 
-/** Times of an append of 4 KiB and an fdatasync. */
+/** Latency of a 4 KiB append plus fdatasync. */
 export interface FsyncTimes {
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
-/** Appends to a file of its own in the directory, which is removed afterwards. */
+/** Uses a temporary file in the directory. */
 export function fsyncTimes(directory: string): FsyncTimes {
   const file = join(directory, 'halos-load-fsync');
   const page = Buffer.alloc(APPEND_BYTES, 1);

@@ -9,23 +9,23 @@ export interface LoadOptions {
   /** Server processes on one database; more than one only with `postgres`. */
   readonly replicas: number;
   readonly connections: number;
-  /** Requests/s over all connections; absent: as fast as answers come. */
+  /** Total requests/s. If omitted, requests are sent as fast as responses arrive. */
   readonly rate?: number;
   /** Measured time per server, over all rounds. */
   readonly durationSeconds: number;
-  /** The servers are measured in turn this often; medians of the rounds are reported. */
+  /** How often each server is measured. The report shows medians over the rounds. */
   readonly rounds: number;
   readonly devices: number;
-  /** Open streams of the kill list, where the profile is about them. */
+  /** Kill list WebSocket connections, for profiles that use them. */
   readonly streams?: number;
-  /** Of a budget, where the profile is about their number. */
+  /** Budget subjects, for profiles that scale their number. */
   readonly subjects?: number;
   readonly generator: GeneratorName;
-  /** Also writes the report there, as JSON. */
+  /** Also writes the report to this file, as JSON. */
   readonly jsonFile?: string;
   /** Also writes the figures into `docs/reference/performance.md`. */
   readonly record: boolean;
-  /** A missed target fails the run, beside what always does. */
+  /** Makes a missed performance target fail the run. */
   readonly enforce: boolean;
   /** Another built checkout, whose server is measured instead of this one's. */
   readonly checkout?: string;
@@ -35,28 +35,28 @@ export interface LoadOptions {
 
 export type ParsedOptions =
   | { readonly kind: 'run'; readonly options: LoadOptions }
-  /** Help, or the list of profiles, was asked for and printed. */
+  /** Help or the profile list was printed. */
   | { readonly kind: 'help' }
-  /** The message was printed. */
+  /** A usage error was printed. */
   | { readonly kind: 'usage' };
 
-/** More sockets than this meet the usual limit of 1,024 open files of a generator. */
+/** More sockets would exceed a generator's usual limit of 1,024 open files. */
 const CONNECTIONS_MAX = 1000;
-/** An hour: a run must end by itself. */
+/** One hour, so that every run terminates. */
 const DURATION_SECONDS_MAX = 3600;
-/** More rounds than this say nothing more about the noise. */
+/** More rounds would not reduce the noise further. */
 const ROUNDS_MAX = 100;
-/** More processes than this on one machine measure its scheduler. */
+/** With more processes on one machine, the run would measure the scheduler. */
 const REPLICAS_MAX = 8;
-/** Ten times what the design promises for one process. */
+/** Ten times the design target for one process. */
 const DEVICES_MAX = 10_000_000;
-/** A client's process has a port of the loopback address for each, of which there are 28,000. */
+/** Each connection needs a loopback port, of which there are about 28,000. */
 const STREAMS_MAX = 20_000;
-/** They are reported over the API before anything is measured. */
+/** Limited because subjects are created through the API before the measurement. */
 const SUBJECTS_MAX = 1_000_000;
-/** What very many devices are compared with. */
+/** The baseline for runs with many devices. */
 export const FEW_DEVICES = 1_000;
-/** What very many subjects are compared with. */
+/** The baseline for runs with many subjects. */
 export const FEW_SUBJECTS = 10;
 /** Far above what the generators can send. */
 const RATE_MAX = 1_000_000;
@@ -136,14 +136,14 @@ function command(action: (options: LoadOptions) => void): Command {
     .addHelpText('after', `\nProfiles (each has its own defaults):\n${profileList()}`);
   return program.action((name: Profile, raw: RawOptions) => {
     const options = complete(name, raw);
-    const refusal = refuse(options, raw);
-    if (refusal !== undefined) program.error(`error: ${refusal}`);
+    const conflict = findConflict(options, raw);
+    if (conflict !== undefined) program.error(`error: ${conflict}`);
     action(options);
   });
 }
 
-/** Why options that are valid one by one do not fit together. */
-function refuse(options: LoadOptions, raw: RawOptions): string | undefined {
+/** Returns an error message if individually valid options conflict. */
+function findConflict(options: LoadOptions, raw: RawOptions): string | undefined {
   const { profile, backend, replicas, connections, rate, generator } = options;
   const entry = profileNamed(profile);
   const chosen = [raw.backend, raw.replicas, raw.connections, raw.rounds];
@@ -203,7 +203,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
   };
 }
 
-/** With one digit behind the point: what tries a profile out need not last a whole second. */
+/** Allows one decimal place, so that a smoke test can run for less than a second. */
 function seconds(text: string): number {
   const value = Number(text);
   if (!/^\d+(\.\d)?$/.test(text) || value === 0 || value > DURATION_SECONDS_MAX) {

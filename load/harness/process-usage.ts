@@ -6,7 +6,7 @@ const TICKS_PER_SECOND = 100;
 const MS_PER_TICK = 1000 / TICKS_PER_SECOND;
 
 export interface ProcessUsage {
-  /** User and system time of all threads, the ended ones included, and of waited-for children. */
+  /** User and system time of all threads, including exited ones, and of reaped children. */
   readonly cpuMs: number;
   readonly rssBytes: number;
   readonly rssPeakBytes: number;
@@ -18,7 +18,7 @@ interface ProcessStat {
   readonly childrenCpuMs: number;
 }
 
-/** Parses `/proc/<pid>/stat` (proc(5)); the command's name in it may hold anything. */
+/** Parses `/proc/<pid>/stat` (proc(5)). The command name may contain any character. */
 export function parseStat(text: string): ProcessStat {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const field = (number: number): number => Number(fields[number - 3]);
@@ -46,7 +46,7 @@ export function usageOf(pid: number): ProcessUsage {
   };
 }
 
-/** The CPU time of the children of this process that ended and were waited for. */
+/** The CPU time of this process's reaped children. */
 export function endedChildrenCpuMs(): number {
   return parseStat(readFileSync('/proc/self/stat', 'latin1')).childrenCpuMs;
 }
@@ -66,7 +66,7 @@ export function parseMachineCpuMs(text: string): number {
   return (user + nice + system + irq + softirq) * MS_PER_TICK;
 }
 
-/** The CPU time of a process and all its descendants: of a PostgreSQL server with its backends. */
+/** The CPU time of a process and its descendants, such as PostgreSQL and its backends. */
 export function treeCpuMs(root: number): number {
   const stats = new Map<number, ProcessStat>();
   for (const name of readdirSync('/proc')) {
@@ -74,7 +74,7 @@ export function treeCpuMs(root: number): number {
     try {
       stats.set(Number(name), parseStat(readFileSync(`/proc/${name}/stat`, 'latin1')));
     } catch {
-      // It ended between the listing and the reading; its parent has waited for its time.
+      // The process exited after the listing. Its time is now counted under its parent.
     }
   }
   const isBelow = (pid: number): boolean => {

@@ -3,7 +3,7 @@
  * it, and `../run.ts` does not compile without a function for each name.
  */
 
-/** What a profile is for, and what it runs with unless something else is asked for. */
+/** A profile's description and default options. */
 export interface ProfileEntry {
   readonly name: string;
   /** The heading of its table on the performance page. */
@@ -13,17 +13,17 @@ export interface ProfileEntry {
   readonly backend: 'file' | 'postgres';
   readonly replicas: number;
   readonly connections: number;
-  /** Requests/s; absent: as fast as they are answered, or as the profile finds out itself. */
+  /** Requests/s. If omitted, the profile runs at maximum rate or determines its own. */
   readonly rate?: number;
   readonly durationSeconds: number;
   readonly rounds: number;
-  /** 0 where there are none. */
+  /** 0 if the profile uses no devices. */
   readonly devices: number;
-  /** Open streams of the kill list, where the profile is about them. */
+  /** Kill list WebSocket connections, for profiles that use them. */
   readonly streams?: number;
-  /** Of a budget, where the profile is about their number. */
+  /** Budget subjects, for profiles that scale their number. */
   readonly subjects?: number;
-  /** Backend, replicas and connections are part of what the profile is. */
+  /** Backend, replicas and connections cannot be overridden. */
   readonly fixed?: true;
 }
 
@@ -270,7 +270,7 @@ export const PROFILES = [
     summary: 'import of devices and audit records, compared with halo-verify plus COPY',
     backend: 'postgres',
     replicas: 1,
-    // It ends by itself; on a machine that others use that may take long.
+    // Only a time limit: the import runs to completion, which can be slow on a shared machine.
     durationSeconds: 300,
     devices: 1_000_000,
   },
@@ -306,12 +306,11 @@ export const PROFILES = [
 
 export type Profile = (typeof PROFILES)[number]['name'];
 
-/** The entry of that name; undefined when there is none. */
 export function profileNamed(name: string): (ProfileEntry & { name: Profile }) | undefined {
   return PROFILES.find((profile) => profile.name === name);
 }
 
-/** The names, each with its summary, a line each. */
+/** One line per profile, with its name and summary. */
 export function profileList(): string {
   const width = Math.max(...PROFILES.map(({ name }) => name.length));
   return PROFILES.map(({ name, summary }) => `${name.padEnd(width)}  ${summary}`).join('\n');

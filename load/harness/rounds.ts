@@ -10,16 +10,16 @@ import { LatencyHistogram, median } from '../report/statistics.js';
 import type { ServerProcess } from '../servers/server-process.js';
 import { machineCpuMs } from './process-usage.js';
 
-/** What is measured under one name: a server, or the replicas of one. */
+/** A server, or a group of replicas, that is reported under one name. */
 export interface Measurable {
   readonly name: string;
   readonly servers: readonly ServerProcess[];
 }
 
-/** One that a generator asks with credentials. */
+/** A `Measurable` that a generator sends credentials to. */
 export interface Target extends Measurable {
   readonly answers: readonly ExpectedResponse[];
-  /** In place of the plan's. */
+  /** Overrides the plan's path. */
   readonly path?: string;
   readonly asks?: CredentialKind;
 }
@@ -27,7 +27,7 @@ export interface Target extends Measurable {
 export interface TurnsPlan {
   readonly roundMs: number;
   readonly rounds: number;
-  /** CPU time that a database server has used so far; 0 where there is none. */
+  /** CPU time of the database server so far, or 0 without one. */
   readonly databaseCpuMs: () => number;
   readonly progress: (line: string) => void;
 }
@@ -42,8 +42,8 @@ export interface RoundPlan extends TurnsPlan {
 export const WARM_UP_MS = 1_500;
 
 /**
- * How long a run prepares what takes `fullMs` in a long one: at most as long as it measures. A
- * short run is a trial, whose figures say little anyway.
+ * Caps a preparation phase at the run's measured duration. A short run is only a smoke test, so it
+ * needs no full warm-up.
  */
 export function preparationMs(fullMs: number, durationSeconds: number): number {
   return Math.min(fullMs, durationSeconds * 1_000);
@@ -53,13 +53,13 @@ interface Round {
   readonly result: LoadResult;
   readonly serverCpuMs: number;
   readonly databaseCpuMs: number;
-  /** Of every process that is not part of the run. */
+  /** CPU time of all processes outside the run. */
   readonly otherCpuMs: number;
   readonly rssBytes: number;
   readonly rssPeakBytes: number;
 }
 
-/** What the rounds of one target come to. Times in ms unless named µs. */
+/** One target's results over all rounds. */
 export interface Measured {
   readonly name: string;
   readonly answered: number;
@@ -68,7 +68,7 @@ export interface Measured {
   readonly firstWrong: string;
   /** Median of the rounds, as are the CPU figures. */
   readonly requestsPerSecond: number;
-  /** Over all answers of all rounds. */
+  /** Over all responses of all rounds. */
   readonly p50Ms: number;
   readonly p95Ms: number;
   readonly p99Ms: number;
@@ -76,66 +76,66 @@ export interface Measured {
   readonly serverCpuUs: number;
   readonly databaseCpuUs: number;
   readonly generatorCpuUs: number;
-  /** CPU time per time that passed: 1 is one core. */
+  /** CPU time divided by elapsed time: 1 is one core. */
   readonly serverCores: number;
   readonly generatorCores: number;
-  /** By processes that are not part of the run: how far these figures can be trusted. */
+  /** Background load from outside the run. High values make the figures unreliable. */
   readonly otherCores: number;
-  /** All processes of the target together, after the last round. */
+  /** Sum over the target's processes, after the last round. */
   readonly rssBytes: number;
   readonly rssPeakBytes: number;
   /** Server CPU per request of each round, for ratios within a round. */
   readonly roundsCpuUs: readonly number[];
-  /** Requests/s of each round, for the same. */
+  /** Requests/s of each round, for ratios within a round. */
   readonly roundsPerSecond: readonly number[];
 }
 
-/** Measures how a generator's requests are answered. */
+/** Runs `measureTurns` with a load generator. */
 export function measureInTurn(
   targets: readonly Target[],
   generator: Generator,
   plan: RoundPlan,
 ): Promise<Measured[]> {
-  const ask = (target: Target, durationMs: number): Promise<LoadResult> =>
+  const runLoad = (target: Target, durationMs: number): Promise<LoadResult> =>
     generator.run({ ...jobFor(target, plan), durationMs });
-  return measureTurns(targets, ask, plan);
+  return measureTurns(targets, runLoad, plan);
 }
 
 /**
- * Warms up each target, then measures them `rounds` times in turn. The window of a CPU figure is
- * exactly what `ask` takes: the servers are idle before and after it.
+ * Warms up each target, then measures them in turn for `rounds` rounds. CPU time is measured over
+ * exactly one `runLoad` call, and the servers are idle before and after it.
  */
 export async function measureTurns<Item extends Measurable>(
   targets: readonly Item[],
-  ask: (target: Item, durationMs: number) => Promise<LoadResult>,
+  runLoad: (target: Item, durationMs: number) => Promise<LoadResult>,
   plan: TurnsPlan,
 ): Promise<Measured[]> {
   for (const target of targets) {
     plan.progress(`warming up ${target.name}`);
-    await ask(target, Math.min(WARM_UP_MS, plan.roundMs));
+    await runLoad(target, Math.min(WARM_UP_MS, plan.roundMs));
   }
   const rounds = new Map<string, Round[]>(targets.map(({ name }) => [name, []]));
   for (let round = 0; round < plan.rounds; round += 1) {
-    // Another target begins each round, so that none always follows the same one.
+    // Rotate the starting target each round, to reduce ordering effects.
     for (let index = 0; index < targets.length; index += 1) {
       const target = targets[(round + index) % targets.length];
       if (target === undefined) continue;
       plan.progress(`round ${round + 1} of ${plan.rounds}: ${target.name}`);
-      const asked = (): Promise<LoadResult> => ask(target, plan.roundMs);
-      rounds.get(target.name)?.push(await measureOnce(target, asked, plan));
+      const runRound = (): Promise<LoadResult> => runLoad(target, plan.roundMs);
+      rounds.get(target.name)?.push(await measureOnce(target, runRound, plan));
     }
   }
-  return targets.map(({ name }) => summarise(name, rounds.get(name) ?? []));
+  return targets.map(({ name }) => summarize(name, rounds.get(name) ?? []));
 }
 
-/** The median over the rounds of what `measured` costs, in units of what `baseline` costs. */
+/** The median over the rounds of `measured`'s CPU per request divided by `baseline`'s. */
 export function cpuRatio(measured: Measured, baseline: Measured): number {
   return median(
     measured.roundsCpuUs.map((cpuUs, round) => cpuUs / (baseline.roundsCpuUs[round] ?? Number.NaN)),
   );
 }
 
-/** The median over the rounds of the requests/s of `measured`, in units of the baseline's. */
+/** The median over the rounds of `measured`'s requests/s divided by `baseline`'s. */
 export function rateRatio(measured: Measured, baseline: Measured): number {
   return median(
     measured.roundsPerSecond.map((rate, round) => {
@@ -158,7 +158,7 @@ function jobFor(target: Target, plan: RoundPlan): LoadJob {
 
 async function measureOnce(
   target: Measurable,
-  ask: () => Promise<LoadResult>,
+  runLoad: () => Promise<LoadResult>,
   plan: TurnsPlan,
 ): Promise<Round> {
   const cpuMs = (): number =>
@@ -166,7 +166,7 @@ async function measureOnce(
   const machineBefore = machineCpuMs();
   const databaseBefore = plan.databaseCpuMs();
   const serverBefore = cpuMs();
-  const result = await ask();
+  const result = await runLoad();
   const usages = target.servers.map((server) => server.usage());
   const serverCpuMs = cpuMs() - serverBefore;
   const databaseCpuMs = plan.databaseCpuMs() - databaseBefore;
@@ -181,7 +181,7 @@ async function measureOnce(
   };
 }
 
-function summarise(name: string, rounds: readonly Round[]): Measured {
+function summarize(name: string, rounds: readonly Round[]): Measured {
   const latency = new LatencyHistogram();
   for (const { result } of rounds) latency.merge(result.latency);
   const total = (pick: (result: LoadResult) => number): number =>

@@ -8,27 +8,27 @@ import { WrkGenerator } from '../generators/generator-wrk.js';
 import type { LoadOptions } from './options.js';
 
 export interface RunContext {
-  /** For every file of the run; removed at its end. */
+  /** Temporary directory, removed when the run ends. */
   readonly directory: string;
   readonly generator: Generator;
   readonly startedAt: string;
-  /** A line for people, on stderr. */
+  /** Prints a progress message on stderr. */
   readonly progress: (line: string) => void;
-  /** Runs at the end of the run, whatever happened, last registered first. */
+  /** Registers a cleanup step. Steps always run, in reverse order. */
   readonly onEnd: (stop: () => Promise<void>) => void;
 }
 
 /**
- * What a run may take beyond the time that it measures: starting, enrolling, seeding a million
- * devices, checking and stopping, on a machine that others use too.
+ * Time allowed in addition to the measurement, on a shared machine: startup, enrollment, seeding a
+ * million devices, validation and shutdown.
  */
 const RUN_OVERHEAD_MAX_MS = 600_000;
-/** Servers that are measured in one run, at most. */
+/** The most servers that one run measures. */
 const TARGETS_MAX = 4;
 
 /**
- * Gives `profile` a context and ends everything that it started. A run that passes its bound ends
- * the process, and with it, by their pids, all children.
+ * Runs `profile` and cleans up after it. If the run exceeds its time limit, the process exits and
+ * kills its children.
  */
 export async function withRunContext<Result>(
   options: LoadOptions,

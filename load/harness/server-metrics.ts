@@ -1,12 +1,12 @@
 /** Reads a Halos server's own counters from `/metrics`. */
 
-/** Reads one sample of a Prometheus text, by its name and labels as they are written there. */
+/** Reads one sample from Prometheus text. `series` is the name and labels exactly as exposed. */
 export function sampleOf(text: string, series: string): number {
   const line = text.split('\n').find((candidate) => candidate.startsWith(`${series} `));
   return line === undefined ? Number.NaN : Number(line.slice(series.length + 1));
 }
 
-/** All samples of a metric together, whatever their labels. */
+/** Sums a metric over all label sets. */
 export function sumOf(text: string, name: string): number {
   return text
     .split('\n')
@@ -14,7 +14,7 @@ export function sumOf(text: string, name: string): number {
     .reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' ') + 1)), 0);
 }
 
-/** The devices actor's read batches so far, each after a catch-up, and all requests answered. */
+/** Cumulative counts of the devices actor's read batches and of all HTTP requests. */
 export interface ReadBatches {
   readonly batches: number;
   readonly requests: number;
@@ -30,7 +30,7 @@ export async function readBatches(metricsUrl: string): Promise<ReadBatches> {
   };
 }
 
-/** Requests per batch between two looks: how many shared a catch-up and its wake-ups. */
+/** Mean requests per batch between two readings. A batch shares one catch-up read. */
 export function meanBatch(before: readonly ReadBatches[], after: readonly ReadBatches[]): number {
   const sum = (all: readonly ReadBatches[], pick: (one: ReadBatches) => number): number =>
     all.reduce((total, one) => total + pick(one), 0);

@@ -42,7 +42,7 @@ export async function runBudgetCheck(
   });
 }
 
-/** It answers every request as Halos has answered one. */
+/** Starts the bare baseline, which replays a response captured from Halos. */
 async function bare(
   servers: BudgetServers,
   halos: BudgetTarget,

@@ -23,14 +23,12 @@ import {
   startEvidence,
 } from '../servers/evidence-on-postgres.js';
 
-/** What issue 5 asks for. */
 const BURST_EVENTS = 20_000;
-/** Drained in one round, for each second that the baseline is measured in all rounds. */
+/** Events drained per round, for each second of `--duration`. */
 const EVENTS_PER_SECOND = 2_000;
-/** As many decisions as a batch of a busy lane holds. */
-const EVENTS_PER_UNIT = 100;
-/** How often the lag is looked at. */
-const LOOK_MS = 20;
+/** The size of a busy write queue's batch of decisions. */
+const EVENTS_PER_COMMIT = 100;
+const LAG_POLL_MS = 20;
 
 export async function runChainDrain(
   options: LoadOptions,
@@ -48,7 +46,7 @@ export async function runChainDrain(
   };
   context.progress('warming up');
   await runClients(clients, preparationMs(WARM_UP_MS, options.durationSeconds), append);
-  await fillOutbox(halos, 10 * DRAIN_BATCH_MAX, EVENTS_PER_UNIT);
+  await fillOutbox(halos, 10 * DRAIN_BATCH_MAX, EVENTS_PER_COMMIT);
   await drainAll(halos);
   const roundMs = (options.durationSeconds * 1000) / rounds;
   const roundEvents = Math.ceil(options.durationSeconds * EVENTS_PER_SECOND);
@@ -57,7 +55,7 @@ export async function runChainDrain(
   for (let round = 0; round < rounds; round += 1) {
     context.progress(`round ${round + 1} of ${rounds}`);
     const appended = await runClients(clients, roundMs, append);
-    await fillOutbox(halos, roundEvents, EVENTS_PER_UNIT);
+    await fillOutbox(halos, roundEvents, EVENTS_PER_COMMIT);
     measured.push({ drained: await drainAll(halos), appendedPerSecond: appended.perSecond });
   }
   context.progress(`a burst of ${burstEvents}`);
@@ -93,7 +91,7 @@ interface Round {
 
 interface Drained {
   readonly perSecond: number;
-  /** Of this process, all threads, for a record. */
+  /** CPU time of this process per record, over all threads. */
   readonly cpuUs: number;
   readonly databaseCpuUs: number;
 }
@@ -118,7 +116,7 @@ async function drainAll({ store, databases }: EvidenceOnPostgres): Promise<Drain
   };
 }
 
-/** The burst in units of one lane, while the chainer runs; the lag is counted from its end. */
+/** Commits the burst serially while the chainer runs. Drain time counts from the burst's end. */
 async function runBurst(
   halos: EvidenceOnPostgres,
   events: number,
@@ -128,11 +126,11 @@ async function runBurst(
   const host = new ActorHost([chainer], { ...environment, onExhausted: () => undefined });
   await host.open();
   const beginMs = systemClock.monotonicMs();
-  await fillOutbox(halos, events, EVENTS_PER_UNIT);
+  await fillOutbox(halos, events, EVENTS_PER_COMMIT);
   const endMs = systemClock.monotonicMs();
   const lagMax = await store.evidence.pending();
   while ((await store.evidence.pending()) > 0) {
-    await new Promise<void>((resolve) => systemClock.schedule(resolve, LOOK_MS));
+    await new Promise<void>((resolve) => systemClock.schedule(resolve, LAG_POLL_MS));
   }
   const lagGoneMs = systemClock.monotonicMs() - endMs;
   await host.close();

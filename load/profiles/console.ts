@@ -20,7 +20,7 @@ import { makeHaloStorage, seedDevices } from '../servers/halo-store.js';
 
 const CONSOLES = 50;
 const POLL_MS = 3_000;
-/** What a tab polls: the shell's requests and one list. */
+/** The requests that a tab polls: those of the app shell, and one list. */
 const POLLED = ['me?', 'overview?', 'kill-list?', 'devices?limit=50&'];
 /** Each returns equally many rows from both fleets. */
 const PAGES = [

@@ -25,7 +25,7 @@ export interface SaturationResult {
   readonly facts: SaturatedFacts;
 }
 
-/** As fast as they are answered, and what each took of the processor, the warm-up included. */
+/** Runs the job and measures throughput. CPU time per decision includes the warm-up. */
 export async function measureSaturation(
   job: DecisionsJob,
   servers: readonly ServerProcess[],

@@ -18,13 +18,13 @@ import type { RunContext } from '../harness/run-context.js';
 import { ALL_KINDS } from '../report/kind-tally.js';
 import { HALOS, type LoadReport, reportOf, verdict } from '../report/report.js';
 import { type HaloOnPostgres, startOnPostgres } from '../servers/halo-on-postgres.js';
-import { compareWithCerbos } from './decisions-beside-cerbos.js';
+import { compareWithCerbos } from './decisions-cerbos.js';
 import { measureSaturation, rowsOf } from './decisions-saturated.js';
 
 const WARM_UP_MS = 4_000;
 const SATURATED_MS = 8_000;
 const SEED_MAX = 2 ** 31;
-/** The lag after all of that has to be gone by then; a tick is two seconds. */
+/** The outbox must be drained within this time after the load ends. The chainer ticks every 2 s. */
 const CHAINED_WITHIN_MS = 10_000;
 
 export async function runDecisions(options: LoadOptions, context: RunContext): Promise<LoadReport> {
@@ -130,7 +130,7 @@ async function newGateway(url: string, adminToken: string): Promise<string> {
   return token;
 }
 
-/** Waits until nothing waits for its place, and counts the refs that are not in the chain. */
+/** Waits until the outbox is empty, then counts the refs missing from the audit log. */
 async function inChain(
   url: string,
   refs: readonly string[],

@@ -20,11 +20,11 @@ import { type LoadReport, reportOf, type Verdict, verdict } from '../report/repo
 import { startOnPostgres } from '../servers/halo-on-postgres.js';
 
 /**
- * At this rate V8 goes on compiling what enrollments and revocations run for more than 20 s, with
- * some 40 ms of a core each second: much on a machine of two, and over in a server that goes on.
+ * At this rate, V8 keeps compiling the enrollment and revocation paths for over 20 s, using about
+ * 40 ms of CPU per second. That skews results on two cores, and a long-running server is past it.
  */
 const WARM_UP_MS = 30_000;
-/** What a generator may take beyond what it sends: connecting, and waiting for the last answers. */
+/** Extra time for the generator to connect and to wait for the last responses. */
 const JOB_GRACE_MS = 30_000;
 const SEED_MAX = 2 ** 31;
 
@@ -36,7 +36,7 @@ export async function runDeviceAuthChurn(
     options,
     context,
     options.replicas,
-    // The generator plays a proxy, so that its guesses come from addresses of their own.
+    // The generator acts as a proxy, so that each invalid credential has its own address.
     ['--trusted-proxies', '127.0.0.1/32'],
   );
   const urls = servers.map(({ url }) => url);
@@ -79,7 +79,7 @@ export async function runDeviceAuthChurn(
   });
 }
 
-/** Throws when a replica lets in who was revoked, or keeps out who was not. */
+/** Throws if the replica accepts a revoked device or rejects an active one. */
 async function checkAll(url: string, { live, revoked }: ChurnResult): Promise<void> {
   await checkedResponses(url, live);
   await checkRefusals(

@@ -29,9 +29,9 @@ import { type HaloServers, startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage, seedDevices } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
-/** An empty store's server, migrations included; each device may add a millisecond. */
+/** Startup limit with empty storage, including migrations. Each device adds a millisecond. */
 const HALO_READY_MS = 30_000;
-/** As many devices are enrolled over the API; more are written into the store directly. */
+/** Up to this many devices are enrolled through the API. Larger fleets are seeded directly. */
 const ENROLLED_MAX = 10_000;
 
 export async function runDeviceAuth(
@@ -41,7 +41,7 @@ export async function runDeviceAuth(
   const databases = await LoadDatabases.start(context.directory);
   context.onEnd(() => databases.stop());
   const storage = await makeHaloStorage(options.backend, HALOS, context.directory, databases);
-  // Above this, enrolling over the API would take longer than what is measured.
+  // Enrolling more through the API would take longer than the measurement.
   const seeded = options.devices > ENROLLED_MAX;
   if (seeded) context.progress(`seeding ${options.devices} devices`);
   const known = seeded ? await seedDevices(storage, options.devices) : [];
@@ -92,7 +92,7 @@ interface EnrolledDevices {
   readonly revoked: LoadDevice;
 }
 
-/** Enrolls `count` devices over the API beside those `known`, and one more that it revokes. */
+/** Enrolls `count` devices in addition to `known`, plus one more that it revokes. */
 async function enrollOnHalo(
   halo: HaloServers,
   known: readonly LoadDevice[],
@@ -106,8 +106,9 @@ async function enrollOnHalo(
 }
 
 /**
- * Every replica must know every device, refuse what is bad, and say the same, byte for byte. Only
- * one is asked with guesses, which all replicas count together and soon answer with 429.
+ * Checks that every replica accepts every device, rejects invalid credentials, and returns
+ * identical responses. Only `guessAt` gets unknown credentials, because all replicas share one
+ * failure count and would soon return 429.
  */
 async function checkHalo(
   halo: HaloServers,
@@ -122,8 +123,8 @@ async function checkHalo(
       throw new Error('Two replicas returned different responses for the same credentials.');
     }
     answers = own;
-    const asked = bad.filter(({ isGuess }) => server === guessAt || !isGuess);
-    await checkRefusals(server.url, asked);
+    const cases = bad.filter(({ isGuess }) => server === guessAt || !isGuess);
+    await checkRefusals(server.url, cases);
   }
   return answers;
 }

@@ -13,7 +13,7 @@ import { LoadDatabases } from '../servers/databases.js';
 import { startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage, seedDevices } from '../servers/halo-store.js';
 
-/** Ten million devices at a tenth of the promised speed. */
+/** Allows for ten million devices at a tenth of the target speed. */
 const READY_MS = 1_000_000;
 
 interface Scaled {
@@ -95,9 +95,9 @@ async function startScaled(
 }
 
 /**
- * Starting a server takes the same with few devices and with many but for the replay, so the
- * difference is what the replay took. `startedPerSecond` counts the whole start instead, and stands
- * for both where there are too few devices for a difference to show.
+ * Startup differs between the fleets only by the journal replay, so the difference is the replay
+ * time. `startedPerSecond` uses the whole startup time, which is also the fallback when the
+ * difference is too small to measure.
  */
 function scaleFacts(
   few: Scaled,

@@ -1,7 +1,7 @@
 /**
- * Durable audit event throughput: many concurrent single-event units, group-committed as two
- * actors' write queues would be, compared with one `INSERT` per transaction from as many clients on
- * the same PostgreSQL. Runs in one process, because it measures the capacity of one server thread.
+ * Durable audit event throughput: many concurrent single-event writes, group-committed as by two
+ * actors' write queues, compared with one `INSERT` per transaction from as many clients on the same
+ * PostgreSQL. Runs in one process, because it measures the capacity of one server thread.
  */
 import { parseKeyring } from '../../src/audit-format/keyring.js';
 import { openEvidenceTables } from '../baselines/evidence-tables.js';
@@ -18,13 +18,13 @@ export async function runEnqueue(options: LoadOptions, context: RunContext): Pro
   const { connections: clients, rounds } = options;
   const halos = await startEvidence(context);
   const { databases, pem, event } = halos;
-  // A chain without a record could not be verified.
+  // An empty audit log cannot be verified.
   await fillOutbox(halos, 1, 1);
   await halos.store.evidence.drain(1);
-  const lanes = await Promise.all(
-    Array.from({ length: LANES }, () => openRecordingLane(halos.store)),
+  const queues = await Promise.all(
+    Array.from({ length: WRITE_QUEUES }, () => openRecordingLane(halos.store)),
   );
-  context.onEnd(async () => void (await Promise.all(lanes.map((lane) => lane.close()))));
+  context.onEnd(async () => void (await Promise.all(queues.map((lane) => lane.close()))));
   const key = parseKeyring(pem).current;
   const pooled = await openEvidenceTables(context, databases, key, POOL, 'pooled');
   const direct = await openEvidenceTables(context, databases, key, clients, 'direct');
@@ -36,7 +36,7 @@ export async function runEnqueue(options: LoadOptions, context: RunContext): Pro
   let recorded = 0;
   const targets = {
     lane: async (client: number) => {
-      await lanes[client % LANES]?.record(event(next()));
+      await queues[client % WRITE_QUEUES]?.record(event(next()));
       recorded += 1;
     },
     pooled: () => pooled.insert(event(next())),
@@ -58,16 +58,16 @@ export async function runEnqueue(options: LoadOptions, context: RunContext): Pro
   }
   const facts = factsOf(measured);
   const verdicts = [
-    verdict('of one INSERT per transaction', facts.ofBaseline, ['at least', 4, ' times']),
+    verdict('throughput / one INSERT each', facts.ofBaseline, ['at least', 4, ' times']),
     verdict('durable, p95', facts.laneP95Ms, ['below', 20, ' ms']),
     ...(await chainVerdicts(halos, { pending: recorded })),
   ];
   return reportOf(options, context, databases, { facts, verdicts });
 }
 
-/** As two actors of one thread have: while one waits for its commit, the other goes on. */
-const LANES = 2;
-/** What most would give a service; the other baseline has a connection for each client. */
+/** Like two actors on one thread: one runs while the other waits for its commit. */
+const WRITE_QUEUES = 2;
+/** A typical pool size. The other baseline has one connection per client. */
 const POOL = 16;
 
 type Facts = Record<
@@ -81,7 +81,7 @@ type Facts = Record<
   number
 >;
 
-/** The faster of the two baselines is what counts, in each round. */
+/** Each round compares with the faster of the two baselines. */
 function factsOf(
   rounds: readonly Readonly<Record<'lane' | 'pooled' | 'direct', ClientsResult>>[],
 ): Facts {

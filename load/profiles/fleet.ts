@@ -153,9 +153,8 @@ async function measureChecks(
   const url = servers[0]?.url ?? '';
   const answers = await checkedResponses(url, devices.slice(-FEW_DEVICES));
   const headers = { authorization: `Bearer ${answers[0]?.credential}` };
-  const isAdmitted = async () =>
-    (await fetch(url + COMPLIANT_PATH, { method: 'HEAD', headers })).ok;
-  await eventually(isAdmitted, READY_WITHIN_MS, 'posture.yaml');
+  const isAllowed = async () => (await fetch(url + COMPLIANT_PATH, { method: 'HEAD', headers })).ok;
+  await eventually(isAllowed, READY_WITHIN_MS, 'posture.yaml');
   const reporting: Target = { name: 'device-auth-reporting', servers, answers };
   const targets = [
     { name: HALOS, servers, answers, path: COMPLIANT_PATH },

@@ -10,9 +10,9 @@ import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../report/report.js';
 import { BudgetServers } from '../servers/budget-servers.js';
 
-/** Of one request, as `report` of `halos/gateway` sends them when there are many. */
+/** Records per request, as `report` in `halos/gateway` batches them under load. */
 const RECORDS = 100;
-/** What a gateway asks for in one turn when many calls arrive, as `hold` sends them. */
+/** Holds per request, as `hold` batches the calls of one event-loop iteration under load. */
 const HOLDS = 10;
 
 export async function runHolds(options: LoadOptions, context: RunContext): Promise<LoadReport> {
@@ -20,7 +20,7 @@ export async function runHolds(options: LoadOptions, context: RunContext): Promi
   const job = { asks: 'hold', subjects: 1, records: 1 } as const;
   const one = await servers.halos(HALOS, job);
   const each = { ...job, asks: 'holds', records: HOLDS } as const;
-  const many = { ...one, name: `${HOLDS} in each`, job: each };
+  const many = { ...one, name: `batches of ${HOLDS}`, job: each };
   const targets = [one, many, await servers.fastify(job)];
   const measured = await servers.measure(targets);
   const miscounted = await servers.miscounted(targets);
@@ -29,24 +29,24 @@ export async function runHolds(options: LoadOptions, context: RunContext): Promi
   return reportOf(options, context, servers.databases, {
     measured,
     facts: {
-      ...besideFastify(halos, fastify),
+      ...compareWithFastify(halos, fastify),
       batchedPerSecond: batches.requestsPerSecond * HOLDS,
       batchedOfFastify: rateRatio(batches, fastify) * HOLDS,
     },
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('uncounted holds', miscounted, ['at most', 0, ''], true),
-      verdict('holds/s, of one UPDATE each', ofFastify, ['at least', 10, ' times']),
+      verdict('holds/s / one UPDATE each', ofFastify, ['at least', 10, ' times']),
     ],
   });
 }
 
-/** One record in a request on both sides, and then as gateways report many. */
+/** Compares one record per request on both servers, then batches as gateways send them. */
 export async function runUsage(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
   const job = { asks: 'usage', subjects: 1, records: 1 } as const;
   const one = await servers.halos(HALOS, job);
-  const many = { ...one, name: `${RECORDS} in each`, job: { ...job, records: RECORDS } };
+  const many = { ...one, name: `batches of ${RECORDS}`, job: { ...job, records: RECORDS } };
   const targets = [one, many, await servers.fastify(job)];
   const measured = await servers.measure(targets);
   const miscounted = await servers.miscounted(targets);
@@ -55,7 +55,7 @@ export async function runUsage(options: LoadOptions, context: RunContext): Promi
   return reportOf(options, context, servers.databases, {
     measured,
     facts: {
-      ...besideFastify(halos, fastify),
+      ...compareWithFastify(halos, fastify),
       batchedPerSecond: batches.requestsPerSecond * RECORDS,
       batchedOfFastify: rateRatio(batches, fastify) * RECORDS,
     },
@@ -67,7 +67,7 @@ export async function runUsage(options: LoadOptions, context: RunContext): Promi
   });
 }
 
-function besideFastify(halos: Measured, fastify: Measured): Record<string, number> {
+function compareWithFastify(halos: Measured, fastify: Measured): Record<string, number> {
   return {
     fastifyPerSecond: fastify.requestsPerSecond,
     ofFastify: rateRatio(halos, fastify),

@@ -11,9 +11,9 @@ import { type LoadReport, reportOf, verdict } from '../report/report.js';
 import { startOnPostgres } from '../servers/halo-on-postgres.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
-/** Until the compilers and the collector of a server that was just busy have settled. */
+/** Time for JIT compilation and garbage collection to settle after a busy period. */
 const SETTLE_MS = 5_000;
-/** What ten thousand may cost (issue 4), and in proportion any other number. */
+/** Targets per connection, derived from those for 10,000 connections. */
 const MEMORY_PER_STREAM_BYTES = 10_000;
 const CORES_PER_STREAM = 0.03 / 10_000;
 
@@ -61,7 +61,7 @@ export async function runIdleStreams(
 interface Idle {
   readonly cores: number;
   readonly rssBytes: number;
-  /** Of the whole machine: how far the others disturbed. */
+  /** CPU use of the whole machine, to show background load. */
   readonly machineCores: number;
 }
 

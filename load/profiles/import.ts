@@ -21,11 +21,11 @@ import { type LoadReport, reportOf, verdict } from '../report/report.js';
 import { LoadDatabases } from '../servers/databases.js';
 import { makeDevice } from '../servers/halo-store.js';
 
-/** Devices per commit, with a record of evidence for each: some 50 ms of signing. */
-const DEVICES_PER_UNIT = 1_000;
-/** Of the sum of what it cannot do without: parsing, and rows in statements in place of COPY. */
+/** Devices per commit, each with an audit record: about 50 ms of signing. */
+const DEVICES_PER_COMMIT = 1_000;
+/** Relative to verification plus COPY. Allows for parsing, and for using statements, not COPY. */
 const OF_BASELINE_MAX = 2;
-/** As of a proof: the same for any size. */
+/** As with verification, memory must not grow with the data. */
 const RSS_MAX_MB = 400;
 
 export async function runImport(options: LoadOptions, context: RunContext): Promise<LoadReport> {
@@ -70,7 +70,7 @@ async function run(args: readonly string[]): Promise<Awaited<ReturnType<typeof r
   return ended;
 }
 
-/** As a server leaves it that enrolled them, and saw each of them once. */
+/** Writes the data directory of a server that enrolled each device and saw it once. */
 async function writeInstallation(dataDir: string, count: number): Promise<void> {
   const signingKeyPem = newSigningKeyPem();
   const { recorder } = evidenceParts(signingKeyPem, systemClock, systemRandom);
@@ -79,13 +79,13 @@ async function writeInstallation(dataDir: string, count: number): Promise<void> 
   const environment = { clock: systemClock, random: systemRandom, log: silentLog };
   const store = await openStore({ backend: 'file', connection: thread.connect() }, environment);
   let position = await store.replay([DEVICES_STREAM], () => undefined);
-  for (let first = 1; first <= count; first += DEVICES_PER_UNIT) {
-    const size = Math.min(DEVICES_PER_UNIT, count + 1 - first);
+  for (let first = 1; first <= count; first += DEVICES_PER_COMMIT) {
+    const size = Math.min(DEVICES_PER_COMMIT, count + 1 - first);
     const devices = Array.from({ length: size }, (_, at) =>
       makeDevice(first + at, `${first + at}`),
     );
-    const unit = { streams: [DEVICES_STREAM], position };
-    const committed = await store.commit(unit, ({ writeFormat, storeTimeMs: atMs }) => ({
+    const unitOfWork = { streams: [DEVICES_STREAM], position };
+    const committed = await store.commit(unitOfWork, ({ writeFormat, storeTimeMs: atMs }) => ({
       appends: devices.map((device) => toAppend({ type: 'device', device }, writeFormat as Format)),
       evidence: devices.map(({ id, user }) => {
         const by = { type: 'admin', id: 'root' };

@@ -16,11 +16,11 @@ import { READY_WITHIN_MS } from '../servers/halo-servers.js';
 import { ServerProcess } from '../servers/server-process.js';
 
 const BARE = fileURLToPath(new URL('../baselines/bare-publish.js', import.meta.url));
-/** What issue 4 asks for on another replica, beside 5,000 on the same one. */
+/** Connections on the other replica. */
 const FAR_STREAMS = 500;
-/** A hundredth of them may be slow: the slowest one is left out. */
+/** With 100 kills, the p99 excludes only the slowest. */
 const KILLS = 100;
-/** Apart, so that each is a fan-out of its own. */
+/** Keeps consecutive kills from sharing a fan-out. */
 const PAUSE_MS = 100;
 
 export async function runKillFanout(
@@ -73,12 +73,12 @@ async function startBare(context: RunContext): Promise<ServerProcess> {
   return bare;
 }
 
-/** From the request of one kill to the last frame. */
+/** Time from a kill request to the last frame. */
 interface Took {
   readonly nearMs: number;
   readonly farMs: number;
   readonly bareMs: number;
-  /** Of the near replica, and of its clients' process, until the last frame. */
+  /** CPU time of the issuing replica and of its clients, until the last frame. */
   readonly serverCpuMs: number;
   readonly clientCpuMs: number;
 }

@@ -69,7 +69,7 @@ class Site {
     return JSON.parse(body).id;
   }
 
-  /** Runs `work` on every connection while `more` allows it; returns how often. */
+  /** Runs `work` on every connection while `more` returns true. Returns the number of runs. */
   async saturate(more: (count: number) => boolean, work: () => Promise<unknown>): Promise<number> {
     let count = 0;
     const worker = async (): Promise<void> => {

@@ -23,21 +23,21 @@ import { startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
-/** Long enough for the JIT compilers of the generators to settle, and at first for the server's. */
+/** Time for JIT compilation to settle in the generators and, on the first run, the server. */
 const WARM_UP_MS = 3_000;
-/** Few enough that nobody waits long, enough that the server's batches are full. */
+/** Few enough to keep latency low, and enough to fill the server's batches. */
 const CAPACITY_CONNECTIONS = 128;
 const CAPACITY_MS = 4_000;
-/** What stands in line at the server; with fewer, the generator would be the queue. */
+/** With fewer connections, requests would queue in the generator instead of the server. */
 const OVERLOAD_CONNECTIONS = 2_000;
-/** How much is offered, of what can be served. */
+/** Offered load as a multiple of capacity. */
 const FACTOR = 2;
 /** More generators than this are not needed to offer twice what one core serves. */
 const GENERATORS_MAX = 3;
 const REVOCATION_PERIOD_MS = 250;
 const JOB_GRACE_MS = 60_000;
 const SEED_MAX = 2 ** 31;
-/** A generator that lags this much at its p99 offers no even rate, or measures itself. */
+/** A generator with a higher p99 lag sends unevenly, or measures its own delay. */
 const LATE_MAX_MS = 20;
 
 export async function runOverload(options: LoadOptions, context: RunContext): Promise<LoadReport> {
@@ -53,7 +53,7 @@ export async function runOverload(options: LoadOptions, context: RunContext): Pr
   context.onEnd(() => server.stop());
   context.progress(`enrolling ${options.devices} devices`);
   const all = await enrollDevices(server.url, adminToken, options.devices);
-  // Some are left to be revoked meanwhile; nobody asks for them.
+  // These devices are revoked during the run, so the generators do not use them.
   const spare = all.slice(0, Math.floor(all.length / 4));
   const cores = shareCores(server);
   const warmUpMs = preparationMs(WARM_UP_MS, options.durationSeconds);
@@ -122,7 +122,7 @@ interface Figures {
   readonly rssPeakMb: number;
 }
 
-/** More than this above what it was says that something grows with the load. */
+/** More growth than this suggests that memory use is unbounded under load. */
 const RSS_GROWTH_MAX_MB = 250;
 
 function overloadVerdicts(offered: OverloadResult, facts: Figures): Verdict[] {
@@ -146,11 +146,11 @@ function overloadVerdicts(offered: OverloadResult, facts: Figures): Verdict[] {
 }
 
 interface Offered extends Pick<OverloadJob, 'adminToken' | 'devices' | 'firstId' | 'warmUpMs'> {
-  /** Those of the generators; undefined: any. */
+  /** The generators' CPU list. Default: all cores. */
   readonly cores: string | undefined;
 }
 
-/** The generators, and what they say together. */
+/** Runs the generators and merges their results. */
 class Offer {
   readonly seed = randomInt(SEED_MAX);
   private readonly generators = Math.min(GENERATORS_MAX, Math.max(1, cpus().length - 1));
@@ -181,7 +181,7 @@ class Offer {
         }),
       ),
     );
-    return together(results);
+    return mergeResults(results);
   }
 
   percentiles({ kinds }: OverloadResult): Record<`${'accepted' | 'refused'}P99Ms`, number> {
@@ -196,7 +196,7 @@ class Offer {
   }
 }
 
-function together(results: readonly OverloadResult[]): OverloadResult {
+function mergeResults(results: readonly OverloadResult[]): OverloadResult {
   const sum = (pick: (result: OverloadResult) => number): number =>
     results.reduce((total, result) => total + pick(result), 0);
   const tally = new KindTally();
@@ -220,11 +220,11 @@ function together(results: readonly OverloadResult[]): OverloadResult {
 interface Shares {
   /** How many cores the server may use. */
   readonly server: number;
-  /** Those of the generators; undefined: any. */
+  /** The generators' CPU list, or undefined for all cores. */
   readonly generators: string | undefined;
 }
 
-/** Gives the server, with all its threads, the first core, and leaves the others. */
+/** Pins all server threads to the first core, and leaves the rest to the generators. */
 function shareCores({ ready }: ServerProcess): Shares {
   const all = cpus().length;
   const args = ['--all-tasks', '--pid', '--cpu-list', '0', String(ready.pid)];
@@ -235,8 +235,8 @@ function shareCores({ ready }: ServerProcess): Shares {
 }
 
 /**
- * Revokes a device now and then until told to stop; returns how long each took, for ever when it
- * was refused.
+ * Revokes devices periodically until aborted. Returns each revocation's latency, or Infinity if it
+ * failed.
  */
 async function revokeMeanwhile(
   url: string,

@@ -15,13 +15,13 @@ import type { LoadDatabases } from '../servers/databases.js';
 import { startOnPostgres } from '../servers/halo-on-postgres.js';
 import { ServerProcess } from '../servers/server-process.js';
 
-/** PostgreSQL's backends report what they did within a second; the server's polls go on. */
+/** PostgreSQL backends publish their statistics within a second. */
 const STATISTICS_MS = 2_000;
-/** What the polls of both replicas do by themselves is measured over this. */
+/** The window for measuring the replicas' background polling. */
 const BACKGROUND_MS = 5_000;
-/** A query for each socket would be 1; many sockets share one, so that it is a small part of it. */
+/** One query per connection would give 1. Connections should share queries. */
 const QUERIES_PER_SOCKET_MAX = 0.5;
-/** As long as a fleet may do without news: clients spread their return over two seconds anyway. */
+/** How long gateways may go without updates. Clients spread reconnection over 2 s anyway. */
 const BACK_WITHIN_MS = 5_000;
 
 export async function runReconnectStorm(
@@ -68,15 +68,15 @@ export async function runReconnectStorm(
   });
 }
 
-/** What one return of all streams took. */
-interface Return {
-  /** From when they could come back to the last one's frame. */
+/** Measurements of one mass reconnection. */
+interface Recovery {
+  /** From when reconnection became possible until the last connection got its frame. */
   readonly backMs: number;
   readonly downMs: number;
-  /** How many are open when all that are have had the frame. */
+  /** Open connections after all have received the frame. */
   readonly streams: number;
   readonly queries: number;
-  /** How long the queries were counted. */
+  /** The window in which queries were counted. */
   readonly measuredMs: number;
   readonly serverCpuMs: number;
   readonly clientCpuMs: number;
@@ -106,7 +106,7 @@ class Storm {
     return storm;
   }
 
-  /** What the replicas ask by themselves, per second, with all streams open. */
+  /** The replicas' background queries per second, with all connections open. */
   async backgroundPerSecond(windowMs: number): Promise<number> {
     await wait(STATISTICS_MS);
     const before = await this.databases.transactions(HALOS);
@@ -114,17 +114,17 @@ class Storm {
     return ((await this.databases.transactions(HALOS)) - before) / (windowMs / 1000);
   }
 
-  /** Cuts every socket, kills something, and lets all come back. */
-  cut(): Promise<Return> {
-    return this.back('cut', async () => {
+  /** Drops every connection, issues a kill, and reconnects. */
+  cut(): Promise<Recovery> {
+    return this.measureRecovery('cut', async () => {
       await this.lot.cut();
       return async () => undefined;
     });
   }
 
-  /** Restarts the replica on its port; something is killed on the other one meanwhile. */
-  restart(): Promise<Return> {
-    return this.back('restart', async () => {
+  /** Restarts the replica on the same port, while the other replica issues a kill. */
+  restart(): Promise<Recovery> {
+    return this.measureRecovery('restart', async () => {
       await this.near.stop();
       await this.lot.cut();
       return async () => {
@@ -135,8 +135,11 @@ class Storm {
     });
   }
 
-  /** `fault` takes all streams down and returns what lets them come back. */
-  private async back(name: string, fault: () => Promise<() => Promise<void>>): Promise<Return> {
+  /** `fault` drops all connections, and returns a function that makes reconnection possible. */
+  private async measureRecovery(
+    name: string,
+    fault: () => Promise<() => Promise<void>>,
+  ): Promise<Recovery> {
     const queriesBefore = await this.databases.transactions(HALOS);
     const measuredFromMs = nowMs();
     const { cpuMs: clientBefore } = await this.lot.count();

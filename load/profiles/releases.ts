@@ -133,7 +133,7 @@ function during(durationMs: number): () => boolean {
   return () => nowMs() < untilMs;
 }
 
-/** Consecutive numbers go through that many rows. */
+/** Consecutive serial numbers cycle through `rows` report rows. */
 function reportTo(run: string, rows: number): (serial: number) => Call {
   return (sequence) => {
     const row = sequence % rows;

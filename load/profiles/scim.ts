@@ -25,7 +25,7 @@ import { type HaloServers, startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
-/** A run this short is a look and no measurement: with a fiftieth of the people. */
+/** A shorter run is a smoke test, with a fiftieth of the users. */
 const QUICK_BELOW_SECONDS = 5;
 const QUICK = 50;
 const MANY = 100_000;
@@ -33,9 +33,9 @@ const FEW = 1_000;
 const IMPORTED = 10_000;
 const LARGE_GROUP = 20_000;
 const SMALL_GROUP = 20;
-/** Five actors read what there is of each user. */
+/** Long, because five actors replay each user's records. */
 const READY_WITHIN_MS = 180_000;
-/** Each has a member of its own to take out and to bring back. */
+/** Each client removes and re-adds its own group member. */
 const CLIENTS = 16;
 
 interface Service {
@@ -43,7 +43,7 @@ interface Service {
   readonly token: string;
   readonly adminToken: string;
   readonly databaseCpuMs: () => number;
-  /** How many it started with. */
+  /** The number of seeded users. */
   readonly people: number;
 }
 
@@ -162,7 +162,7 @@ async function rateOf(count: number, act: (index: number) => Promise<unknown>): 
   return (count * 1000) / (nowMs() - beganMs);
 }
 
-/** With tokens that were minted before: one commit for each device, as for each person. */
+/** Issues the tokens in advance, so that a device takes one commit, like a SCIM user. */
 async function enrollments(
   { server, adminToken }: Service,
   count: number,
@@ -184,7 +184,7 @@ async function enrollments(
   );
 }
 
-/** Each client takes its own member out and brings them back, in turn. */
+/** Each client alternately removes and re-adds its own member. */
 function removalUs(service: Service, group: string, forMs: number): Promise<number> {
   return cpuUs(service, forMs, (client, request) => {
     const op = request % 2 === 0 ? 'remove' : 'add';
@@ -193,7 +193,7 @@ function removalUs(service: Service, group: string, forMs: number): Promise<numb
   });
 }
 
-/** CPU time of the server and its database for a request. */
+/** CPU time per request, of server and database together. */
 async function cpuUs(
   { server, databaseCpuMs }: Service,
   forMs: number,

@@ -71,7 +71,7 @@ export async function runSessionAuth(
   context.progress('checking each session again');
   for (const { url } of halo.servers) await checkedUsers(url, people);
   const facts = ratios(measured);
-  const verdicts = [...mandatoryVerdicts(measured), ...wanted(facts, options)];
+  const verdicts = [...mandatoryVerdicts(measured), ...targetVerdicts(facts, options)];
   return reportOf(options, context, databases, { measured, facts, verdicts });
 }
 
@@ -122,8 +122,8 @@ function ratios([people, devices, bare]: readonly Measured[]): Ratios {
   return { cpuOfBare: cpuRatio(people, bare), cpuOfDeviceAuth: cpuRatio(people, devices) };
 }
 
-/** For one server at saturation, as with devices. */
-function wanted({ cpuOfBare, cpuOfDeviceAuth }: Ratios, options: LoadOptions): Verdict[] {
+/** As in device-auth, the targets apply only to one saturated server. */
+function targetVerdicts({ cpuOfBare, cpuOfDeviceAuth }: Ratios, options: LoadOptions): Verdict[] {
   if (options.rate !== undefined || options.replicas > 1) return [];
   return [
     verdict('CPU / bare uWebSockets.js', cpuOfBare, ['at most', 1.6, ' times']),

@@ -30,7 +30,7 @@ export async function runShadowReserve(
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('uncounted reservations', miscounted, ['at most', 0, ''], true),
-      verdict('reservations/s, of one UPDATE each', ofFastify, ['at least', 10, ' times']),
+      verdict('reservations/s / one UPDATE each', ofFastify, ['at least', 10, ' times']),
     ],
   });
 }

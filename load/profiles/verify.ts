@@ -23,11 +23,11 @@ import type { RunContext } from '../harness/run-context.js';
 import { type LoadReport, reportOf, verdict } from '../report/report.js';
 import { median } from '../report/statistics.js';
 
-/** What an auditor of a year has, and what the bound on memory is about. */
+/** About a year of audit records. The memory target applies to this size. */
 const RECORDS = 1_000_000;
-/** For a first look: enough for the start of the program not to count. */
+/** For smoke tests: enough to make program startup negligible. */
 const RECORDS_QUICK = 50_000;
-/** A run this short is a look and no measurement. */
+/** A shorter run is a smoke test. */
 const QUICK_BELOW_SECONDS = 5;
 const PAGE_RECORDS = 1_000;
 const RAW_BATCH = 512;
@@ -96,7 +96,7 @@ async function writeChain(path: string, records: number): Promise<void> {
   await once(file, 'close');
 }
 
-/** Verifications a second on all cores together, in batches as the verifier hands them out. */
+/** Verifications per second on all cores, in batches of the size that the verifier uses. */
 async function rawRate(): Promise<number> {
   const cores = availableParallelism();
   const pool = openCpuPool(new URL('../../src/verify/signatures.js', import.meta.url), cores);

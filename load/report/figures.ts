@@ -1,15 +1,14 @@
 /** Formats numbers and tables for a terminal. */
 
-/** A number as people read it: whole when large, two decimals, or two digits when below a tenth. */
+/** Integers and large values get no decimals, values below 0.1 two digits, others two decimals. */
 export function figure(value: number): string {
   if (Number.isInteger(value) || Math.abs(value) >= 1000) return value.toFixed(0);
   return Math.abs(value) < 0.1 ? value.toPrecision(2) : value.toFixed(2);
 }
 
-/** A column: its title, and what stands there for a row. */
 export type Column<Row> = readonly [title: string, cell: (row: Row) => string];
 
-/** Lines with the titles and the rows; the first column to the left, the others to the right. */
+/** Returns the table's lines. The first column is left-aligned and the others right-aligned. */
 export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[] {
   const cells = [
     columns.map(([title]) => title),

@@ -2,13 +2,11 @@
 import type { KindMeasured } from './report.js';
 import { LatencyHistogram, type LatencySamples } from './statistics.js';
 
-/** Samples of each kind. */
 export type KindSamples = Readonly<Record<string, LatencySamples>>;
 
-/** Everything together, in a table of kinds. */
+/** The name of the totals row. */
 export const ALL_KINDS = 'all';
 
-/** Counts latencies by kind. */
 export class KindTally {
   private readonly histograms = new Map<string, LatencyHistogram>();
 
@@ -30,7 +28,7 @@ export class KindTally {
     );
   }
 
-  /** A row for each kind, and one of all together. */
+  /** One row per kind, plus a totals row. */
   rows(): KindMeasured[] {
     const all = new LatencyHistogram();
     for (const histogram of this.histograms.values()) all.merge(histogram.samples());

@@ -58,7 +58,7 @@ function readRows(text: string): Rows {
   return rows;
 }
 
-/** In the order of the list of profiles, so that a run changes no more than its own row. */
+/** Follows the order of the profile list, so that a run changes only its own row. */
 function tablesOf(rows: Rows): string {
   return PROFILES.flatMap(({ name, title: heading, summary }) => {
     const ofProfile = [...(rows.get(heading)?.values() ?? [])];

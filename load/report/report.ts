@@ -7,7 +7,7 @@ import type { RunContext } from '../harness/run-context.js';
 import type { LoadDatabases } from '../servers/databases.js';
 import { figure, table } from './figures.js';
 
-/** Something that was wanted of a figure, and whether it held. */
+/** A target for a figure, and whether it was met. */
 export interface Verdict {
   readonly what: string;
   readonly measured: number;
@@ -29,15 +29,15 @@ export interface Machine {
   readonly node: string;
   /** '' in a run without a database. */
   readonly postgres: string;
-  /** Processes that wanted a core in the last minute, those of the run and all others. */
+  /** The one-minute load average, including the run's own processes. */
   readonly loadAverage: number;
-  /** Of the disk on which Halos would keep its files. */
+  /** Measured on the disk that holds the file backend's data. */
   readonly fsync: FsyncTimes;
-  /** Of the disk with PostgreSQL's; absent without a database. */
+  /** Measured on PostgreSQL's disk. Absent without a database. */
   readonly postgresFsync?: FsyncTimes;
 }
 
-/** Answers of one kind in an open loop: latencies count from when the request was due. */
+/** Open-loop results for one request kind. Latency counts from when a request was due. */
 export interface KindMeasured {
   readonly kind: string;
   readonly answered: number;
@@ -55,7 +55,7 @@ export interface LoadReport {
   readonly measured: readonly Measured[];
   /** By kind of request, in profiles that send several. */
   readonly kinds?: readonly KindMeasured[];
-  /** Figures that belong to no single server, by name with the unit last. */
+  /** Figures that belong to no single server. Names end with the unit of measure. */
   readonly facts: Readonly<Record<string, number>>;
   readonly verdicts: readonly Verdict[];
   /** Every mandatory verdict was met, and with `--enforce` every other one. */
@@ -77,7 +77,7 @@ export function verdict(
   return { what, measured, bound, limit, unit, met, mandatory };
 }
 
-/** What fails every run: an answer that is wrong or missing, an error, Halos too slow. */
+/** Checks that apply to every run: no incorrect or missing responses, and Halos's p95. */
 export function mandatoryVerdicts(measured: readonly Measured[]): Verdict[] {
   return measured.flatMap(({ name, answered, wrong, errors, p95Ms }) => [
     verdict(`${name} responses`, answered, ['at least', 1, ''], true),
@@ -89,12 +89,12 @@ export function mandatoryVerdicts(measured: readonly Measured[]): Verdict[] {
   ]);
 }
 
-/** How the names of what is under test begin; the baselines may be as slow as they are. */
+/** Name prefix of the servers under test. The latency limit does not apply to baselines. */
 export const HALOS = 'halos';
-/** The slowest p95 with which a gateway still asks for every request that it lets through. */
+/** The highest p95 at which a gateway can still afford to check every request. */
 const P95_LIMIT_MS = 50;
 
-/** What a profile found out, made whole with the facts of its run. */
+/** Adds the run's options and machine details to a profile's results. */
 export async function reportOf(
   options: LoadOptions,
   context: Pick<RunContext, 'directory' | 'startedAt'>,
@@ -113,8 +113,8 @@ export async function reportOf(
 }
 
 /**
- * The facts of the machine that figures depend on; nothing that would name it. Appends to a file in
- * `directory` and in the database's, so it is for the time when nothing is measured.
+ * Machine details that affect the figures, without anything that identifies the machine. Runs an
+ * fsync benchmark in `directory` and the database's, so do not call it during a measurement.
  */
 export async function machineFacts(directory: string, databases?: LoadDatabases): Promise<Machine> {
   const all = cpus();
@@ -159,7 +159,7 @@ function settingLines(report: LoadReport): string[] {
   const rate = options.rate === undefined ? 'maximum rate' : `${options.rate} requests/s`;
   const replicas = options.replicas === 1 ? '' : `, ${options.replicas} replicas`;
   const begin = `${profile} on ${options.backend}${replicas}`;
-  if (options.streams !== undefined) return [`${begin}, ${options.streams} streams`, startedAt];
+  if (options.streams !== undefined) return [`${begin}, ${options.streams} connections`, startedAt];
   if (options.devices === 0) {
     const clients = `${options.connections} clients, ${options.rounds} rounds`;
     return [`${begin}, ${clients}, ${options.durationSeconds} s each`, startedAt];
@@ -217,7 +217,7 @@ function kindTable(rows: readonly KindMeasured[]): string[] {
     ? []
     : table(rows, [
         ['requests', ({ kind }) => kind],
-        ['answered', ({ answered }) => String(answered)],
+        ['responses', ({ answered }) => String(answered)],
         ['p50 ms', ({ p50Ms }) => p50Ms.toFixed(2)],
         ['p95 ms', ({ p95Ms }) => p95Ms.toFixed(2)],
         ['p99 ms', ({ p99Ms }) => p99Ms.toFixed(2)],

@@ -5,7 +5,7 @@ const BUCKET_US = 10;
 /** Latencies above 10 s count as 10 s in percentiles: far beyond every deadline of the server. */
 const BUCKETS_MAX = 1_000_000;
 
-/** What crosses a process boundary: the buckets that are not empty, and the exact maximum. */
+/** A histogram in serializable form: the nonempty buckets and the exact maximum. */
 export interface LatencySamples {
   readonly counts: readonly (readonly [bucket: number, count: number])[];
   readonly maxUs: number;
@@ -32,8 +32,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * Records a latency and, as HdrHistogram does against coordinated omission, the latencies of the
-   * requests that a sender at a steady interval would have sent while it waited for this answer.
+   * Records a latency, corrected for coordinated omission as in HdrHistogram: also records the
+   * requests that a steady sender would have sent while waiting for this response.
    */
   recordCorrected(latencyUs: number, expectedIntervalUs: number): void {
     this.record(latencyUs);
@@ -82,7 +82,7 @@ export class LatencyHistogram {
   }
 }
 
-/** The middle value, or the mean of the two middle ones; NaN of nothing. */
+/** The middle value, or the mean of the two middle values. NaN for an empty list. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((left, right) => left - right);
   const middle = sorted.length / 2;
@@ -91,7 +91,7 @@ export function median(values: readonly number[]): number {
   return ((sorted[middle - 1] ?? Number.NaN) + upper) / 2;
 }
 
-/** Fractions in [0, 1) that a seed repeats (mulberry32): for choices, not for secrets. */
+/** Seeded pseudorandom numbers in [0, 1), using mulberry32. Not suitable for secrets. */
 export function seededFractions(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
@@ -102,7 +102,7 @@ export function seededFractions(seed: number): () => number {
   };
 }
 
-/** The value that so many percent of the values do not exceed; NaN of nothing. */
+/** The nearest-rank percentile. NaN for an empty list. */
 export function percentileOf(values: readonly number[], percent: number): number {
   const sorted = [...values].sort((left, right) => left - right);
   return sorted[Math.max(0, Math.ceil((sorted.length * percent) / 100) - 1)] ?? Number.NaN;

@@ -6,7 +6,7 @@ import { ServerProcess } from './server-process.js';
 /** A baseline starts in a tenth of a second; the bound is for a busy machine. */
 const BASELINE_READY_MS = 15_000;
 
-/** Starts `baselines/<name>`, which ends with the run. */
+/** Starts `baselines/<name>`, and stops it when the run ends. */
 export async function startBaseline(
   name: string,
   args: readonly string[],

@@ -18,9 +18,9 @@ import { READY_WITHIN_MS, startHalo, storageArgs } from './halo-servers.js';
 import { makeHaloStorage } from './halo-store.js';
 import { ServerProcess } from './server-process.js';
 
-/** Of `BUDGET`: nobody reaches it. */
+/** The limit is too high to reach. */
 const BUDGETS = 'budgets: [{name: load, unit: requests, period: 30d, limit: 999999999999999}]\n';
-/** A call costs a microusd, whatever is asked. */
+/** Every call costs one microusd. */
 const SHADOW_CONFIG = `limit: 999999999999999
 candidates: [{name: load, url: "http://127.0.0.1:1", model: load, inputPrice: 0,
   outputPrice: 1000000, maxOutputTokens: 1}]
@@ -28,20 +28,20 @@ candidates: [{name: load, url: "http://127.0.0.1:1", model: load, inputPrice: 0,
 /** A baseline starts in a tenth of a second; the bound is for a busy machine. */
 const BASELINE_READY_MS = 60_000;
 const JOB_GRACE_MS = 30_000;
-/** As many as a request may have. */
+/** The API's limit per request. */
 const RECORDS_MAX = 1_000;
 const TRIES_MAX = 20;
-const AGAIN_AFTER_MS = 500;
+const RETRY_DELAY_MS = 500;
 
-/** A server that counts, and what it is asked. */
+/** A server that counts usage, and the requests to send it. */
 export interface BudgetTarget extends Measurable {
   readonly token: string;
   readonly job: Pick<BudgetsJob, 'asks' | 'subjects' | 'records'>;
 }
 
-/** One run's servers; all of them end with it. */
+/** One run's servers. All stop when the run ends. */
 export class BudgetServers {
-  /** Holds, or records, that were answered, by the token of who sent them. */
+  /** Acknowledged holds or records, by the sender's token. */
   private readonly answered = new Map<string, number>();
   private jobs = 0;
 
@@ -60,7 +60,7 @@ export class BudgetServers {
     return new BudgetServers(options, context, databases, worker);
   }
 
-  /** Halos with the budget and a gateway; each subject has used 1 where there are several. */
+  /** Starts Halos with the budget and a gateway. With several subjects, each starts at usage 1. */
   async halos(name: string, job: BudgetTarget['job']): Promise<BudgetTarget> {
     const { options, context, databases } = this;
     const { directory, progress } = context;
@@ -83,11 +83,11 @@ export class BudgetServers {
       gateway,
       adminToken,
     );
-    if (job.subjects > 1) await useAll(url, token, job.subjects);
+    if (job.subjects > 1) await seedUsage(url, token, job.subjects);
     return { name, servers, token, job };
   }
 
-  /** A worker that books a microusd for each job, and asks nobody. */
+  /** Starts a shadow worker that reserves one microusd per job and calls no model. */
   async shadow(name: string): Promise<BudgetTarget> {
     const { options, context, databases } = this;
     const { directory, progress } = context;
@@ -110,7 +110,7 @@ export class BudgetServers {
     return { name, servers: [server], token, job: { asks: 'reserve', subjects: 1, records: 1 } };
   }
 
-  /** Fastify and one statement for each hold, record or check. */
+  /** Starts Fastify, which runs one statement per hold, record or check. */
   async fastify(job: BudgetTarget['job']): Promise<BudgetTarget> {
     const name = 'fastify-pg';
     const urlFile = await this.databases.create('baseline');
@@ -131,10 +131,9 @@ export class BudgetServers {
     return server;
   }
 
-  /** In turn. */
   async measure(targets: readonly BudgetTarget[]): Promise<Measured[]> {
     const { options, context, databases, worker, answered } = this;
-    const ask = async (target: BudgetTarget, durationMs: number): Promise<LoadResult> => {
+    const runLoad = async (target: BudgetTarget, durationMs: number): Promise<LoadResult> => {
       const { servers, token } = target;
       this.jobs += 1;
       const job: BudgetsJob = {
@@ -150,7 +149,7 @@ export class BudgetServers {
       answered.set(token, (answered.get(token) ?? 0) + right);
       return result;
     };
-    return measureTurns(targets, ask, {
+    return measureTurns(targets, runLoad, {
       roundMs: (options.durationSeconds * 1000) / options.rounds,
       rounds: options.rounds,
       databaseCpuMs: () => databases.cpuMs(),
@@ -158,14 +157,14 @@ export class BudgetServers {
     });
   }
 
-  /** By how much what the servers have counted for the one subject differs from their answers. */
+  /** The difference between the usage that the servers recorded and what they acknowledged. */
   async miscounted(targets: readonly BudgetTarget[]): Promise<number> {
     let difference = 0;
     for (const { servers, token, job } of targets) {
       const url = servers.at(-1)?.url;
       const { used } =
         job.asks === 'reserve'
-          ? await shadowStanding(`${url}/api/v1/shadow-budget`, token)
+          ? await shadowUsage(`${url}/api/v1/shadow-budget`, token)
           : await postJson<Used>(`${url}/api/v1/budgets/load/check`, { subject: 's0' }, token);
       difference += Math.abs(used - (this.answered.get(token) ?? 0));
     }
@@ -177,13 +176,13 @@ interface Used {
   readonly used: number;
 }
 
-async function shadowStanding(url: string, token: string): Promise<Used> {
+async function shadowUsage(url: string, token: string): Promise<Used> {
   const answer = await fetch(url, { headers: { authorization: `Bearer ${token}` } });
   return (await answer.json()) as Used;
 }
 
-/** A batch counts once, so that a busy server may be asked again. */
-async function useAll(url: string, token: string, subjects: number): Promise<void> {
+/** Reports a usage of 1 per subject. Batches are idempotent, so retries are safe. */
+async function seedUsage(url: string, token: string, subjects: number): Promise<void> {
   const at = new Date().toISOString();
   for (let first = 0; first < subjects; first += RECORDS_MAX) {
     const records = Array.from({ length: Math.min(RECORDS_MAX, subjects - first) }, (_, index) => {
@@ -196,7 +195,7 @@ async function useAll(url: string, token: string, subjects: number): Promise<voi
         break;
       } catch (error) {
         if (tries === TRIES_MAX) throw error;
-        await wait(AGAIN_AFTER_MS);
+        await wait(RETRY_DELAY_MS);
       }
     }
   }

@@ -18,26 +18,26 @@ export class LoadDatabases {
     private readonly directory: string,
   ) {}
 
-  /** With fsync on, since nobody would run it without. */
+  /** Enables fsync, as in production. */
   static async start(directory: string): Promise<LoadDatabases> {
     const server = await startPostgres({ fsync: true, maxConnections: CONNECTIONS_MAX });
     return new LoadDatabases(server, directory);
   }
 
-  /** What the report names: "18.0" and the like. */
+  /** The server version for the report, such as "18.0". */
   async version(): Promise<string> {
     const rows = await this.server.sql("SELECT current_setting('server_version') AS version");
     return String(rows[0]?.['version']);
   }
 
-  /** Where its files are: for what its disk takes. */
+  /** Used to measure the disk's fsync latency. */
   get dataDirectory(): string {
     return this.server.dataDir;
   }
 
   /**
-   * Transactions that ended in a database so far, each statement outside of one included. Backends
-   * report within a second after they did something.
+   * Completed transactions in a database so far, including autocommit statements. The statistics
+   * lag by up to a second.
    */
   async transactions(database: string): Promise<number> {
     const rows = await this.server.sql(
@@ -47,7 +47,7 @@ export class LoadDatabases {
     return Number(rows[0]?.['ended']);
   }
 
-  /** Makes a role and a database of its own with that name; returns the file with its URL. */
+  /** Creates a role and a database with that name. Returns the path of a file with its URL. */
   async create(name: string): Promise<string> {
     await this.server.sql(`CREATE ROLE ${name} LOGIN PASSWORD '${name}'`);
     await this.server.sql(`CREATE DATABASE ${name} OWNER ${name}`);
@@ -82,8 +82,8 @@ export class LoadDatabases {
   }
 
   /**
-   * How many seconds a bare COPY of these tables takes, in one transaction, from files that the
-   * server reads itself. The tables of `to` must be there, and empty.
+   * Times a server-side COPY of these tables from files, in one transaction. The tables in `to`
+   * must exist and be empty.
    */
   async secondsToCopy(tables: readonly string[], from: string, to: string): Promise<number> {
     const fileOf = (table: string): string => `'${join(this.server.dataDir, `${table}.copy`)}'`;

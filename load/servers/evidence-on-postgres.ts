@@ -19,24 +19,23 @@ import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type Verdict, verdict } from '../report/report.js';
 import { LoadDatabases } from './databases.js';
 
-/** One thread's part of the default of `--database-max-conns`, with which servers run. */
+/** The server's default for `--database-max-conns`. */
 const CONNECTIONS = 16;
 
-/** What the profiles about evidence work with. */
+/** The setup shared by the audit log profiles. */
 export interface EvidenceOnPostgres {
   readonly databases: LoadDatabases;
   readonly url: string;
   readonly pem: string;
   readonly store: Store;
   readonly evidence: ThreadEvidence;
-  /** What a decision's evidence is like: some 300 bytes, masked, under a fresh ref. */
+  /** A typical decision event: about 300 bytes, masked, with a new ref. */
   event(ordinal: number): EvidenceEvent;
 }
 
-/** Of a run's parts: the same in a server, but for the threads. */
 export const environment = { clock: systemClock, random: systemRandom, log: silentLog };
 
-/** All of it ends with the run. */
+/** Everything stops when the run ends. */
 export async function startEvidence(context: RunContext): Promise<EvidenceOnPostgres> {
   const databases = await LoadDatabases.start(context.directory);
   context.onEnd(() => databases.stop());
@@ -76,14 +75,14 @@ export async function startEvidence(context: RunContext): Promise<EvidenceOnPost
   };
 }
 
-/** Puts so many events into the outbox, many in one unit. */
+/** Adds `count` events to the outbox, `perCommit` in each unit of work. */
 export async function fillOutbox(
   { store, event }: Pick<EvidenceOnPostgres, 'store' | 'event'>,
   count: number,
-  perUnit: number,
+  perCommit: number,
 ): Promise<void> {
-  for (let first = 0; first < count; first += perUnit) {
-    const evidence = Array.from({ length: Math.min(perUnit, count - first) }, (_, n) =>
+  for (let first = 0; first < count; first += perCommit) {
+    const evidence = Array.from({ length: Math.min(perCommit, count - first) }, (_, n) =>
       event(first + n),
     );
     const position = await store.position();
@@ -91,7 +90,7 @@ export async function fillOutbox(
   }
 }
 
-/** Chain and outbox as `halo-verify` finds them; fails the run unless both are whole. */
+/** Verifies the audit log and outbox as `halo-verify` does. A gap in either fails the run. */
 export async function chainVerdicts(
   { url }: Pick<EvidenceOnPostgres, 'url'>,
   expected: { readonly records?: number; readonly pending: number },

@@ -24,15 +24,15 @@ export interface GatewayServers {
   /** Undefined unless it is installed. */
   readonly portkey: ServerProcess | undefined;
   readonly gatewayToken: string;
-  /** One for each connection, each of another user. */
+  /** One per connection, each for a different user. */
   readonly credentials: readonly string[];
-  /** What those users have been charged, including holds. */
+  /** The total charged to those users, including holds. */
   spent(): Promise<number>;
   /** Starts another program of `load/baselines`. */
   baseline(name: string, ...args: string[]): Promise<ServerProcess>;
 }
 
-/** What a profile adds to the setup for model calls. */
+/** A profile's additions to the default model gateway setup. */
 export interface GatewayExtras {
   /** The baseline that runs behind the proxies. */
   readonly upstream?: string;

@@ -7,12 +7,11 @@ import { LoadDatabases } from './databases.js';
 import { type HaloServers, startHalo } from './halo-servers.js';
 import { makeHaloStorage } from './halo-store.js';
 
-/** Replicas with the database that they share. */
 export interface HaloOnPostgres extends HaloServers {
   readonly databases: LoadDatabases;
 }
 
-/** All of it ends with the run. */
+/** Everything stops when the run ends. */
 export async function startOnPostgres(
   { serverArgs }: LoadOptions,
   context: RunContext,

@@ -29,7 +29,7 @@ export interface HaloSpec {
   readonly extraArgs: readonly string[];
   /** Default: `READY_WITHIN_MS`. */
   readonly readyWithinMs?: number;
-  /** See `ServerSpec.preload`. */
+  /** A module that each server thread imports first. */
   readonly preload?: URL;
 }
 
@@ -69,7 +69,7 @@ export async function startHalo(spec: HaloSpec): Promise<HaloServers> {
   return { servers, adminToken };
 }
 
-/** Options that lead a program there. */
+/** The command-line options that select this storage. */
 export function storageArgs(storage: HaloStorage): string[] {
   if (storage.backend === 'file') return ['--data-dir', storage.dataDir];
   return ['--database-url-file', storage.databaseUrlFile, '--auto-migrate'];

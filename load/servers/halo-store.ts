@@ -18,14 +18,14 @@ import { DEVICES_PER_USER, type LoadDevice } from '../data/devices.js';
 import type { LoadDatabases } from './databases.js';
 import type { HaloStorage } from './halo-servers.js';
 
-/** Devices per unit of work: well within the time that a unit may take, on a busy machine too. */
-const DEVICES_PER_UNIT = 2_000;
-/** Devices whose credentials are kept, spread evenly over all: what the generators ask with. */
+/** Few enough to stay well within a unit of work's time limit, even on a busy machine. */
+const DEVICES_PER_COMMIT = 2_000;
+/** How many credentials are kept for the generators, spread evenly over the fleet. */
 const KEPT_MAX = 1_000;
-/** Connections of the seeding store: one for reading and one for writing is all it uses. */
+/** Seeding uses one connection for reads and one for writes. */
 const SEED_CONNECTIONS = 2;
 
-/** Makes an empty place for the data of one Halos. */
+/** Prepares empty storage for one Halos installation. */
 export async function makeHaloStorage(
   backend: HaloStorage['backend'],
   name: string,
@@ -46,7 +46,7 @@ export function seedDevices(
   return withStore(storage, (store) => commitDevices(store, count, keptMax));
 }
 
-/** Opens the storage's own backend, with no server running, and closes it again. */
+/** Opens the storage directly for the duration of `work`. No server may be running. */
 export async function withStore<Result>(
   storage: HaloStorage,
   work: (store: Store) => Promise<Result>,
@@ -79,16 +79,16 @@ async function commitDevices(store: Store, count: number, keptMax: number): Prom
   const kept: LoadDevice[] = [];
   const keepEvery = Math.ceil(count / keptMax);
   let position = await store.replay([DEVICES_STREAM], () => undefined);
-  for (let first = 1; first <= count; first += DEVICES_PER_UNIT) {
+  for (let first = 1; first <= count; first += DEVICES_PER_COMMIT) {
     const devices: Device[] = [];
-    for (let ordinal = first; ordinal < first + DEVICES_PER_UNIT && ordinal <= count; ordinal++) {
+    for (let ordinal = first; ordinal < first + DEVICES_PER_COMMIT && ordinal <= count; ordinal++) {
       const credential = ordinal % keepEvery === 0 ? mintSecret('device', systemRandom) : undefined;
       const device = makeDevice(ordinal, digestOf(credential ?? `no credential ${ordinal}`));
       devices.push(device);
       if (credential !== undefined) kept.push({ ...pick(device), credential });
     }
-    const unit = { streams: [DEVICES_STREAM], position };
-    const committed = await store.commit(unit, ({ writeFormat }) => ({
+    const unitOfWork = { streams: [DEVICES_STREAM], position };
+    const committed = await store.commit(unitOfWork, ({ writeFormat }) => ({
       appends: devices.map((device) => toAppend({ type: 'device', device }, writeFormat as Format)),
     }));
     position = committed.position;
@@ -96,7 +96,7 @@ async function commitDevices(store: Store, count: number, keptMax: number): Prom
   return kept;
 }
 
-/** One that was enrolled now. */
+/** Builds a device that was enrolled just now. */
 export function makeDevice(ordinal: number, digest: string): Device {
   const enrolledAtMs = systemClock.wallMs();
   return {

@@ -1,6 +1,6 @@
 /**
  * An actor that only records audit events: each write is one event, and all queued writes form one
- * unit, as in the decision actor's write queue.
+ * unit of work, as in the decision actor's write queue.
  */
 import type { WriteAsk } from '../../src/runtime/actors/actor.js';
 import { ActorHost } from '../../src/runtime/actors/actor-host.js';
@@ -11,14 +11,12 @@ import { environment } from './evidence-on-postgres.js';
 
 const ACTOR = 'recording';
 
-/** A lane in this process. */
 export interface RecordingLane {
   /** Resolves with the ref once the event is durable. */
   record(event: EvidenceEvent): Promise<string>;
   close(): Promise<void>;
 }
 
-/** Opens the actor. */
 export async function openRecordingLane(store: Store): Promise<RecordingLane> {
   let position: Position = { epoch: '', serverStart: '', cursors: {} };
   const commit = async (batch: readonly WriteAsk[]): Promise<string[]> => {

@@ -10,7 +10,7 @@ import { endChild, exitOf, spawnTracked } from '../harness/child-processes.js';
 import { type ProcessUsage, usageOf } from '../harness/process-usage.js';
 
 export interface ServerSpec {
-  /** Names its files in the run's directory and its row in the report. */
+  /** Used for its file names in the run's directory and for its row in the report. */
   readonly name: string;
   /** The program and its arguments; `--ready-file FILE` is added. */
   readonly script: string;
@@ -21,7 +21,7 @@ export interface ServerSpec {
   readonly preload?: URL | undefined;
 }
 
-/** What `--ready-file` holds. */
+/** The contents of `--ready-file`. */
 interface Ready {
   readonly pid: number;
   readonly url: string;
@@ -29,7 +29,7 @@ interface Ready {
   readonly egressUrl?: string;
 }
 
-/** How often the ready file is looked for: the precision of a start-up time. */
+/** Also the resolution of the measured startup time. */
 const READY_POLL_MS = 5;
 /** Longer than the server's default `--shutdown-grace` of 10 s. */
 const STOP_GRACE_MS = 15_000;
@@ -43,11 +43,11 @@ export class ServerProcess {
     readonly ready: Ready,
     /** From the start of the process to its ready file. */
     readonly startMs: number,
-    /** What it used meanwhile: the same on a busy machine as on an idle one. */
+    /** CPU time during startup, which does not depend on how busy the machine is. */
     readonly startCpuMs: number,
   ) {}
 
-  /** Throws with the end of its output when it ends or stays silent instead. */
+  /** Throws with the tail of the server's log if it exits or is not ready in time. */
   static async start(spec: ServerSpec): Promise<ServerProcess> {
     const readyFile = join(spec.directory, `${spec.name}.ready`);
     const logFile = join(spec.directory, `${spec.name}.log`);
@@ -79,7 +79,7 @@ export class ServerProcess {
       }
       if (ended || elapsedMs() > spec.readyWithinMs) {
         child.kill('SIGKILL');
-        const what = ended ? 'ended' : `was not ready within ${spec.readyWithinMs} ms`;
+        const what = ended ? 'exited' : `was not ready within ${spec.readyWithinMs} ms`;
         throw new Error(`The server ${spec.name} ${what}:\n${tailOf(logFile)}`);
       }
       await wait(READY_POLL_MS);
@@ -96,7 +96,7 @@ export class ServerProcess {
     return usageOf(this.ready.pid);
   }
 
-  /** Throws when it had to be killed or did not end with 0. */
+  /** Throws if the server had to be killed or exited with a nonzero code. */
   async stop(): Promise<void> {
     const code = await endChild(this.child, STOP_GRACE_MS);
     if (code !== 0) {

@@ -4,7 +4,7 @@ import { Worker } from '../../src/shadow/worker.js';
 
 class ReservingWorker extends Worker {
   protected override begin(): void {
-    // It stays booked.
+    // The job stays reserved.
   }
 }
 

@@ -5,7 +5,7 @@ import t from 'tap';
 
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 
-t.test('a server refuses a clock offset without the flag, and one that is no number', async (t) => {
+t.test('a server rejects a clock offset that lacks the flag or is not a number', async (t) => {
   for (const environment of [
     { HALO_CLOCK_OFFSET_MS: '5' },
     { HALO_CLOCK_OFFSET_MS: '5', HALO_TEST_CLOCK: 'false' },

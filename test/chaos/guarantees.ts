@@ -2,84 +2,80 @@
 
 /** In the order in which they are printed. */
 export const GUARANTEES = {
-  'one leader acts': 'a sink receives from one replica at a time: the holder of its lease',
-  'a lease has one holder': 'no term starts before the previous one has expired',
-  'a deposed leader writes nothing': 'a cursor fenced by a lease never moves backward',
-  'tokens grow': 'no term of a lease reuses an earlier fencing token',
-  'the lease goes on': 'another replica takes over within the lease duration plus one second',
-  'the chain goes on': 'audit events are chained again within three seconds of a kill',
-  'nothing answered is lost': 'every acknowledged write is visible on every replica',
-  'who is revoked stays out':
+  'only the leader exports': 'a sink receives from one replica at a time: the holder of its lease',
+  'lease terms do not overlap': 'no term starts before the previous one has expired',
+  'stale leaders are fenced': 'a cursor fenced by a lease never moves backward',
+  'fencing tokens increase': 'no term of a lease reuses an earlier fencing token',
+  'leases fail over': 'another replica takes over within the lease duration plus one second',
+  'audit appends resume': 'audit records are appended again within three seconds of a SIGKILL',
+  'acknowledged writes persist': 'every acknowledged write is visible on every replica',
+  'revocations are enforced':
     'no replica authenticates a revoked or killed device after the response',
-  'every call is answered': 'every request gets a valid response in time',
-  'every record is forwarded': 'the sink receives every audit record, without gaps',
-  'clocks of replicas judge nothing': 'clock skew affects no lease and no expiration',
+  'every request gets a response': 'every request gets a valid response in time',
+  'every audit record is exported': 'the sink receives every audit record, without gaps',
+  'clock skew has no effect': 'clock skew affects no lease and no expiration',
   'no rollback is lost': 'its kill, pull request and notification survive the loss of the leader',
   'no pull request is duplicated': 'a rollback opens one pull request, under one event ID',
-  'service is back by itself':
+  'service recovers automatically':
     'every replica is ready, and serves reads and writes again after the fault',
-  'the chain verifies': 'halo-verify finds no gap, fork or loss in the database and outbox',
+  'the audit log verifies': 'halo-verify finds no gap, fork or loss in the database and outbox',
 } as const;
 
 export type Guarantee = keyof typeof GUARANTEES;
 
 export type Verdict = 'held' | 'broken' | 'inconclusive';
 
-/** Why a guarantee is broken, or what was looked at without finding anything wrong. */
+/** One test of a guarantee. `fault` describes the violation, if any. */
 interface Entry {
   readonly guarantee: Guarantee;
   readonly where: string;
   readonly fault?: string;
 }
 
-/** Why nothing can be said: of one guarantee, or of any where the fault itself was not there. */
+/** An inconclusive result. Without `guarantee`, the fault was not injected and all are affected. */
 interface Doubt {
   readonly guarantee?: Guarantee;
   readonly where: string;
   readonly why: string;
 }
 
-/** How long something took that has a bound; all in ms. */
+/** A duration measured against a time limit. */
 export interface Timed {
   /** What was waited for, such as `a record after 7`. */
   readonly what: string;
   readonly tookMs: number;
   readonly withinMs: number;
-  /** Of that time, how long the machine did not run (`standstill.ts`). */
-  readonly stoodStillMs: number;
+  /** How much of that time the machine was stalled (see `stall-meter.ts`). */
+  readonly stalledMs: number;
 }
 
-/** One guarantee's end. */
-export interface Authenticated {
+/** The final result for one guarantee. */
+export interface GuaranteeResult {
   readonly guarantee: Guarantee;
   readonly verdict: Verdict;
-  /** How often it was put to the test. */
+  /** How often it was tested. */
   readonly tests: number;
-  /** What was seen, or why nothing can be said. */
+  /** The violations, or why the result is inconclusive. */
   readonly reasons: readonly string[];
 }
 
 const REASONS_MAX = 5;
 
-/**
- * What was seen, of a scenario or of a run. A guarantee that nothing was asked of is inconclusive.
- */
-export class Book {
+/** Collects the results of a scenario or a run. An untested guarantee is inconclusive. */
+export class Findings {
   private readonly entries: Entry[] = [];
   private readonly doubts: Doubt[] = [];
 
-  /** It was put to the test, and kept. */
   kept(guarantee: Guarantee, where: string): void {
     this.entries.push({ guarantee, where });
   }
 
-  /** It was put to the test, and was not kept. */
   broken(guarantee: Guarantee, where: string, fault: string): void {
     this.entries.push({ guarantee, where, fault });
   }
 
-  /** It was put to the test, and what was seen may not be the replicas' doing. */
-  doubted(guarantee: Guarantee, where: string, why: string): void {
+  /** Records an apparent violation that the replicas may not have caused. */
+  inconclusive(guarantee: Guarantee, where: string, why: string): void {
     this.doubts.push({ guarantee, where, why });
   }
 
@@ -89,35 +85,36 @@ export class Book {
     else this.broken(guarantee, where, fault);
   }
 
-  /** `tested` against a bound; `doubted` where it is missed by no more than the machine stood. */
+  /** Records a time limit check. A miss that a machine stall can explain is inconclusive. */
   timed(guarantee: Guarantee, where: string, timed: Timed): void {
-    const { what, tookMs, withinMs, stoodStillMs } = timed;
+    const { what, tookMs, withinMs, stalledMs } = timed;
     const fault = `${what}: ${Math.round(tookMs)} ms`;
     if (tookMs <= withinMs) this.kept(guarantee, where);
-    else if (tookMs - stoodStillMs > withinMs) this.broken(guarantee, where, fault);
-    else this.doubted(guarantee, where, `${fault}, ${stood(stoodStillMs)}`);
+    else if (tookMs - stalledMs > withinMs) this.broken(guarantee, where, fault);
+    else this.inconclusive(guarantee, where, `${fault}, ${stallNote(stalledMs)}`);
   }
 
-  /** A fault that should have been there was not: what held then says nothing. */
-  faultWasAbsent(where: string, why: string): void {
+  /** The fault did not take effect, so a passing check proves nothing. */
+  faultNotInjected(where: string, why: string): void {
     this.doubts.push({ where, why });
   }
 
-  /** Why it should be played again; undefined: it need not, or something broke already. */
+  /** The reason to rerun the scenario. Undefined if it was conclusive or found a violation. */
   get doubt(): string | undefined {
     const isBroken = this.entries.some(({ fault }) => fault !== undefined);
     return isBroken ? undefined : this.doubts[0]?.why;
   }
 
-  /** Takes over what another saw. */
-  add({ entries, doubts }: Book): void {
+  add({ entries, doubts }: Findings): void {
     this.entries.push(...entries);
     this.doubts.push(...doubts);
   }
 
-  /** Of all guarantees, or of those that the scenarios which were played put to the test. */
-  judge(asked: readonly Guarantee[] = Object.keys(GUARANTEES) as Guarantee[]): Authenticated[] {
-    return asked.map((guarantee) => {
+  /** Computes the verdicts for the given guarantees, by default all. */
+  results(
+    guarantees: readonly Guarantee[] = Object.keys(GUARANTEES) as Guarantee[],
+  ): GuaranteeResult[] {
+    return guarantees.map((guarantee) => {
       const own = this.entries.filter((entry) => entry.guarantee === guarantee);
       const tests = own.length;
       const [verdict, reasons] = this.verdictOf(guarantee, own);
@@ -138,20 +135,20 @@ export class Book {
   }
 }
 
-/** For whoever reads why nothing can be said. */
-export function stood(forMs: number): string {
-  return `and the machine stood still for ${Math.round(forMs)} ms of them`;
+/** The suffix that explains an inconclusive timing result. */
+export function stallNote(forMs: number): string {
+  return `including a machine stall of ${Math.round(forMs)} ms`;
 }
 
-/** 0 only when every guarantee of those that were asked about held. */
-export function exitCodeOf(judged: readonly Authenticated[]): 0 | 1 {
-  return judged.every(({ verdict }) => verdict === 'held') ? 0 : 1;
+/** 0 only if every checked guarantee held. */
+export function exitCodeOf(results: readonly GuaranteeResult[]): 0 | 1 {
+  return results.every(({ verdict }) => verdict === 'held') ? 0 : 1;
 }
 
-/** A line for each, and what is to be said beside it. */
-export function verdictText(judged: readonly Authenticated[]): string {
-  const width = Math.max(...judged.map(({ guarantee }) => guarantee.length));
-  return judged
+/** One line per guarantee, followed by its reasons. */
+export function verdictText(results: readonly GuaranteeResult[]): string {
+  const width = Math.max(...results.map(({ guarantee }) => guarantee.length));
+  return results
     .flatMap(({ guarantee, verdict, tests, reasons }) => [
       `${guarantee.padEnd(width)}  ${verdict.padEnd(12)}  ${String(tests).padStart(4)} tests`,
       ...reasons.map((reason) => `  ${reason}`),

@@ -9,10 +9,10 @@ import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { openStore } from '../../src/storage/open-store.js';
 
-/** Of a document that nothing else knows. */
+/** A document that nothing else uses. */
 const KEY = { kind: 'chaos-probe', id: 'deposed' };
 
-/** The code that it was refused with; undefined: it was committed. */
+/** Returns the error code, or undefined if the write was committed. */
 export async function writeUnder(url: string, fence: Fence): Promise<string | undefined> {
   const environment = { clock: systemClock, random: systemRandom, log: silentLog };
   const source = { url, pooled: false, insecureTls: true, connectionsMax: 2 };

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 
-/** One delivery, when its head arrived. */
+/** `atMs` is when the request headers arrived. */
 export interface Delivery {
   readonly replica: string;
   readonly atMs: number;
@@ -17,10 +17,10 @@ export class Receiver {
   readonly deliveries: Delivery[] = [];
   /** The newest record without a gap before it. */
   seq = -1;
-  /** Gaps between one delivery and all before it. */
+  /** Descriptions of gaps in the received sequence numbers. */
   readonly gaps: string[] = [];
 
-  /** Whose deliveries are not answered for the moment, and what waits for the first one. */
+  /** The replica whose responses are withheld, and a callback for its first held delivery. */
   private holding: { readonly replica: string; readonly isUnderWay: () => void } | undefined;
   private readonly unanswered: ServerResponse[] = [];
 
@@ -45,7 +45,7 @@ export class Receiver {
     });
   }
 
-  /** Resolves when a delivery of that replica waits for its answer, which comes with `answer`. */
+  /** Withholds responses to this replica until `answer`. Resolves when a delivery is held. */
   hold(replica: string): Promise<void> {
     return new Promise((resolve) => {
       this.holding = { replica, isUnderWay: resolve };
@@ -53,8 +53,8 @@ export class Receiver {
   }
 
   /**
-   * Answers what waits, and all that comes. What waited is not kept, whatever is said of it: to
-   * somebody who was deposed it may be said that it was, since that must not count any more.
+   * Responds to the held deliveries and stops holding. Their records are discarded whatever the
+   * status: a deposed leader may get a 204, because fencing must keep it from advancing the cursor.
    */
   answer(status: 204 | 503): void {
     this.holding = undefined;
@@ -81,13 +81,13 @@ export class Receiver {
 
   private take(seqs: readonly number[]): void {
     for (const seq of seqs) {
-      if (seq > this.seq + 1) this.gaps.push(`${seq} came after ${this.seq}`);
+      if (seq > this.seq + 1) this.gaps.push(`record ${seq} arrived after ${this.seq}`);
       this.seq = Math.max(this.seq, seq);
     }
   }
 }
 
-/** The numbers of the records in a batch. */
+/** The sequence numbers of the records in a batch. */
 function seqsOf(body: string): number[] {
   const lines = body.split('\n').filter((line) => line !== '');
   return lines.map((line) => Number((JSON.parse(line) as { seq: unknown }).seq));

@@ -5,9 +5,9 @@
 import pg from 'pg';
 import type { Replica } from '../faults/site.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
-import { type Attribution, judgeTime } from './judging.js';
+import { checkWithin, type ScenarioRun } from './checks.js';
 import { RELEASE, type ReleaseStage } from './release-stage.js';
-import { CONTROLLER_LEASE, FaultAbsent } from './stage.js';
+import { CONTROLLER_LEASE, FaultNotInjected } from './stage.js';
 
 const WITHIN_MS = 30_000;
 /** Enough for a verdict. */
@@ -26,8 +26,8 @@ interface Trap {
   release(): Promise<unknown>;
 }
 
-export async function rollbackInterrupted(act: Attribution): Promise<string> {
-  const { stage, dice } = act;
+export async function rollbackInterrupted(scenario: ScenarioRun): Promise<string> {
+  const { stage, dice } = scenario;
   const releases = stage.releases as ReleaseStage;
   releases.firstCase ??= dice.whole(0, CASES.length - 1);
   const played = CASES[(releases.firstCase + releases.rollouts) % CASES.length] as Case;
@@ -36,13 +36,13 @@ export async function rollbackInterrupted(act: Attribution): Promise<string> {
   const { replica, held } = await stage.leader(CONTROLLER_LEASE);
   const { server: other } = stage.site.replicas.find((one) => one !== replica) as Replica;
   const trap =
-    effect === 'kill' ? await trapKill(act, run, moment) : trapCall(releases, effect, played);
+    effect === 'kill' ? await trapKill(scenario, run, moment) : trapCall(releases, effect, played);
   await replica.whileExcused(async () => {
     const reporting = reportFailures(other, run);
     try {
       await confirm(trap.isSprung, `the rollback did not reach its ${effect}`);
       if (stage.watcher.last?.leases.get(CONTROLLER_LEASE)?.token !== held.token)
-        throw new FaultAbsent('the leader had lost its lease before the fault');
+        throw new FaultNotInjected('the leader had lost its lease before the fault');
       replica.server.signal(signal);
       // The forge accepts a second pull request once the first is closed.
       if (effect === 'pull request' && moment === 'after')
@@ -51,7 +51,7 @@ export async function rollbackInterrupted(act: Attribution): Promise<string> {
       const isTaken = (): boolean =>
         (stage.watcher.last?.leases.get(CONTROLLER_LEASE)?.token ?? 0) > held.token;
       await confirm(isTaken, 'no other replica took over');
-      await judgeEffects(act, other, run);
+      await checkEffects(scenario, other, run);
     } finally {
       await Promise.all([trap.release(), reporting]);
       stage.continued.push({ replica: replica.name, atMs: performance.now() });
@@ -63,13 +63,17 @@ export async function rollbackInterrupted(act: Attribution): Promise<string> {
   const counts = [pullsOf(releases, run).length, new Set(eventIdsOf(releases, run)).size];
   const fault = `${counts[0]} pull requests and ${counts[1]} event IDs for ${run}`;
   const isDuplicated = counts.some((count) => count > 1);
-  act.book.tested('no pull request is duplicated', act.where, isDuplicated ? fault : undefined);
+  scenario.findings.tested(
+    'no pull request is duplicated',
+    scenario.where,
+    isDuplicated ? fault : undefined,
+  );
   return `${replica.name} got ${signal} ${moment} the ${effect}`;
 }
 
 async function confirm(condition: Trap['isSprung'], otherwise: string): Promise<void> {
   await eventually(condition, WITHIN_MS).catch(() => {
-    throw new FaultAbsent(otherwise);
+    throw new FaultNotInjected(otherwise);
   });
 }
 
@@ -102,8 +106,8 @@ async function reportFailures(server: HaloServer, run: string): Promise<void> {
 }
 
 /** A kill makes no outside call, so a trigger delays the write of its intent instead. */
-async function trapKill(act: Attribution, run: string, moment: Case['moment']): Promise<Trap> {
-  const { cluster, database } = act.stage.site.halo;
+async function trapKill(scenario: ScenarioRun, run: string, moment: Case['moment']): Promise<Trap> {
+  const { cluster, database } = scenario.stage.site.halo;
   const client = new pg.Client(cluster.server.superuserUrl(database.name));
   await client.connect();
   const status = moment === 'before' ? 'begun' : 'done';
@@ -156,9 +160,9 @@ function trapCall(
   };
 }
 
-/** The successor completes the rollback while the old leader is still away. */
-async function judgeEffects(act: Attribution, server: HaloServer, run: string): Promise<void> {
-  const releases = act.stage.releases as ReleaseStage;
+/** Checks that the successor completes the rollback while the old leader is still down. */
+async function checkEffects(scenario: ScenarioRun, server: HaloServer, run: string): Promise<void> {
+  const releases = scenario.stage.releases as ReleaseStage;
   const get = async (path: string) => (await server.admin('GET', `/api/v1/${path}`)).json;
   const effects = {
     kill: async () => (await get('kill-list')).entries?.some(({ id }: any) => id === run) === true,
@@ -170,7 +174,7 @@ async function judgeEffects(act: Attribution, server: HaloServer, run: string): 
   const fromMs = performance.now();
   for (const [effect, isDone] of Object.entries(effects)) {
     const timed = { what: `the ${effect} of ${run}`, withinMs: WITHIN_MS, fromMs };
-    await judgeTime(act, 'no rollback is lost', timed, isDone);
+    await checkWithin(scenario, 'no rollback is lost', timed, isDone);
   }
 }
 

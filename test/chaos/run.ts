@@ -7,17 +7,16 @@ import { playChaos } from './chaos.js';
 import { exitCodeOf, GUARANTEES, verdictText } from './guarantees.js';
 import { ROLLBACK_SCENARIO, SCENARIOS, type ScenarioName } from './scenarios.js';
 
-/** Wrong usage, as in every program of this project. */
 const EXIT_USAGE = 2;
-/** Seeds that are easy to type again. */
+/** Keeps seeds short enough to retype. */
 const SEEDS = 1_000_000;
 
-interface Asked {
+interface RunOptions {
   readonly seed: number;
   readonly rounds: number;
   readonly replicas: number;
   readonly scenarios: readonly ScenarioName[];
-  /** Nothing is to be played. */
+  /** Set by `--list`: run no scenarios. */
   readonly isListed: boolean;
 }
 
@@ -37,7 +36,7 @@ function scenarioNamed(name: string): ScenarioName {
   return name as ScenarioName;
 }
 
-function asked(): Asked {
+function parseOptions(): RunOptions {
   const { values } = parseArgs({
     options: {
       seed: { type: 'string' },
@@ -61,7 +60,7 @@ function asked(): Asked {
   };
 }
 
-/** What there is, for `--list`. */
+/** The output of `--list`. */
 function listed(): { text: string; scenarios: unknown; guarantees: unknown } {
   const scenarios = Object.entries(SCENARIOS).map(([name, { what }]) => [name, what] as const);
   const guarantees = Object.entries(GUARANTEES);
@@ -74,12 +73,14 @@ function listed(): { text: string; scenarios: unknown; guarantees: unknown } {
   };
 }
 
-async function run({ seed, rounds, replicas, scenarios }: Asked): Promise<number> {
-  const tell = (line: string): void => console.error(line);
+async function run({ seed, rounds, replicas, scenarios }: RunOptions): Promise<number> {
+  const log = (line: string): void => console.error(line);
   const times = rounds === 1 ? 'once' : `${rounds} times`;
-  tell(`seed ${seed}, ${replicas} replicas, each of these ${times}: ${scenarios.join(', ')}`);
+  log(
+    `seed ${seed}, ${replicas} replicas, running each scenario ${times}: ${scenarios.join(', ')}`,
+  );
   const beganMs = performance.now();
-  const judged = await playChaos({ seed, rounds, replicas, scenarios, log: tell });
+  const judged = await playChaos({ seed, rounds, replicas, scenarios, log: log });
   const exitCode = exitCodeOf(judged);
   const verdict = exitCode === 0 ? 'Every guarantee held' : 'Not every guarantee held';
   const tookSeconds = Math.round((performance.now() - beganMs) / 1_000);
@@ -89,10 +90,10 @@ async function run({ seed, rounds, replicas, scenarios }: Asked): Promise<number
   return exitCode;
 }
 
-/** undefined: it was said what is wrong with what was asked. */
-function askedOrTold(): Asked | undefined {
+/** Prints the usage error and returns undefined if the options are invalid. */
+function parseOrReport(): RunOptions | undefined {
   try {
-    return asked();
+    return parseOptions();
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     console.error(error.message);
@@ -100,7 +101,7 @@ function askedOrTold(): Asked | undefined {
   }
 }
 
-const what = askedOrTold();
+const what = parseOrReport();
 if (what === undefined) process.exitCode = EXIT_USAGE;
 else if (what.isListed) console.log(JSON.stringify(listed()));
 else process.exitCode = await run(what);

@@ -3,31 +3,30 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Replica, Site } from '../faults/site.js';
 import { eventually, newInstallation } from '../fixtures/programs/halo-server.js';
-import type { Continued } from './acting.js';
+import type { Continued } from './deposed-leader.js';
 import { Receiver } from './receiver.js';
 import { ReleaseStage } from './release-stage.js';
-import { Standstill } from './standstill.js';
-import { type Held, Watcher } from './watcher.js';
-import { installWitness } from './witness.js';
+import { StallMeter } from './stall-meter.js';
+import { installTermTrigger } from './term-trigger.js';
+import { type LeaseRow, Watcher } from './watcher.js';
 
 export const SINK = 'chaos';
 export const CONTROLLER_LEASE = 'controller';
 export const SINK_LEASE = `audit-export-${SINK}`;
 /** Short, so that a scenario lasts seconds. */
 export const LEASE_TTL_MS = 2_000;
-/** A secret of nobody's: the receiver is this process. */
+/** Not a real secret: the receiver runs in this process. */
 const SINK_SECRET = 'a-secret-of-the-chaos-command-0000000000';
-/** Who does not lead by then does not lead. */
 const LEADER_WITHIN_MS = 10_000;
 
-/** The fault was not there, so that nothing can be said about what holds in spite of it. */
-export class FaultAbsent extends Error {}
+/** The fault did not take effect, so the scenario is inconclusive. */
+export class FaultNotInjected extends Error {}
 
 export class Stage {
-  /** By the ids of processes, those that are gone included. */
+  /** Replica names by process ID (`replica` in the status), including exited processes. */
   private readonly names = new Map<string, string>();
   readonly continued: Continued[] = [];
-  readonly standstill = new Standstill();
+  readonly stalls = new StallMeter();
 
   private constructor(
     readonly site: Site,
@@ -56,14 +55,14 @@ export class Stage {
     ];
     const site = await Site.start({ replicas, extra });
     const { cluster, database } = site.halo;
-    await installWitness(database);
+    await installTermTrigger(database);
     const watcher = new Watcher(cluster.server.superuserUrl(database.name), SINK);
     const stage = new Stage(site, receiver, watcher, releases);
     await stage.learnNames();
     return stage;
   }
 
-  /** After processes were started: whose holder's ids are whose. */
+  /** Call after starting a process, so that its lease holder IDs map to its replica. */
   async learnNames(): Promise<void> {
     for (const { name, server } of this.site.replicas) {
       const status = await server.admin('GET', '/v1/status').catch(() => undefined);
@@ -71,25 +70,25 @@ export class Stage {
     }
   }
 
-  /** A holder's id is its process's, a full stop, and which candidacy of it. */
+  /** A holder ID is the process ID, a period, and a candidacy number. */
   replicaOf = (holder: string): string | undefined =>
     this.names.get(holder.slice(0, holder.lastIndexOf('.')));
 
-  /** The replica that has the lease, and its row. */
-  async leader(lease: string): Promise<{ replica: Replica; held: Held }> {
-    let found: { replica: Replica; held: Held } | undefined;
+  /** Returns the replica that holds the lease, and the lease row. */
+  async leader(lease: string): Promise<{ replica: Replica; held: LeaseRow }> {
+    let found: { replica: Replica; held: LeaseRow } | undefined;
     const isLed = eventually(() => {
       const held = this.watcher.last?.leases.get(lease);
       const name = held === undefined ? undefined : this.replicaOf(held.holder);
       const replica = this.site.replicas.find((one) => one.name === name);
-      // One that is about to be renewed is seen again in a moment.
+      // A lease that is about to be renewed shows up in a later sample.
       if (held !== undefined && held.remainingMs > 0 && replica !== undefined) {
         found = { replica, held };
       }
       return found !== undefined;
     }, LEADER_WITHIN_MS);
     await isLed.catch(() => undefined);
-    if (found === undefined) throw new FaultAbsent(`no leader: ${lease} has no holder`);
+    if (found === undefined) throw new FaultNotInjected(`no leader: ${lease} has no holder`);
     return found;
   }
 
@@ -98,6 +97,6 @@ export class Stage {
     await this.site.stop();
     this.receiver.stop();
     await this.releases?.stop();
-    this.standstill.stop();
+    this.stalls.stop();
   }
 }

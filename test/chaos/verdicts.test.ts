@@ -1,115 +1,122 @@
 /** How `halo chaos` derives verdicts from observations: the parts that need no replicas. */
 import t from 'tap';
-import { actedDeposed } from './acting.js';
-import { Book, exitCodeOf, GUARANTEES, verdictText } from './guarantees.js';
+import { deposedDeliveries } from './deposed-leader.js';
+import { exitCodeOf, Findings, GUARANTEES, verdictText } from './guarantees.js';
 import type { Delivery } from './receiver.js';
-import { Standstill } from './standstill.js';
-import { cursorFault, type Held, type Look, tokenFault } from './watcher.js';
+import { StallMeter } from './stall-meter.js';
+import { cursorFault, type LeaseRow, type Sample, tokenFault } from './watcher.js';
 
-function look(atMs: number, held: Partial<Held>, cursor = 0): Look {
+function sample(atMs: number, held: Partial<LeaseRow>, cursor = 0): Sample {
   const row = { holder: 'p1.1', token: 1, remainingMs: 1_000, ...held };
   const leases = new Map([['l', row]]);
-  return { askedMs: atMs, seenMs: atMs + 1, leases, cursor, headSeq: 0 };
+  return { startMs: atMs, seenMs: atMs + 1, leases, cursor, headSeq: 0 };
 }
 
-function bookWhereAllHeld(): Book {
-  const book = new Book();
-  for (const name of Object.keys(GUARANTEES)) book.kept(name as keyof typeof GUARANTEES, 'x');
-  return book;
+function allHeld(): Findings {
+  const findings = new Findings();
+  for (const name of Object.keys(GUARANTEES)) findings.kept(name as keyof typeof GUARANTEES, 'x');
+  return findings;
 }
 
-t.test('only a run in which everything was tested and held ends with 0', async (t) => {
-  t.equal(exitCodeOf(bookWhereAllHeld().judge()), 0);
-  const untested = new Book().judge();
+t.test('the exit code is 0 only if every guarantee was tested and held', async (t) => {
+  t.equal(exitCodeOf(allHeld().results()), 0);
+  const untested = new Findings().results();
   t.equal(exitCodeOf(untested), 1);
   t.ok(untested.every(({ verdict }) => verdict === 'inconclusive'));
-  const broken = bookWhereAllHeld();
-  broken.broken('tokens grow', 'round 1', 'token 1 after 2');
-  const judged = broken.judge();
+  const broken = allHeld();
+  broken.broken('fencing tokens increase', 'round 1', 'token 1 after 2');
+  const judged = broken.results();
   t.equal(exitCodeOf(judged), 1);
   t.same(
     judged.filter(({ verdict }) => verdict !== 'held').map(({ guarantee }) => guarantee),
-    ['tokens grow'],
+    ['fencing tokens increase'],
   );
-  t.match(verdictText(judged), /tokens grow +broken +2 tests\n {2}round 1: token 1 after 2\n/);
+  t.match(
+    verdictText(judged),
+    /fencing tokens increase +broken +2 tests\n {2}round 1: token 1 after 2\n/,
+  );
 });
 
-t.test('a fault that was not there makes everything inconclusive, but what broke', async (t) => {
-  const book = bookWhereAllHeld();
-  book.broken('tokens grow', 'round 1', 'token 1 after 2');
-  book.faultWasAbsent('round 2, leader-killed', 'it ended with 0');
-  const judged = book.judge();
+t.test('a fault that was not injected makes unbroken guarantees inconclusive', async (t) => {
+  const findings = allHeld();
+  findings.broken('fencing tokens increase', 'round 1', 'token 1 after 2');
+  findings.faultNotInjected('round 2, leader-killed', 'it ended with 0');
+  const judged = findings.results();
   t.equal(exitCodeOf(judged), 1);
   for (const { guarantee, verdict, reasons } of judged) {
-    t.equal(verdict, guarantee === 'tokens grow' ? 'broken' : 'inconclusive', guarantee);
+    t.equal(
+      verdict,
+      guarantee === 'fencing tokens increase' ? 'broken' : 'inconclusive',
+      guarantee,
+    );
     t.equal(reasons.length, 1);
   }
 });
 
-t.test('a bound that is missed while the machine stood still accuses nobody', async (t) => {
-  const judge = (tookMs: number, stoodStillMs: number) => {
-    const book = new Book();
-    const timed = { what: 'a record', withinMs: 3_000, tookMs, stoodStillMs };
-    book.timed('the chain goes on', 'x', timed);
-    const [judged] = book.judge(['the chain goes on']);
-    return [judged?.verdict, ...(judged?.reasons ?? []), book.doubt !== undefined];
+t.test('a time limit missed during a machine stall is inconclusive', async (t) => {
+  const evaluate = (tookMs: number, stalledMs: number) => {
+    const findings = new Findings();
+    const timed = { what: 'a record', withinMs: 3_000, tookMs, stalledMs };
+    findings.timed('audit appends resume', 'x', timed);
+    const [judged] = findings.results(['audit appends resume']);
+    return [judged?.verdict, ...(judged?.reasons ?? []), findings.doubt !== undefined];
   };
-  t.same(judge(2_999, 0), ['held', false]);
-  t.same(judge(3_500, 400), ['broken', 'x: a record: 3500 ms', false]);
-  const why = 'x: a record: 3500 ms, and the machine stood still for 600 ms of them';
-  t.same(judge(3_500, 600), ['inconclusive', why, true]);
+  t.same(evaluate(2_999, 0), ['held', false]);
+  t.same(evaluate(3_500, 400), ['broken', 'x: a record: 3500 ms', false]);
+  const why = 'x: a record: 3500 ms, including a machine stall of 600 ms';
+  t.same(evaluate(3_500, 600), ['inconclusive', why, true]);
 });
 
-t.test('what broke is not played again until it holds', async (t) => {
-  const played = new Book();
-  played.faultWasAbsent('x', 'it ended with 0');
+t.test('a scenario that found a violation is not rerun', async (t) => {
+  const played = new Findings();
+  played.faultNotInjected('x', 'it ended with 0');
   t.equal(played.doubt, 'it ended with 0');
-  played.broken('tokens grow', 'x', 'token 1 after 2');
+  played.broken('fencing tokens increase', 'x', 'token 1 after 2');
   t.equal(played.doubt, undefined);
-  const book = bookWhereAllHeld();
-  book.add(played);
-  t.match(book.judge(['tokens grow', 'one leader acts']), [
+  const findings = allHeld();
+  findings.add(played);
+  t.match(findings.results(['fencing tokens increase', 'only the leader exports']), [
     { verdict: 'broken', tests: 2 },
     { verdict: 'inconclusive' },
   ]);
 });
 
-t.test('a process that is held up knows for how long it stood still', async (t) => {
+t.test('a stalled process measures how long it was stalled', async (t) => {
   let nowMs = 1_000;
-  const standstill = new Standstill(() => nowMs);
-  t.teardown(() => standstill.stop());
+  const stalls = new StallMeter(() => nowMs);
+  t.teardown(() => stalls.stop());
   nowMs += 40;
-  t.equal(standstill.since(1_000), 0, 'a busy machine is late all the time');
+  t.equal(stalls.since(1_000), 0, 'a busy machine is late all the time');
   nowMs += 510;
-  t.equal(standstill.since(1_000), 500);
-  t.equal(standstill.since(1_450), 100, 'no more than there was time');
-  t.equal(standstill.since(nowMs), 0);
+  t.equal(stalls.since(1_000), 500);
+  t.equal(stalls.since(1_450), 100, 'no more than there was time');
+  t.equal(stalls.since(nowMs), 0);
 });
 
-t.test('tokens that go back, or that two holders have, are seen', async (t) => {
+t.test('decreasing or shared fencing tokens are detected', async (t) => {
   const fine = [
-    look(0, {}),
-    look(20, { holder: 'p2.1', token: 5 }),
-    look(40, { holder: 'p2.1', token: 5 }),
+    sample(0, {}),
+    sample(20, { holder: 'p2.1', token: 5 }),
+    sample(40, { holder: 'p2.1', token: 5 }),
   ];
   t.equal(tokenFault(fine), undefined);
-  t.equal(tokenFault([...fine, look(60, { token: 4 })]), 'l: token 4 after 5');
-  t.match(tokenFault([...fine, look(60, { token: 5 })]), /p2\.1 and p1\.1 under token 5/);
+  t.equal(tokenFault([...fine, sample(60, { token: 4 })]), 'l: token 4 after 5');
+  t.match(tokenFault([...fine, sample(60, { token: 5 })]), /p2\.1 and p1\.1 under token 5/);
 });
 
-t.test('a cursor that goes back is seen', async (t) => {
-  t.equal(cursorFault([look(0, {}, 3), look(20, {}, 3), look(40, {}, 9)]), undefined);
-  t.equal(cursorFault([look(0, {}, 9), look(20, {}, 3)]), 'the cursor went back from 9 to 3');
+t.test('a cursor that moves backward is detected', async (t) => {
+  t.equal(cursorFault([sample(0, {}, 3), sample(20, {}, 3), sample(40, {}, 9)]), undefined);
+  t.equal(cursorFault([sample(0, {}, 9), sample(20, {}, 3)]), 'the cursor went back from 9 to 3');
 });
 
-t.test('who delivers while another leads is seen, the delivery under way excepted', async (t) => {
+t.test("a deposed leader's deliveries are detected, except one in flight", async (t) => {
   const replicaOf = (holder: string): string | undefined =>
     new Map([
       ['p1.1', 'r1'],
       ['p2.1', 'r2'],
     ]).get(holder);
-  const looks = Array.from({ length: 100 }, (_, index) =>
-    look(index * 20, index < 50 ? {} : { holder: 'p2.1', token: 2 }),
+  const samples = Array.from({ length: 100 }, (_, index) =>
+    sample(index * 20, index < 50 ? {} : { holder: 'p2.1', token: 2 }),
   );
   const by = (replica: string, atMs: number): Delivery => ({
     replica,
@@ -117,23 +124,23 @@ t.test('who delivers while another leads is seen, the delivery under way excepte
     firstSeq: 1,
     lastSeq: 2,
   });
-  const judge = (deliveries: Delivery[], continued: { replica: string; atMs: number }[] = []) =>
-    actedDeposed(deliveries, looks, 'l', replicaOf, continued);
-  t.same(judge([by('r1', 900), by('r2', 1_900)]), [], 'each in its term');
-  t.same(judge([by('r1', 1_100)]), [], 'it had it a moment ago');
-  t.same(judge([by('r2', 999.5)]), [], 'it has it before anybody has looked');
-  t.same(judge([by('r1', 1_900)]), ['r1 delivered 1 to 2 while r2 led']);
-  t.same(judge([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]), [], 'it was under way');
+  const evaluate = (deliveries: Delivery[], continued: { replica: string; atMs: number }[] = []) =>
+    deposedDeliveries(deliveries, samples, 'l', replicaOf, continued);
+  t.same(evaluate([by('r1', 900), by('r2', 1_900)]), [], 'each in its term');
+  t.same(evaluate([by('r1', 1_100)]), [], 'it had it a moment ago');
+  t.same(evaluate([by('r2', 999.5)]), [], 'it has it before anybody has looked');
+  t.same(evaluate([by('r1', 1_900)]), ['r1 delivered 1 to 2 while r2 led']);
+  t.same(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]), [], 'it was under way');
   t.equal(
-    judge([by('r1', 1_900), by('r1', 1_910)], [{ replica: 'r1', atMs: 1_890 }]).length,
+    evaluate([by('r1', 1_900), by('r1', 1_910)], [{ replica: 'r1', atMs: 1_890 }]).length,
     1,
     'only one can have been',
   );
-  t.equal(judge([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_200 }]).length, 1, 'long after');
+  t.equal(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_200 }]).length, 1, 'long after');
   t.same(
-    actedDeposed(
+    deposedDeliveries(
       [by('r1', 1_900)],
-      looks.map((one) => ({ ...one, leases: new Map() })),
+      samples.map((one) => ({ ...one, leases: new Map() })),
       'l',
       replicaOf,
       [],

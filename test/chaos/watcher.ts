@@ -5,24 +5,24 @@
 import pg from 'pg';
 import { pause } from '../fixtures/programs/halo-server.js';
 
-/** One look. Times are of this process's monotonic clock, in ms. */
-export interface Look {
-  readonly askedMs: number;
+/** One poll of the database. Times are on this process's monotonic clock. */
+export interface Sample {
+  readonly startMs: number;
   readonly seenMs: number;
-  readonly leases: ReadonlyMap<string, Held>;
-  /** The newest record that the sink's cursor says was delivered; -1: none. */
+  readonly leases: ReadonlyMap<string, LeaseRow>;
+  /** The last delivered record according to the sink's cursor, or -1. */
   readonly cursor: number;
   readonly headSeq: number;
 }
 
 /** A lease's row. */
-export interface Held {
+export interface LeaseRow {
   readonly holder: string;
   readonly token: number;
   readonly remainingMs: number;
 }
 
-const LOOK_EVERY_MS = 20;
+const POLL_MS = 20;
 const LEASES = `
   SELECT name, holder, token::float8 AS token,
     date_part('epoch', expires_at - clock_timestamp()) * 1000 AS remaining
@@ -31,7 +31,7 @@ const CURSOR = "SELECT body FROM halo_documents WHERE kind = 'audit-sink' AND id
 const HEAD = 'SELECT seq::float8 AS seq FROM halo_audit_head';
 
 export class Watcher {
-  readonly looks: Look[] = [];
+  readonly samples: Sample[] = [];
   private client: pg.Client | undefined;
   private watching = true;
   private readonly run: Promise<void>;
@@ -43,13 +43,13 @@ export class Watcher {
     this.run = this.watch();
   }
 
-  get last(): Look | undefined {
-    return this.looks.at(-1);
+  get last(): Sample | undefined {
+    return this.samples.at(-1);
   }
 
-  /** Looks that were begun after this moment. */
-  since(atMs: number): readonly Look[] {
-    return this.looks.filter(({ askedMs }) => askedMs >= atMs);
+  /** Samples that started at or after this time. */
+  since(atMs: number): readonly Sample[] {
+    return this.samples.filter(({ startMs }) => startMs >= atMs);
   }
 
   async stop(): Promise<void> {
@@ -62,13 +62,13 @@ export class Watcher {
     while (this.watching) {
       try {
         this.client ??= await this.connect();
-        this.looks.push(await this.look(this.client));
+        this.samples.push(await this.sample(this.client));
       } catch {
-        // The database is away: that is for the scenario to know.
+        // The database is unavailable, which some scenarios intend.
         void this.client?.end().catch(() => undefined);
         this.client = undefined;
       }
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_MS);
     }
   }
 
@@ -79,13 +79,13 @@ export class Watcher {
     return client;
   }
 
-  private async look(client: pg.Client): Promise<Look> {
-    const askedMs = performance.now();
+  private async sample(client: pg.Client): Promise<Sample> {
+    const startMs = performance.now();
     const leases = await client.query(LEASES);
     const cursor = await client.query(CURSOR, [this.sink]);
     const head = await client.query(HEAD);
     return {
-      askedMs,
+      startMs,
       seenMs: performance.now(),
       leases: new Map(
         leases.rows.map(({ name, holder, token, remaining }) => [
@@ -99,10 +99,10 @@ export class Watcher {
   }
 }
 
-/** What is wrong with tokens over time: one that went back, or a holder that came without one. */
-export function tokenFault(looks: readonly Look[]): string | undefined {
-  const newest = new Map<string, Held>();
-  for (const { leases } of looks) {
+/** Describes a fencing token that decreased or was shared by two holders, if any. */
+export function tokenFault(samples: readonly Sample[]): string | undefined {
+  const newest = new Map<string, LeaseRow>();
+  for (const { leases } of samples) {
     for (const [lease, held] of leases) {
       const before = newest.get(lease);
       newest.set(lease, held);
@@ -118,10 +118,10 @@ export function tokenFault(looks: readonly Look[]): string | undefined {
   return undefined;
 }
 
-/** What is wrong with the cursor over time. */
-export function cursorFault(looks: readonly Look[]): string | undefined {
-  for (let at = 1; at < looks.length; at += 1) {
-    const [before, after] = [looks[at - 1], looks[at]];
+/** Describes a backward move of the cursor, if any. */
+export function cursorFault(samples: readonly Sample[]): string | undefined {
+  for (let at = 1; at < samples.length; at += 1) {
+    const [before, after] = [samples[at - 1], samples[at]];
     if (before !== undefined && after !== undefined && after.cursor < before.cursor) {
       return `the cursor went back from ${before.cursor} to ${after.cursor}`;
     }

@@ -36,18 +36,18 @@ t.test('a leader that is stopped past its lease: what was tested held, by name',
     judged.map(({ guarantee, verdict }: Record<string, string>) => [guarantee, verdict]),
   );
   t.same(verdicts, {
-    'one leader acts': 'held',
-    'a lease has one holder': 'held',
-    'a deposed leader writes nothing': 'held',
-    'tokens grow': 'held',
-    'the lease goes on': 'held',
-    'the chain goes on': 'held',
-    'nothing answered is lost': 'held',
-    'who is revoked stays out': 'held',
-    'every call is answered': 'held',
-    'every record is forwarded': 'held',
-    'service is back by itself': 'held',
-    'the chain verifies': 'held',
+    'only the leader exports': 'held',
+    'lease terms do not overlap': 'held',
+    'stale leaders are fenced': 'held',
+    'fencing tokens increase': 'held',
+    'leases fail over': 'held',
+    'audit appends resume': 'held',
+    'acknowledged writes persist': 'held',
+    'revocations are enforced': 'held',
+    'every request gets a response': 'held',
+    'every audit record is exported': 'held',
+    'service recovers automatically': 'held',
+    'the audit log verifies': 'held',
   });
   t.equal(exitCode, 0);
   const left = readdirSync(temporary).filter((name) => name.startsWith('halo-'));
@@ -63,7 +63,7 @@ t.test('a rollback survives the loss of its leader', async (t) => {
 t.test('it lists what it plays, and refuses what it does not know', async (t) => {
   const listed = await halo('--list');
   t.equal(listed.exitCode, 0);
-  t.match(listed.out, /leader-killed[\s\S]*clock-skewed[\s\S]*one leader acts/);
+  t.match(listed.out, /leader-killed[\s\S]*clock-skewed[\s\S]*only the leader exports/);
   for (const args of [
     ['--scenario', 'sunshine'],
     ['--rounds', '0'],

@@ -22,7 +22,6 @@ interface Chain {
 const RECENT_MAX = 20;
 const SHARES = { use: 12, exchange: 3, replay: 2, delegate: 2, revoke: 1 };
 
-/** One for each run. */
 export class AgentsOracle implements Oracle {
   readonly name = 'agents';
   private readonly recent: Chain[] = [];
@@ -40,14 +39,16 @@ export class AgentsOracle implements Oracle {
   }
 
   async settled(world: World): Promise<void> {
-    const lookAt = async (replica: Replica): Promise<void> => {
+    const checkReplica = async (replica: Replica): Promise<void> => {
       for (const chain of this.recent.slice(-4)) {
         const token = chain.tokens.at(-1)!;
-        await world.insist('an agent token', () => this.use(world, replica, chain, token));
-        await world.insist('a replay', () => this.replay(world, replica, chain));
+        await world.retryUntilAvailable('an agent token', () =>
+          this.use(world, replica, chain, token),
+        );
+        await world.retryUntilAvailable('a replay', () => this.replay(world, replica, chain));
       }
     };
-    await Promise.all(world.site.replicas.map(lookAt));
+    await Promise.all(world.site.replicas.map(checkReplica));
   }
 
   private async exchange(world: World, replicas: readonly Replica[]): Promise<void> {
@@ -76,7 +77,7 @@ export class AgentsOracle implements Oracle {
     const answer = await post(world, replica, form);
     if (answer?.status !== 200) return;
     if (before === 'revoked')
-      world.fail('a revoked token was delegated', 'who is revoked stays out');
+      world.fail('a revoked token was delegated', 'revocations are enforced');
     chain.tokens.push(answer.json.access_token);
   }
 
@@ -91,7 +92,7 @@ export class AgentsOracle implements Oracle {
       token,
     });
     if (answer?.status === 200 && before === 'revoked') {
-      world.fail(`${replica.name} accepted a revoked agent token`, 'who is revoked stays out');
+      world.fail(`${replica.name} accepted a revoked agent token`, 'revocations are enforced');
     }
     if (answer?.status === 401 || (answer?.status === 403 && chain.state === 'valid')) {
       world.fail(`${replica.name} rejected a valid agent token: ${answer.text}`);

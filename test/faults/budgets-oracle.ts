@@ -1,55 +1,53 @@
 /**
- * Budgets: no more is granted than the limit, and what is counted in the end is exactly what was
- * settled and reported, with what dead gateways held. A subject that is full makes way for a new
- * one, so that faults meet holds that are granted, and not refusals alone.
+ * Budgets: grants never exceed the limit, and final usage equals settled and reported usage plus
+ * abandoned holds. An exhausted subject is replaced, so that faults hit granted holds as well as
+ * denials.
  */
 import { eventually, type HaloAnswer, pause } from '../fixtures/programs/halo-server.js';
 import { newGateway } from '../fixtures/programs/push-cluster.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 
-/** So little that clients race for the last of it several times in a round. */
+/** Small, so that clients race for the remainder several times per round. */
 const LIMIT = 20;
 const AMOUNT_MAX = 5;
-/** Of one subject; then comes the next. */
-const REFUSALS_MAX = 4;
-/** A gateway gives a hold up after so many calls without an answer, and releases it. */
+/** Denials per subject before switching to a new one. */
+const DENIALS_MAX = 4;
+/** A gateway abandons and releases a hold after this many calls without a response. */
 const HOLD_TRIES = 3;
-/** Usage and releases are sent until they are answered: for longer than any fault lasts. */
+/** Usage reports and releases are retried for longer than any fault lasts. */
 const ANSWERED_WITHIN_MS = 90_000;
-const AGAIN_AFTER_MS = 50;
+const RETRY_DELAY_MS = 50;
 const SHARES = { settle: 6, release: 2, die: 1 };
-/** Each hold is on both. Only the first can be full, and only the second gets usage without one. */
+/** Each hold covers both budgets. Only `tight` can run out, and only `wide` gets unheld usage. */
 const BUDGETS = `budgets:
   - {name: tight, unit: requests, period: total, limit: ${LIMIT}}
   - {name: wide, unit: requests, period: 30d, limit: 1000000}
 `;
 
-/** What is known of one subject. */
-class Book {
-  /** Granted, less what is given back or about to be: never more than the store has counted. */
+/** The expected usage of one subject. */
+class Ledger {
+  /** Granted minus released or about to be released, so never more than storage has counted. */
   granted = 0;
-  /** The part of it that dead gateways held. */
+  /** The part of `granted` that crashed gateways still hold. */
   abandoned = 0;
   /** Used without a hold. */
   reported = 0;
   refusals = 0;
-  /** Calls that are not over. */
+  /** Calls in progress. */
   open = 0;
 
   constructor(readonly subject: string) {}
 }
 
-/** The policy files of servers that have the budgets. */
 export const BUDGET_POLICY = { 'budgets.yaml': BUDGETS };
 
-/** One for each run. */
 export class BudgetsOracle implements Oracle {
   readonly name = 'budgets';
   private token = '';
-  private book = new Book('s0');
-  /** Those in which no call begins any more. */
-  private readonly closed: Book[] = [];
+  private book = new Ledger('s0');
+  /** Subjects that get no new calls. */
+  private readonly closed: Ledger[] = [];
   private ids = 0;
 
   async begin(world: World): Promise<void> {
@@ -57,7 +55,7 @@ export class BudgetsOracle implements Oracle {
   }
 
   async act(world: World, dice: Dice): Promise<void> {
-    if (this.book.refusals >= REFUSALS_MAX) this.nextBook();
+    if (this.book.refusals >= DENIALS_MAX) this.nextSubject();
     const { book } = this;
     const gateway = new Gateway(world, dice, this.token);
     book.open += 1;
@@ -69,7 +67,7 @@ export class BudgetsOracle implements Oracle {
   }
 
   async settled(world: World): Promise<void> {
-    this.nextBook();
+    this.nextSubject();
     for (const book of this.closed.splice(0)) {
       const what = `the last calls of ${book.subject}`;
       await eventually(() => book.open === 0, 2 * ANSWERED_WITHIN_MS, what);
@@ -80,9 +78,9 @@ export class BudgetsOracle implements Oracle {
     }
   }
 
-  private nextBook(): void {
+  private nextSubject(): void {
     this.closed.push(this.book);
-    this.book = new Book(this.newId('s'));
+    this.book = new Ledger(this.newId('s'));
   }
 
   private newId(prefix: string): string {
@@ -91,20 +89,20 @@ export class BudgetsOracle implements Oracle {
   }
 }
 
-async function compare(world: World, book: Book, budget: string, spent: number): Promise<void> {
+async function compare(world: World, book: Ledger, budget: string, spent: number): Promise<void> {
   const path = `/api/v1/budgets/${budget}?explain=${book.subject}`;
   for (const replica of world.site.replicas) {
-    const answer = await world.insist(path, () => world.admin(replica, 'GET', path));
+    const answer = await world.retryUntilAvailable(path, () => world.admin(replica, 'GET', path));
     if (answer === undefined) continue;
     const { used, held } = answer.json;
     if (used === spent && held === book.abandoned) continue;
-    const said = `${replica.name} has counted ${used} (${held} held) of ${budget}`;
-    world.fail(`${said} for ${book.subject}: it is ${spent} (${book.abandoned} held)`);
+    const actual = `${replica.name} has counted ${used} (${held} held) of ${budget}`;
+    world.fail(`${actual} for ${book.subject}, expected ${spent} (${book.abandoned} held)`);
   }
 }
 
-/** A call to a model: held, and then settled, given back or forgotten. */
-async function spend(gateway: Gateway, book: Book, id: string): Promise<void> {
+/** Simulates a model call: takes a hold, then settles, releases or abandons it. */
+async function spend(gateway: Gateway, book: Ledger, id: string): Promise<void> {
   const { world, dice } = gateway;
   const { subject } = book;
   const amount = dice.whole(1, AMOUNT_MAX);
@@ -112,7 +110,7 @@ async function spend(gateway: Gateway, book: Book, id: string): Promise<void> {
   const outcome = await gateway.hold({ id, items, ttlSeconds: 1 });
   world.count(`holds ${outcome}`);
   if (outcome === 'refused') book.refusals += 1;
-  // It is given back if it was made, and comes too late if it is still on its way.
+  // Releases the hold if it exists, and blocks it if the request is still in flight.
   if (outcome === 'in doubt') await gateway.release(id);
   if (outcome !== 'granted') return;
   book.granted += amount;
@@ -128,13 +126,13 @@ async function spend(gateway: Gateway, book: Book, id: string): Promise<void> {
   await (what === 'settle' ? gateway.report(id, records) : gateway.release(id));
 }
 
-async function report(gateway: Gateway, book: Book, id: string): Promise<void> {
+async function report(gateway: Gateway, book: Ledger, id: string): Promise<void> {
   const amount = gateway.dice.whole(1, AMOUNT_MAX);
   book.reported += amount;
   await gateway.report(id, [{ budget: 'wide', subject: book.subject, amount }]);
 }
 
-/** Asks any replica, now and then two at once, and again under the same id. */
+/** Calls random replicas, sometimes two concurrently, and retries with the same ID. */
 class Gateway {
   constructor(
     readonly world: World,
@@ -148,7 +146,7 @@ class Gateway {
         ? this.send('POST', '/api/v1/holds', hold)
         : this.send('POST', '/api/v1/hold-batches', { holds: [hold] }));
       const allowed = answers.map((one) => one && (one.json.holds?.[0] ?? one.json).allowed);
-      // One may be refused a hold that the other was given when there was room again.
+      // One call may be denied and the other granted, if capacity was released in between.
       if (allowed.includes(true)) return 'granted';
       if (!allowed.includes(undefined)) return tries === 0 ? 'refused' : 'in doubt';
     }
@@ -164,7 +162,7 @@ class Gateway {
     const answers = await this.deliver('POST', '/api/v1/usage', { batchId, records });
     const applied = answers.filter(({ json }) => json.applied).length;
     if (applied > 1) this.world.fail(`the batch ${batchId} was applied twice`);
-    this.world.count(applied === 0 ? 'batches whose answer was lost' : 'batches applied');
+    this.world.count(applied === 0 ? 'batches with a lost response' : 'batches applied');
   }
 
   private async deliver(method: string, path: string, body?: object): Promise<HaloAnswer[]> {
@@ -172,19 +170,19 @@ class Gateway {
     while (Date.now() < endMs) {
       const answers = (await this.send(method, path, body)).filter((one) => one !== undefined);
       if (answers.length > 0) return answers;
-      await pause(AGAIN_AFTER_MS);
+      await pause(RETRY_DELAY_MS);
     }
-    throw new Error(`no replica has taken ${method} ${path}`);
+    throw new Error(`no replica accepted ${method} ${path}`);
   }
 
-  /** Undefined for a call that may have been done, or not. */
+  /** An undefined element is a call whose outcome is unknown. */
   private send(method: string, path: string, body?: object): Promise<(HaloAnswer | undefined)[]> {
     const { world, dice, token } = this;
     const options = { token, ...(body === undefined ? {} : { body }) };
     const calls = Array.from({ length: dice.chance(0.2) ? 2 : 1 }, async () => {
       const answer = await world.call(world.any(dice), method, path, options);
       if (answer === undefined || answer.status === 200) return answer;
-      if (answer.status !== 503) world.fail(`${method} ${path} was answered ${answer.text}`);
+      if (answer.status !== 503) world.fail(`${method} ${path} returned ${answer.text}`);
       return undefined;
     });
     return Promise.all(calls);

@@ -1,9 +1,9 @@
-/** Connections to the database: never more than allowed, however often they were lost. */
+/** Database connections never exceed the limit, however often they are lost. */
 import { eventually } from '../fixtures/programs/halo-server.js';
 import type { Oracle, World } from './oracle.js';
 import { CONNECTIONS_MAX } from './site.js';
 
-/** What is cut or killed is gone for the database once it has looked at it. */
+/** Time for the database to notice that a connection was dropped. */
 const GONE_WITHIN_MS = 5_000;
 
 /** Makes no calls. */
@@ -13,12 +13,12 @@ export class ConnectionsOracle implements Oracle {
   async settled(world: World): Promise<void> {
     const { site } = world;
     const allowed = site.replicas.length * CONNECTIONS_MAX;
-    // The database knows nothing of half-open connections that the replicas gave up: they end here.
+    // The database cannot detect half-open connections that replicas abandoned, so close them.
     for (const { proxy } of site.replicas) proxy.cutLost();
     let open = 0;
     await eventually(async () => {
       open = await site.databaseConnections();
       return open <= allowed;
-    }, GONE_WITHIN_MS).catch(() => world.fail(`${open} connections, and ${allowed} are allowed`));
+    }, GONE_WITHIN_MS).catch(() => world.fail(`${open} connections, but the limit is ${allowed}`));
   }
 }

@@ -1,4 +1,4 @@
-/** Devices: one token makes one, what was answered stays, and who is revoked stays out. */
+/** Devices: a token enrolls only one, enrollments are durable, and revocations are enforced. */
 
 import { visit } from '../fixtures/http/nginx.js';
 import type { HaloAnswer } from '../fixtures/programs/halo-server.js';
@@ -6,30 +6,29 @@ import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 import type { Replica } from './site.js';
 
-/** A device that an answer named. */
+/** A device whose enrollment was acknowledged. */
 interface KnownDevice {
   readonly id: string;
-  /** Of no other device. */
+  /** Unique to this device. */
   readonly user: string;
   readonly credential: string;
-  /** `revoking` from the first call on; `revoked` once one was answered. */
+  /** `revoking` from the first revocation request, and `revoked` once one is acknowledged. */
   state: 'enrolled' | 'revoking' | 'revoked';
 }
 
-/** A token, and the devices that answers to it named: one, or none while no answer came. */
+/** An enrollment token, and the devices acknowledged for it. There must be at most one. */
 interface KnownToken {
   readonly user: string;
   readonly devices: Set<string>;
 }
 
-/** Those that clients still use; all of them would make the few that matter rare. */
+/** Clients use only recent devices. Otherwise they would rarely hit the ones that are changing. */
 const RECENT_MAX = 60;
-/** Of a round, looked at on every replica when it is over. */
-const LOOKED_AT_MAX = 8;
+/** How many devices and tokens are checked on every replica after a round. */
+const CHECKED_MAX = 8;
 
 const SHARES = { authenticate: 24, enter: 6, enrol: 6, revoke: 1, deprovision: 1, guess: 2 };
 
-/** One for each run. */
 export class DeviceOracle implements Oracle {
   readonly name = 'devices';
   private readonly recent: KnownDevice[] = [];
@@ -45,34 +44,35 @@ export class DeviceOracle implements Oracle {
     const what = dice.weighted(SHARES);
     const device = dice.pick(this.recent);
     const replica = world.any(dice);
-    if (what === 'enrol') await this.enrol(world, this.whereToEnrol(world, dice));
+    if (what === 'enrol') await this.enrol(world, this.pickEnrollmentReplicas(world, dice));
     else if (what === 'authenticate') await this.authenticate(world, replica, device);
     else if (what === 'enter') await this.enter(world, device);
     else if (what === 'guess') await this.guess(world, replica);
-    // One is never revoked: somebody must be let in when a round is over.
-    else if (device !== this.recent[0]) await this.shutOut(world, replica, device, what);
+    // The first device is never revoked, so that every round ends with an active one.
+    else if (device !== this.recent[0]) await this.revoke(world, replica, device, what);
   }
 
   async settled(world: World): Promise<void> {
     const { tokens } = this;
     this.tokens = [];
     for (const token of tokens) {
-      if (token.devices.size > 1) world.fail(`${token.user}: a token made ${token.devices.size}`);
+      if (token.devices.size > 1)
+        world.fail(`${token.user}: one token enrolled ${token.devices.size} devices`);
     }
-    const devices = [this.recent[0]!, ...this.recent.slice(-LOOKED_AT_MAX)];
-    const lookAt = async (replica: Replica): Promise<void> => {
-      for (const token of tokens.slice(-LOOKED_AT_MAX)) await this.look(world, replica, token);
+    const devices = [this.recent[0]!, ...this.recent.slice(-CHECKED_MAX)];
+    const checkReplica = async (replica: Replica): Promise<void> => {
+      for (const token of tokens.slice(-CHECKED_MAX)) await this.checkListed(world, replica, token);
       for (const device of devices) {
-        await world.insist(`${device.id} at ${replica.name}`, () =>
+        await world.retryUntilAvailable(`${device.id} at ${replica.name}`, () =>
           this.authenticate(world, replica, device),
         );
       }
     };
-    await Promise.all(world.site.replicas.map(lookAt));
+    await Promise.all(world.site.replicas.map(checkReplica));
   }
 
-  /** Two replicas at once, now and then: both may be asked, one may say yes. */
-  private whereToEnrol(world: World, dice: Dice): Replica[] {
+  /** Sometimes picks two replicas to race for one token. At most one may succeed. */
+  private pickEnrollmentReplicas(world: World, dice: Dice): Replica[] {
     return dice.chance(0.4) ? [world.any(dice), world.any(dice)] : [world.any(dice)];
   }
 
@@ -106,11 +106,11 @@ export class DeviceOracle implements Oracle {
     const answer = await world.call(replica, 'GET', '/api/v1/auth/device', {
       token: device.credential,
     });
-    if (answer) this.judge(world, replica.name, device, before, answer.status, answer.text);
+    if (answer) this.checkStatus(world, replica.name, device, before, answer.status, answer.text);
     return answer;
   }
 
-  /** Through nginx, where there is one. */
+  /** Authenticates through nginx, if it is running. */
   private async enter(world: World, device: KnownDevice): Promise<void> {
     const { nginx } = world.site;
     if (nginx === undefined) return;
@@ -118,13 +118,13 @@ export class DeviceOracle implements Oracle {
     try {
       const { status, text } = await visit(nginx, '/', { bearer: device.credential });
       if (![200, 401, 403, 429, 503].includes(status)) world.fail(`nginx: ${status} ${text}`);
-      this.judge(world, 'nginx', device, before, status, text);
+      this.checkStatus(world, 'nginx', device, before, status, text);
     } catch (error) {
-      world.fail(`nginx did not answer: ${String(error)}`);
+      world.fail(`nginx did not respond: ${String(error)}`);
     }
   }
 
-  private judge(
+  private checkStatus(
     world: World,
     where: string,
     device: KnownDevice,
@@ -134,23 +134,24 @@ export class DeviceOracle implements Oracle {
   ): void {
     const { id, state } = device;
     if (status === 200 && before === 'revoked') {
-      world.fail(`${where} let ${id} in: it is revoked`, 'who is revoked stays out');
+      world.fail(`${where} allowed the revoked device ${id}`, 'revocations are enforced');
     }
-    if (status === 403 && state === 'enrolled') world.fail(`${where} kept ${id} out: ${text}`);
-    if (status === 401 || status === 429) world.fail(`${where} does not know ${id}: ${text}`);
+    if (status === 403 && state === 'enrolled') world.fail(`${where} denied ${id}: ${text}`);
+    if (status === 401 || status === 429) world.fail(`${where} did not recognize ${id}: ${text}`);
   }
 
   private async guess(world: World, replica: Replica): Promise<void> {
     const token = 'halo_device_nobody-has-this-credential-which-is-a-guess-000000';
     const answer = await world.call(replica, 'GET', '/api/v1/auth/device', { token });
     if (answer?.status === 200) {
-      world.fail(`${replica.name} let a guess in`, 'who is revoked stays out');
+      world.fail(`${replica.name} accepted an invalid credential`, 'revocations are enforced');
     }
-    if (answer?.status === 429) world.fail(`${replica.name} counted others' failures`);
+    if (answer?.status === 429)
+      world.fail(`${replica.name} rate-limited an address with no failures`);
   }
 
   /** Revokes the device, or deprovisions its user. */
-  private async shutOut(
+  private async revoke(
     world: World,
     replica: Replica,
     device: KnownDevice,
@@ -162,15 +163,15 @@ export class DeviceOracle implements Oracle {
     if (answer?.status === 200) device.state = 'revoked';
   }
 
-  /** What a replica lists of a token's user, once nothing is on its way any more. */
-  private async look(world: World, replica: Replica, token: KnownToken): Promise<void> {
+  /** Checks a replica's device list for the token's user, after all requests have finished. */
+  private async checkListed(world: World, replica: Replica, token: KnownToken): Promise<void> {
     const path = `/api/v1/devices?user=${token.user}`;
-    const list = await world.insist(path, () => world.admin(replica, 'GET', path));
+    const list = await world.retryUntilAvailable(path, () => world.admin(replica, 'GET', path));
     if (list === undefined) return;
     const listed: string[] = list.json.items.map(({ id }: { id: string }) => id);
-    if (listed.length > 1) world.fail(`${token.user}: a token made ${listed.length} devices`);
+    if (listed.length > 1) world.fail(`${token.user}: one token enrolled ${listed.length} devices`);
     for (const id of token.devices) {
-      if (!listed.includes(id)) world.fail(`${replica.name} lost ${id}, whose making it answered`);
+      if (!listed.includes(id)) world.fail(`${replica.name} lost the acknowledged device ${id}`);
     }
   }
 }

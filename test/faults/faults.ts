@@ -1,25 +1,25 @@
-/** Every kind of fault: what is done, to what, and how it ends. */
+/** The kinds of fault, and how each is injected and ended. */
 import { pause } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Replica, Site } from './site.js';
 
-/** What one fault of a round is given. */
-export interface Blow {
+/** The parameters of one injected fault. */
+export interface Injection {
   readonly site: Site;
-  /** Who is hit, where the fault hits a replica. */
+  /** The target, for faults that hit a replica. */
   readonly replica: Replica;
   readonly holdMs: number;
-  /** For what else the fault chooses. */
+  /** For the fault's other random choices. */
   readonly dice: Dice;
 }
 
 interface Fault {
-  /** How often it is chosen, in proportion to the others. */
+  /** Relative probability of being chosen. */
   readonly weight: number;
-  /** Two faults of one round never hit the same. */
+  /** Two faults in one round never share a target. */
   readonly hits: 'replica' | 'database';
-  /** Does it, and resolves when it is over. */
-  happen(blow: Blow): Promise<void>;
+  /** Injects the fault, and resolves when it has ended. */
+  inject(injection: Injection): Promise<void>;
 }
 
 async function held(start: () => void, holdMs: number, end: () => void): Promise<void> {
@@ -31,19 +31,19 @@ async function held(start: () => void, holdMs: number, end: () => void): Promise
 const killed: Fault = {
   weight: 3,
   hits: 'replica',
-  happen: ({ replica }) => replica.whileExcused(() => replica.replace('SIGKILL')),
+  inject: ({ replica }) => replica.whileExcused(() => replica.replace('SIGKILL')),
 };
 
 const restarted: Fault = {
   weight: 2,
   hits: 'replica',
-  happen: ({ replica }) => replica.whileExcused(() => replica.replace('SIGTERM')),
+  inject: ({ replica }) => replica.whileExcused(() => replica.replace('SIGTERM')),
 };
 
 const stopped: Fault = {
   weight: 4,
   hits: 'replica',
-  happen: ({ replica, holdMs }) =>
+  inject: ({ replica, holdMs }) =>
     replica.whileExcused(() =>
       held(
         () => replica.server.signal('SIGSTOP'),
@@ -53,11 +53,11 @@ const stopped: Fault = {
     ),
 };
 
-/** Its connections to the database are reset, again and again. */
+/** Resets the replica's database connections repeatedly. */
 const cut: Fault = {
   weight: 3,
   hits: 'replica',
-  happen: async ({ replica, dice }) => {
+  inject: async ({ replica, dice }) => {
     const times = dice.whole(1, 8);
     for (let time = 0; time < times; time += 1) {
       replica.proxy.cut();
@@ -69,7 +69,7 @@ const cut: Fault = {
 const refused: Fault = {
   weight: 2,
   hits: 'replica',
-  happen: ({ replica: { proxy }, holdMs }) =>
+  inject: ({ replica: { proxy }, holdMs }) =>
     held(
       () => proxy.refuse(),
       holdMs,
@@ -80,7 +80,7 @@ const refused: Fault = {
 const silent: Fault = {
   weight: 2,
   hits: 'replica',
-  happen: ({ replica: { proxy }, holdMs }) =>
+  inject: ({ replica: { proxy }, holdMs }) =>
     held(
       () => proxy.goSilent(),
       holdMs,
@@ -88,11 +88,11 @@ const silent: Fault = {
     ),
 };
 
-/** Half-open: what there is hears nothing any more, and what is new works. */
+/** Half-open connections: existing ones drop all traffic, and new ones work. */
 const forgotten: Fault = {
   weight: 3,
   hits: 'replica',
-  happen: async ({ replica: { proxy }, holdMs }) => {
+  inject: async ({ replica: { proxy }, holdMs }) => {
     proxy.loseConnections();
     await pause(holdMs);
   },
@@ -101,7 +101,7 @@ const forgotten: Fault = {
 const slow: Fault = {
   weight: 2,
   hits: 'replica',
-  happen: ({ replica: { proxy }, holdMs, dice }) =>
+  inject: ({ replica: { proxy }, holdMs, dice }) =>
     held(
       () => proxy.delay(dice.between(5, 250)),
       holdMs,
@@ -109,11 +109,11 @@ const slow: Fault = {
     ),
 };
 
-/** A commit is done and its answer is lost. */
+/** A commit succeeds, but its response is lost. */
 const unanswered: Fault = {
   weight: 3,
   hits: 'replica',
-  happen: ({ replica: { proxy }, holdMs, dice }) => {
+  inject: ({ replica: { proxy }, holdMs, dice }) => {
     const committing = new WeakSet<object>();
     return held(
       () => {
@@ -134,7 +134,7 @@ const unanswered: Fault = {
 const databaseKilled: Fault = {
   weight: 2,
   hits: 'database',
-  happen: async ({ site, holdMs }) => {
+  inject: async ({ site, holdMs }) => {
     await site.primary.kill();
     await pause(holdMs / 2);
     await site.primary.start();
@@ -144,13 +144,13 @@ const databaseKilled: Fault = {
 const databaseRestarted: Fault = {
   weight: 2,
   hits: 'database',
-  happen: ({ site, dice }) => site.primary.restart(dice.chance(0.5) ? 'fast' : 'immediate'),
+  inject: ({ site, dice }) => site.primary.restart(dice.chance(0.5) ? 'fast' : 'immediate'),
 };
 
 const databaseStopped: Fault = {
   weight: 2,
   hits: 'database',
-  happen: ({ site, holdMs }) =>
+  inject: ({ site, holdMs }) =>
     held(
       () => site.primary.pause(),
       holdMs,
@@ -161,7 +161,7 @@ const databaseStopped: Fault = {
 const sessionsEnded: Fault = {
   weight: 3,
   hits: 'database',
-  happen: async ({ site, dice }) => {
+  inject: async ({ site, dice }) => {
     const share = dice.pick([0.3, 1]);
     await site.primary.sql(
       `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
@@ -170,21 +170,21 @@ const sessionsEnded: Fault = {
   },
 };
 
-/** The old primary still runs, and goes on answering on the connections that it has. */
+/** The old primary keeps running and serving its existing connections. */
 const failover: Fault = {
   weight: 3,
   hits: 'database',
-  happen: ({ site }) => site.failOver(),
+  inject: ({ site }) => site.failOver(),
 };
 
-/** From the first byte to beyond the largest page of a catch-up. */
+/** Offsets range from the first byte to beyond the largest page of a catch-up read. */
 const BROKEN_WITHIN_BITS = 20;
 
-/** Of both directions, in the middle of messages and of answers, from the first byte on. */
+/** Breaks connections at a random byte offset, in either direction, even mid-message. */
 const broken: Fault = {
   weight: 3,
   hits: 'replica',
-  happen: ({ replica: { proxy }, holdMs, dice }) =>
+  inject: ({ replica: { proxy }, holdMs, dice }) =>
     held(
       () =>
         proxy.breakWithin({
@@ -197,33 +197,33 @@ const broken: Fault = {
     ),
 };
 
-/** To a server with the same roles and tables; what it has connected stays there afterwards. */
+/** Points the pooler at another server with the same schema. Connections opened then stay there. */
 const elsewhere: Fault = {
   weight: 3,
   hits: 'database',
-  happen: async ({ site, holdMs }) => {
+  inject: async ({ site, holdMs }) => {
     for (const { pooler } of site.replicas) await pooler?.leadElsewhere(holdMs);
   },
 };
 
-/** By the names that a schedule prints. */
+/** Keyed by the names that a schedule prints. */
 export const FAULTS = {
   'replica killed': killed,
   'replica restarted': restarted,
   'replica stopped': stopped,
-  'replica cut off and back': cut,
+  'replica connections reset': cut,
   'replica refused': refused,
-  'replica in silence': silent,
+  'replica blackholed': silent,
   'replica half-open': forgotten,
-  'replica far away': slow,
-  'commits unanswered': unanswered,
+  'replica latency': slow,
+  'commit responses lost': unanswered,
   'database killed': databaseKilled,
   'database restarted': databaseRestarted,
   'database stopped': databaseStopped,
-  'sessions ended': sessionsEnded,
-  'failover, and the old primary runs on': failover,
-  'replica broken off at a byte': broken,
-  'pooler leads elsewhere': elsewhere,
+  'sessions terminated': sessionsEnded,
+  'failover with the old primary running': failover,
+  'replica connections truncated': broken,
+  'pooler misrouted': elsewhere,
 } satisfies Readonly<Record<string, Fault>>;
 
 export type FaultName = keyof typeof FAULTS;

@@ -1,20 +1,20 @@
-/** The kill list: who is killed stays out, and every gateway ends with the same list. */
+/** The kill list: killed devices are denied, and all gateways converge on the same list. */
 import { eventually, type HaloAnswer, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { Follower, newGateway } from '../fixtures/programs/push-cluster.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 import type { Replica } from './site.js';
 
-/** A device that is killed and lifted, by one client at a time. */
+/** A device whose kill is issued and lifted by one client at a time. */
 interface Target {
   readonly id: string;
   readonly credential: string;
-  /** `unknown` while a change is under way, and after one that was not answered. */
+  /** `unknown` while a change is in flight, and after one that was not acknowledged. */
   state: 'killed' | 'lifted' | 'unknown';
   busy: boolean;
-  /** How many changes were begun. */
+  /** The number of changes started. */
   changes: number;
-  /** The last of them, for whoever has to find out why it is not as it should be. */
+  /** The most recent changes, for failure messages. */
   last: readonly string[];
 }
 
@@ -22,11 +22,10 @@ const TARGETS = 6;
 const CHANGES_SHOWN = 5;
 const FOLLOWERS = 8;
 const LIST = '/api/v1/kill-list';
-/** A stream comes back within seconds of its replica; a client may have waited before it tried. */
+/** A gateway reconnects within seconds of its replica's recovery, plus any backoff. */
 const CONVERGE_WITHIN_MS = 20_000;
 const SHARES = { authenticate: 6, change: 2 };
 
-/** One for each run. */
 export class KillListOracle implements Oracle {
   readonly name = 'kill list';
   private readonly targets: Target[] = [];
@@ -61,7 +60,7 @@ export class KillListOracle implements Oracle {
   async settled(world: World, dice: Dice): Promise<void> {
     for (const target of this.targets) {
       for (const replica of world.site.replicas) {
-        await world.insist(`${target.id} at ${replica.name}`, () =>
+        await world.retryUntilAvailable(`${target.id} at ${replica.name}`, () =>
           this.authenticate(world, replica, target),
         );
       }
@@ -85,9 +84,9 @@ export class KillListOracle implements Oracle {
     const isSure = changes === target.changes;
     const { status = 503, text = '' } = answer ?? {};
     const known = `${state} (${target.last.join('; ')})`;
-    const what = `${replica.name}: ${target.id} is ${known}, and was answered ${status} ${text}`;
+    const what = `${replica.name}: ${target.id} is ${known}, but got ${status} ${text}`;
     if (status === 200 && state === 'killed' && isSure) {
-      world.fail(what, 'who is revoked stays out');
+      world.fail(what, 'revocations are enforced');
     }
     if (status === 403 && state === 'lifted' && isSure) world.fail(what);
     if (status === 401 || status === 429) world.fail(what);
@@ -114,16 +113,16 @@ export class KillListOracle implements Oracle {
     target.busy = false;
   }
 
-  /** Every gateway is at the newest version at some moment, and none ever saw what it must not. */
+  /** Checks that every gateway reaches the newest version and never saw an invalid frame. */
   private async converged(world: World, dice: Dice): Promise<void> {
     const path = `${LIST}/agent/round-${world.round}`;
-    const marked = await world.insist(path, () =>
+    const marked = await world.retryUntilAvailable(path, () =>
       world.admin(world.any(dice), 'PUT', path, { reason: 'r' }),
     );
     const { version } = marked?.json ?? { version: 0 };
     const late = (): Follower[] => this.followers.filter(({ list }) => list.version < version);
     await eventually(() => late().length === 0, CONVERGE_WITHIN_MS).catch(() => {
-      world.fail(`${late().length} of ${FOLLOWERS} gateways did not come to version ${version}`);
+      world.fail(`${late().length} of ${FOLLOWERS} gateways did not reach version ${version}`);
     });
     const name = `agent/round-${world.round}`;
     for (const { list } of this.followers) {
@@ -131,7 +130,7 @@ export class KillListOracle implements Oracle {
       for (const fault of list.faults.splice(0)) world.fail(`a gateway saw a ${fault}`);
     }
     for (const replica of world.site.replicas) {
-      const list = await world.insist(LIST, () => world.admin(replica, 'GET', LIST));
+      const list = await world.retryUntilAvailable(LIST, () => world.admin(replica, 'GET', LIST));
       if (list && list.json.version < version)
         world.fail(`${replica.name} lost version ${version}`);
     }

@@ -1,6 +1,7 @@
 /**
- * Gateways and replicas are killed in mid-stream, and spend is neither lost nor doubled. Each call
- * has a user of its own, so each is checked by itself. `ROUNDS` and `SEED` change the run.
+ * Gateways and replicas are killed during streamed responses, and spend is neither lost nor
+ * doubled. Each call has its own user, so it is checked separately. `ROUNDS` and `SEED` change the
+ * run.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -71,7 +72,7 @@ interface Attempt {
 }
 
 const reached = new Map<string, number>();
-/** Streams of these users wait in the middle until the round's processes are killed. */
+/** These users' streamed responses pause midway until the round's processes are killed. */
 const paused = new Map<string, Promise<unknown>>();
 provider.onCall = async (upstream) => {
   const { user } = upstream.json;
@@ -128,7 +129,7 @@ function withResolvers(): { promise: Promise<void>; resolve: () => void } {
 function allowedStates({ user, hold, isComplete, isGatewayKilled }: Attempt): string[] {
   const [settled, stillHeld, free] = [`${COST}/0`, `${hold}/${hold}`, '0/0'];
   if (isComplete) return [settled];
-  // A stream that reached the provider is only ever lost with its gateway.
+  // A call that reached the provider can be incomplete only if its gateway was killed.
   if (reached.has(user)) return isGatewayKilled ? [stillHeld, settled] : [];
   return isGatewayKilled ? [free, stillHeld] : [free];
 }

@@ -1,4 +1,4 @@
-/** What an oracle is, and what it is given: the load it makes is the load that it judges. */
+/** The oracle interface and its environment. An oracle generates the load that it validates. */
 import { fromAnotherAddress } from '../fixtures/http/another-address.js';
 import {
   ADMIN_TOKEN,
@@ -10,54 +10,54 @@ import type { Dice } from '../simulation/dice.js';
 import type { Replica, Site } from './site.js';
 
 /**
- * One kind of promise. It makes calls while faults happen, and judges each answer by what it knew
- * when the call began; and it looks at everything once more when a round is over.
+ * Checks one group of guarantees. It makes calls during faults, validates each response against
+ * what it knew when the call began, and rechecks everything after each round.
  */
 export interface Oracle {
   readonly name: string;
-  /** Before the first round, while all is well. */
+  /** Runs before the first round, with no faults active. */
   begin?(world: World): Promise<void>;
-  /** One client's next thing to do, called again and again by many clients at once. */
+  /** One client action. Many clients call it repeatedly and concurrently. */
   act?(world: World, dice: Dice): Promise<void>;
-  /** All is well again, and the clients go on. Judges what must be so by now. */
+  /** Checks the expected state after recovery, while the clients keep running. */
   settled(world: World, dice: Dice): Promise<void>;
   /** After the last round. */
   end?(world: World): Promise<void>;
 }
 
-/** What a complaint is about: `halo chaos` has a verdict of that name for each. */
-export type Promised =
-  | 'nothing answered is lost'
-  | 'who is revoked stays out'
-  | 'every call is answered';
+/** The guarantee that a violation concerns. `halo chaos` prints a verdict for each. */
+export type OracleGuarantee =
+  | 'acknowledged writes persist'
+  | 'revocations are enforced'
+  | 'every request gets a response';
 
-export interface Complaint {
-  readonly promised: Promised;
+export interface Violation {
+  readonly guarantee: OracleGuarantee;
   readonly what: string;
-  /** Whether it is of time alone, so that a machine that stood still may be to blame. */
+  /** Whether it is only a missed time limit, which a machine stall could have caused. */
   readonly isLate: boolean;
 }
 
-/** What every call may be answered, whatever happens: nothing else is ever right. */
+/** The only valid statuses, under any fault. */
 const STATUSES = new Set([200, 201, 401, 403, 429, 503]);
-/** No call waits longer; mutations have the longest deadline, 5 s, and commit attempts after it. */
+/** Mutations have the longest deadline, 5 s, and a commit attempt may run past it. */
 const ANSWER_MAX_MS = 12_000;
-/** Failures that are kept: the first ones tell. */
+/** Only the first failures are kept, since they are the most informative. */
 const FAILURES_MAX = 20;
-/** A refusal for want of the store is over by then, when nothing is wrong any more. */
+/** After a fault ends, 503 responses must stop within this time. */
 const RETRY_WITHIN_MS = 15_000;
 
-/** The site as oracles see it, and the book of what went wrong. */
+/** The oracles' access to the site, and the record of violations. */
 export class World {
-  readonly complaints: Complaint[] = [];
-  /** Answers by status; 0: the connection was lost, and nobody is to blame. */
+  readonly violations: Violation[] = [];
+  /** Response counts by status. 0 counts lost connections. */
   readonly answers = new Map<number, number>();
-  /** How often oracles met each of their cases: one that never came up was not judged. */
+  /** How often each oracle case occurred. A case that never occurred was not tested. */
   readonly cases: Record<string, number> = {};
-  /** Grows with each round; names of what is made in a round begin with it. */
+  /** The current round, which is part of the names of resources created in it. */
   round = 0;
-  /** From then on calls throw, which ends whatever oracles and clients are still at. */
-  isOver = false;
+  /** Once set, calls throw, which stops any oracles and clients that are still running. */
+  hasEnded = false;
 
   constructor(readonly site: Site) {}
 
@@ -66,7 +66,7 @@ export class World {
   }
 
   get failures(): readonly string[] {
-    return this.complaints.map(({ what }) => what);
+    return this.violations.map(({ what }) => what);
   }
 
   any(dice: Dice): Replica {
@@ -77,31 +77,35 @@ export class World {
     this.cases[name] = (this.cases[name] ?? 0) + 1;
   }
 
-  fail(what: string, promised: Promised = 'nothing answered is lost', isLate = false): void {
-    // What was answered must be so when all have moved, and is looked at again then.
-    if (this.site.isMoving || this.complaints.length >= FAILURES_MAX) return;
-    this.complaints.push({ promised, what: `round ${this.round}: ${what}`, isLate });
+  fail(
+    what: string,
+    guarantee: OracleGuarantee = 'acknowledged writes persist',
+    isLate = false,
+  ): void {
+    // During a failover, replicas may read the old primary. State is rechecked afterward.
+    if (this.site.isFailingOver || this.violations.length >= FAILURES_MAX) return;
+    this.violations.push({ guarantee, what: `round ${this.round}: ${what}`, isLate });
   }
 
-  /** The run cannot go on, whether or not replicas are moving. */
-  callOff(what: string): void {
-    const promised = 'every call is answered';
-    this.complaints.push({ promised, what: `round ${this.round}: ${what}`, isLate: false });
+  /** Records a fatal failure, even during a failover. */
+  abort(what: string): void {
+    const guarantee = 'every request gets a response';
+    this.violations.push({ guarantee, what: `round ${this.round}: ${what}`, isLate: false });
   }
 
-  /** An answer that did not come, or not in time. */
+  /** Records a missing or late response. */
   private late(what: string): void {
-    this.fail(what, 'every call is answered', true);
+    this.fail(what, 'every request gets a response', true);
   }
 
-  /** undefined: the connection was lost and may be, since the replica was killed or stopped. */
+  /** Returns undefined if the connection was lost: a failure unless the replica is excused. */
   async call(
     replica: Replica,
     method: string,
     path: string,
     options: CallOptions = {},
   ): Promise<HaloAnswer | undefined> {
-    if (this.isOver) throw new Error('The run is over.');
+    if (this.hasEnded) throw new Error('The run is over.');
     const { excused, server } = replica;
     const wasExcused = replica.isExcused;
     const mayFail = (): boolean => wasExcused || replica.isExcused || replica.excused !== excused;
@@ -114,23 +118,23 @@ export class World {
       this.answers.set(status, (this.answers.get(status) ?? 0) + 1);
       // OAuth reports a replayed or revoked token with 400.
       if (!STATUSES.has(status) && answer.json?.code !== 'exchange_rejected') {
-        // Nobody here asks for what no answer named: it is lost then.
-        const promised = status === 404 ? undefined : 'every call is answered';
-        this.fail(`${what} was answered ${status} ${answer.text}`, promised);
+        // Clients request only acknowledged resources, so a 404 means a lost write.
+        const guarantee = status === 404 ? undefined : 'every request gets a response';
+        this.fail(`${what} returned ${status} ${answer.text}`, guarantee);
       }
       const tookMs = Math.round(performance.now() - startedMs);
       if (tookMs > ANSWER_MAX_MS && !mayFail()) {
-        this.late(`${what} was answered in ${tookMs} ms`);
+        this.late(`${what} took ${tookMs} ms`);
       }
       return answer;
     } catch (error) {
       this.answers.set(0, (this.answers.get(0) ?? 0) + 1);
-      if (!mayFail()) this.late(`${what} was not answered: ${causeOf(error)}`);
+      if (!mayFail()) this.late(`${what} got no response: ${causeOf(error)}`);
       return undefined;
     }
   }
 
-  /** As the administrator. */
+  /** Calls with the admin token. */
   admin(
     replica: Replica,
     method: string,
@@ -143,8 +147,8 @@ export class World {
     });
   }
 
-  /** Calls until the answer is none that asks to come back; for when all is well. */
-  async insist(
+  /** Retries until the response is not a 503. Use only while no fault is active. */
+  async retryUntilAvailable(
     what: string,
     call: () => Promise<HaloAnswer | undefined>,
   ): Promise<HaloAnswer | undefined> {
@@ -153,7 +157,7 @@ export class World {
       const answer = await call();
       if (answer !== undefined && answer.status !== 503) return answer;
       if (Date.now() > endMs) {
-        const still = `still ${answer?.text ?? 'no answer'} although all is well`;
+        const still = `still ${answer?.text ?? 'no response'} after the fault ended`;
         this.late(`${what}: ${still}`);
         return undefined;
       }

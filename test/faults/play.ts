@@ -1,4 +1,4 @@
-/** Plays rounds: clients that never rest, faults in between, and the oracles' last word on each. */
+/** Runs rounds of faults under continuous load, with the oracles' checks after each. */
 import type { Issuer } from '../fixtures/agents/issuer.js';
 import { agentSite } from '../fixtures/agents/site.js';
 import { newInstallation, pause } from '../fixtures/programs/halo-server.js';
@@ -11,16 +11,16 @@ import { DeviceOracle } from './device-oracle.js';
 import { FAULTS } from './faults.js';
 import { KillListOracle } from './kill-list-oracle.js';
 import { type Oracle, World } from './oracle.js';
-import { conditionOf, refereed } from './referee.js';
+import { describeReplica, runStep } from './run-step.js';
 import { describeRound, type Round, roundOf } from './schedule.js';
 import { Site } from './site.js';
 
-/** Service is back by itself after so long. */
+/** Service must recover automatically within this time. */
 export const BACK_WITHIN_MS = 15_000;
-/** Enough that something is always under way on each replica, and faults stay the scarce thing. */
-const CLIENTS_OF_EACH = 4;
+/** Enough to keep requests in flight on every replica without slowing down the rounds. */
+const CLIENTS_PER_ORACLE = 4;
 const PAUSE_MAX_MS = 20;
-/** One address in so many is that of the seed's clients. */
+/** Separates the client seeds of consecutive run seeds. */
 const CLIENT_SEED_STEP = 101;
 
 export interface PlayOptions {
@@ -37,22 +37,23 @@ export interface PlayOptions {
 }
 
 export interface Played {
-  /** Empty: every promise was kept. */
+  /** Empty if every guarantee held. */
   readonly failures: readonly string[];
-  /** After a failure, how each replica is: one line, and then the end of its log. */
+  /** After a failure, each replica's state on one line, followed by the tail of its log. */
   readonly conditions: readonly string[];
   readonly calls: number;
-  /** By status; 0: lost with a replica. */
+  /** Response counts by status. 0 counts lost connections. */
   readonly answers: Readonly<Record<number, number>>;
-  /** See `World.cases`. */
+  /** How often each oracle case occurred. */
   readonly cases: Readonly<Record<string, number>>;
   /** The longest time from a fault's end until all replicas were ready. */
   readonly slowestBackMs: number;
 }
 
 /**
- * A new oracle of each kind; whoever adds a promise to the product adds one here. Connections come
- * last: until then half-open ones stay so, and the replicas must have noticed by themselves.
+ * Creates one oracle of each kind. Add one here for each new product guarantee. The connections
+ * oracle comes last, because it closes half-open connections that the replicas must first detect on
+ * their own.
  */
 export function allOracles(cluster: Issuer): Oracle[] {
   return [
@@ -65,7 +66,7 @@ export function allOracles(cluster: Issuer): Oracle[] {
   ];
 }
 
-/** Plays until all rounds are over, or one has failed: what comes after a failure says little. */
+/** Runs all rounds, but stops at the first failure, since later results would be unreliable. */
 export async function play(options: PlayOptions): Promise<Played> {
   const { seed, rounds, from = 1, replicas = 2, nginx = false, log = () => undefined } = options;
   const agents = agentSite(newInstallation().directory, BUDGET_POLICY);
@@ -74,16 +75,17 @@ export async function play(options: PlayOptions): Promise<Played> {
   const oracles = allOracles(agents.cluster);
   const clients = new Clients(world, oracles, seed, options.pauseMaxMs);
   let slowestBackMs = 0;
-  for (const oracle of oracles) await refereed(world, oracle.name, () => oracle.begin?.(world));
+  for (const oracle of oracles) await runStep(world, oracle.name, () => oracle.begin?.(world));
   clients.start();
   for (let number = from; number < from + rounds && world.failures.length === 0; number += 1) {
     const backMs = await playRound(world, oracles, roundOf(seed, number, replicas), log);
     slowestBackMs = Math.max(slowestBackMs, backMs);
   }
-  await refereed(world, 'the last calls', () => clients.stop());
-  world.isOver = true;
+  await runStep(world, 'stopping the clients', () => clients.stop());
+  world.hasEnded = true;
   const { failures, calls, cases } = world;
-  const conditions = failures.length > 0 ? await Promise.all(site.replicas.map(conditionOf)) : [];
+  const conditions =
+    failures.length > 0 ? await Promise.all(site.replicas.map(describeReplica)) : [];
   for (const oracle of oracles) await oracle.end?.(world);
   await site.stop();
   const answers = Object.fromEntries(world.answers);
@@ -103,14 +105,14 @@ async function playRound(
   const strikes = round.strikes.map(async ({ fault, replica, afterMs, holdMs }, index) => {
     await pause(afterMs);
     const dice = new Dice(round.number * 10 + index);
-    await FAULTS[fault].happen({ site, replica: site.replicas[replica]!, holdMs, dice });
+    await FAULTS[fault].inject({ site, replica: site.replicas[replica]!, holdMs, dice });
   });
-  await refereed(world, 'its faults', () => Promise.all(strikes));
+  await runStep(world, 'injecting faults', () => Promise.all(strikes));
   const overMs = performance.now();
-  await refereed(world, 'after its faults', () => site.ready(BACK_WITHIN_MS));
+  await runStep(world, 'waiting for readiness', () => site.ready(BACK_WITHIN_MS));
   const backMs = Math.round(performance.now() - overMs);
   const dice = new Dice(round.number);
-  const check = (oracle: Oracle) => refereed(world, oracle.name, () => oracle.settled(world, dice));
+  const check = (oracle: Oracle) => runStep(world, oracle.name, () => oracle.settled(world, dice));
   // Concurrently, because each sends its requests one at a time. See `allOracles` for the last.
   await Promise.all(oracles.slice(0, -1).map(check));
   await Promise.all(oracles.slice(-1).map(check));
@@ -120,40 +122,43 @@ async function playRound(
   return backMs;
 }
 
-/** Clients that ask one thing after another until they are stopped. */
+/** Clients that send requests in a loop until they are stopped. */
 export class Clients {
   private running: Promise<void>[] = [];
-  private asking = true;
+  private isRunning = true;
 
   constructor(
     private readonly world: World,
     private readonly oracles: readonly Oracle[],
     private readonly seed: number,
-    /** Of each client, between two calls. */
+    /** Each client's longest pause between two calls. */
     private readonly pauseMaxMs = PAUSE_MAX_MS,
   ) {}
 
   start(): void {
     const acting = this.oracles.filter(({ act }) => act !== undefined);
     this.running = acting.flatMap((oracle, kind) =>
-      Array.from({ length: CLIENTS_OF_EACH }, (_, index) =>
-        this.run(oracle, new Dice(this.seed * CLIENT_SEED_STEP + kind * CLIENTS_OF_EACH + index)),
+      Array.from({ length: CLIENTS_PER_ORACLE }, (_, index) =>
+        this.run(
+          oracle,
+          new Dice(this.seed * CLIENT_SEED_STEP + kind * CLIENTS_PER_ORACLE + index),
+        ),
       ),
     );
   }
 
-  /** Resolves when each has its last answer. Idempotent. */
+  /** Resolves when every client has its last response. Idempotent. */
   async stop(): Promise<void> {
-    this.asking = false;
+    this.isRunning = false;
     await Promise.all(this.running);
   }
 
   private async run(oracle: Oracle, dice: Dice): Promise<void> {
-    while (this.asking && !this.world.isOver) {
+    while (this.isRunning && !this.world.hasEnded) {
       try {
         await oracle.act?.(this.world, dice);
       } catch (error) {
-        this.world.fail(`the oracle of ${oracle.name} failed: ${(error as Error).stack}`);
+        this.world.fail(`the ${oracle.name} oracle failed: ${(error as Error).stack}`);
         return;
       }
       await pause(dice.between(0, this.pauseMaxMs));

@@ -3,14 +3,13 @@ import { parseArgs } from 'node:util';
 import { type PlayOptions, play } from './play.js';
 
 const USAGE = `npm run faults -- [--seed S] [--rounds N] [--from R] [--replicas N] [--nginx]
-  --seed      what is drawn from; one at random unless given
-  --rounds    how many faults, or pairs of them (default 20)
-  --from      the number of the first round: --from 17 --rounds 1 plays round 17 alone
+  --seed      Random seed (default: a new one)
+  --rounds    Number of rounds, each with one or two faults (default 20)
+  --from      First round: --from 17 --rounds 1 runs only round 17
   --replicas  Number of replicas on one PostgreSQL database (default 2)
-  --nginx     lets devices in through nginx as well`;
-/** Wrong usage, as in every program of this project. */
+  --nginx     Also authenticate devices through nginx`;
 const EXIT_USAGE = 2;
-/** Seeds that are easy to type again. */
+/** Keeps seeds short enough to retype. */
 const SEEDS = 1_000_000;
 
 function wholeNumber(text: string): number {
@@ -18,7 +17,7 @@ function wholeNumber(text: string): number {
   return Number(text);
 }
 
-/** What is asked for, or a usage error. */
+/** Throws a `TypeError` for invalid options. */
 function options(): PlayOptions {
   const { values } = parseArgs({
     options: {
@@ -40,23 +39,25 @@ function options(): PlayOptions {
   };
 }
 
-async function run(asked: PlayOptions): Promise<number> {
-  console.log(`seed ${asked.seed}, ${asked.rounds} rounds`);
-  const { failures, conditions, calls, answers, cases, slowestBackMs } = await play(asked);
-  console.log(`${calls} calls, by status (0: lost with its replica): ${JSON.stringify(answers)}`);
-  console.log(`among them: ${JSON.stringify(cases)}`);
-  console.log(`all replicas were ready at most ${slowestBackMs} ms after a fault was over`);
+async function run(playOptions: PlayOptions): Promise<number> {
+  console.log(`seed ${playOptions.seed}, ${playOptions.rounds} rounds`);
+  const { failures, conditions, calls, answers, cases, slowestBackMs } = await play(playOptions);
+  console.log(`${calls} calls, by status (0: connection lost): ${JSON.stringify(answers)}`);
+  console.log(`cases tested: ${JSON.stringify(cases)}`);
+  console.log(`all replicas were ready at most ${slowestBackMs} ms after a fault ended`);
   for (const condition of conditions) console.log(condition);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
-  console.log(failures.length === 0 ? 'every promise was kept' : `again: --seed ${asked.seed}`);
+  console.log(
+    failures.length === 0 ? 'every guarantee held' : `to reproduce: --seed ${playOptions.seed}`,
+  );
   return failures.length === 0 ? 0 : 1;
 }
 
-let asked: PlayOptions | undefined;
+let playOptions: PlayOptions | undefined;
 try {
-  asked = options();
+  playOptions = options();
 } catch (error) {
   if (!(error instanceof TypeError)) throw error;
   console.error(`${error.message}\n${USAGE}`);
 }
-process.exitCode = asked === undefined ? EXIT_USAGE : await run(asked);
+process.exitCode = playOptions === undefined ? EXIT_USAGE : await run(playOptions);

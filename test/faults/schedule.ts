@@ -1,29 +1,29 @@
-/** What happens in each round, drawn from the seed alone: the same seed, the same rounds. */
+/** The faults of each round, determined only by the seed. */
 import { Dice } from '../simulation/dice.js';
 import { FAULTS, type FaultName } from './faults.js';
 
 /** One fault of a round. */
-export interface Strike {
+export interface ScheduledFault {
   readonly fault: FaultName;
-  /** Which replica, where the fault hits one. */
+  /** The replica's index, for faults that hit one. */
   readonly replica: number;
-  /** After the round began. */
+  /** Delay from the start of the round. */
   readonly afterMs: number;
   readonly holdMs: number;
 }
 
 export interface Round {
   readonly number: number;
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly ScheduledFault[];
 }
 
-/** One round in so many has two faults at once. */
+/** The probability that a round has two concurrent faults. */
 const TWO_AT_ONCE = 0.3;
-/** Longer than every deadline of a request but a mutation's, and short enough for 200 rounds. */
+/** Longer than every request deadline except a mutation's, and short enough for 200 rounds. */
 const HOLD_MAX_MS = 3_000;
 const AFTER_MAX_MS = 300;
 
-/** A round does not depend on those before it, so that it can be played alone. */
+/** Rounds are independent, so any one can be replayed alone. */
 export function roundOf(seed: number, number: number, replicas: number): Round {
   const dice = new Dice(seed * 10_007 + number);
   const first = strike(dice, replicas);
@@ -33,7 +33,6 @@ export function roundOf(seed: number, number: number, replicas: number): Round {
   return { number, strikes };
 }
 
-/** The round as a line for people. */
 export function describeRound({ number, strikes }: Round): string {
   const words = strikes.map(({ fault, replica, afterMs, holdMs }) => {
     const whom = FAULTS[fault].hits === 'replica' ? ` r${replica + 1}` : '';
@@ -42,7 +41,7 @@ export function describeRound({ number, strikes }: Round): string {
   return `round ${number}: ${words.join('; ')}`;
 }
 
-function strike(dice: Dice, replicas: number): Strike {
+function strike(dice: Dice, replicas: number): ScheduledFault {
   const weights = Object.fromEntries(
     Object.entries(FAULTS).map(([name, { weight }]) => [name, weight]),
   ) as Record<FaultName, number>;
@@ -54,7 +53,7 @@ function strike(dice: Dice, replicas: number): Strike {
   };
 }
 
-function targetOf({ fault, replica }: Strike): string {
+function targetOf({ fault, replica }: ScheduledFault): string {
   const { hits } = FAULTS[fault];
   return hits === 'replica' ? `replica ${replica}` : hits;
 }

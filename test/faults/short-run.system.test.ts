@@ -1,4 +1,4 @@
-/** A short run of the faults; `npm run faults` has the long ones (docs/internals/testing.md). */
+/** A short fault injection run. Use `npm run faults` for long ones (docs/internals/testing.md). */
 import t from 'tap';
 import { FAULTS } from './faults.js';
 import { play } from './play.js';
@@ -11,7 +11,7 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? 13);
 /** Faster clients would saturate two cores and starve the test files that run alongside. */
 const PAUSE_MAX_MS = 100;
 
-t.test(`every promise is kept through ${ROUNDS} rounds of faults, seed ${SEED}`, async (t) => {
+t.test(`every guarantee holds through ${ROUNDS} rounds of faults, seed ${SEED}`, async (t) => {
   t.comment(`SEED=${SEED}`);
   const played = await play({
     seed: SEED,
@@ -19,7 +19,7 @@ t.test(`every promise is kept through ${ROUNDS} rounds of faults, seed ${SEED}`,
     pauseMaxMs: PAUSE_MAX_MS,
     log: (line) => t.comment(line),
   });
-  // As names of assertions, which is all that a summary of failures shows.
+  // Reported as assertion names, because the failure summary shows nothing else.
   for (const text of [...played.failures.slice(0, 1), ...played.conditions]) {
     const [first = '', ...rest] = text.split('\n');
     t.fail(first, { lastFirst: rest.reverse() });
@@ -43,7 +43,7 @@ t.test('the default run injects every kind of fault', async (t) => {
   t.same([...faults].sort(), Object.keys(FAULTS).sort());
 });
 
-t.test('the same seed draws the same rounds, and another seed others', async (t) => {
+t.test('the fault schedule is determined by the seed', async (t) => {
   const draw = (seed: number) => Array.from({ length: 50 }, (_, at) => roundOf(seed, at + 1, 3));
   t.same(draw(5), draw(5));
   t.not(JSON.stringify(draw(5)), JSON.stringify(draw(6)));

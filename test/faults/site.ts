@@ -1,6 +1,6 @@
 /**
- * What faults are done to: a PostgreSQL, replicas that each have a process and a network of their
- * own, and nginx before them where that is asked for.
+ * The system under fault injection: PostgreSQL, replicas that each have their own process and
+ * database proxy, and optionally nginx in front of them.
  */
 import { TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
 import { type Nginx, startNginx } from '../fixtures/http/nginx.js';
@@ -13,34 +13,34 @@ import { startStandby } from '../fixtures/postgres/standby.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
 
-/** A replica that was started again while its database was away is started until it stays. */
+/** A replica that restarts during a database outage exits, so its start is retried this long. */
 const START_WITHIN_MS = 60_000;
 const START_AGAIN_AFTER_MS = 200;
-/** A replica leaves an old primary within 3 s; the rest is a busy machine's. */
+/** A replica leaves an old primary within 3 s. The rest allows for a busy machine. */
 const LEFT_WITHIN_MS = 8_000;
-/** For answers that were on their way. */
+/** Time for in-flight responses to arrive. */
 const LAST_ANSWERS_MS = 300;
-/** What a replica may have of the database; the default of `--database-max-conns`. */
+/** Database connections per replica: the default of `--database-max-conns`. */
 export const CONNECTIONS_MAX = 16;
 
 export interface SiteOptions {
   readonly replicas: number;
-  /** Whether nginx stands before the replicas, with the configuration that is shipped. */
+  /** Whether to run nginx in front of the replicas, with the shipped configuration. */
   readonly nginx?: boolean;
   /** Whether the last replica reaches the database through pgbouncer, where that is installed. */
   readonly pooler?: boolean;
-  /** Further options of the server of that name. */
+  /** Additional server options, by replica name. */
   readonly extra?: (name: string) => readonly string[];
 }
 
-/** A replica that is killed, stopped, continued and started again, always on the same port. */
+/** A replica that can be killed, paused, resumed and restarted, always on the same port. */
 export class Replica {
-  /** Above zero while its clients may lose a connection or wait for an answer without a reason. */
+  /** Above zero while lost connections and slow responses are expected. */
   private excuses = 0;
   private isStopped = false;
-  /** Grows with each such time, so that one that has passed is seen as well. */
+  /** Counts excused periods, so that a call can detect one that began and ended while it ran. */
   excused = 0;
-  /** Laid over the environment of whatever replaces its process. */
+  /** Additional environment variables for replacement processes. */
   environment: Readonly<Record<string, string>> = {};
 
   private constructor(
@@ -78,7 +78,7 @@ export class Replica {
     return this.excuses > 0;
   }
 
-  /** What its clients lose until the work is done is nobody's fault. */
+  /** While the work runs, this replica's lost connections and slow responses are not failures. */
   async whileExcused(work: () => Promise<void>): Promise<void> {
     this.excuses += 1;
     this.excused += 1;
@@ -103,7 +103,7 @@ export class Replica {
         await this.server.ready();
         return;
       } catch (error) {
-        // Without its database a server does not start, and ends: it is for others to try again.
+        // A server exits if its database is unavailable, and relies on a supervisor to restart it.
         if (Date.now() > endMs) throw error;
         await this.server.stop('SIGKILL');
         await pause(START_AGAIN_AFTER_MS);
@@ -119,48 +119,48 @@ export class Replica {
   }
 }
 
-/** pgbouncer, and the way by which it connects. */
+/** PgBouncer, and the proxy for its upstream connections. */
 class Pooler {
-  private stranger: TestCluster | undefined;
+  private otherCluster: TestCluster | undefined;
 
   private constructor(
     readonly bouncer: Pgbouncer,
-    private readonly way: TcpProxy,
+    private readonly upstream: TcpProxy,
     private readonly target: TcpProxy,
   ) {}
 
   static async start(target: TcpProxy): Promise<Pooler> {
-    const way = await TcpProxy.start(target);
-    return new Pooler(await startPgbouncer(way, ['halo_serving']), way, target);
+    const upstream = await TcpProxy.start(target);
+    return new Pooler(await startPgbouncer(upstream, ['halo_serving']), upstream, target);
   }
 
-  /** To another server with a database of that name; afterwards only new connections lead back. */
+  /** Redirects to another server with the same database name. Only new connections return later. */
   async leadElsewhere(holdMs: number): Promise<void> {
-    if (this.stranger === undefined) {
-      this.stranger = await startCluster();
-      await this.stranger.database();
+    if (this.otherCluster === undefined) {
+      this.otherCluster = await startCluster();
+      await this.otherCluster.database();
     }
-    this.way.leadTo(this.stranger.server);
-    this.way.cut();
+    this.upstream.leadTo(this.otherCluster.server);
+    this.upstream.cut();
     await pause(holdMs);
-    this.way.leadTo(this.target);
+    this.upstream.leadTo(this.target);
   }
 
   async stop(): Promise<void> {
     await this.bouncer.stop();
-    await this.way.stop();
-    await this.stranger?.stop();
+    await this.upstream.stop();
+    await this.otherCluster?.stop();
   }
 }
 
-/** Everything that runs. Whoever starts it stops it. */
+/** All processes of a run. The caller must stop it. */
 export class Site {
-  /** Where the replicas' network leads. */
+  /** The server that the replicas' proxies point to. */
   primary: PostgresServer;
   /** The primary before a failover. It still runs. */
   old: PostgresServer | undefined;
-  /** Replicas may rest on the old primary for some seconds. */
-  isMoving = false;
+  /** True during a failover, when replicas may still use the old primary for a few seconds. */
+  isFailingOver = false;
 
   private constructor(
     readonly halo: HaloCluster,
@@ -198,7 +198,7 @@ export class Site {
     }
   }
 
-  /** Resolves when every replica says that it is ready, at most `withinMs` from now. */
+  /** Resolves when every replica reports ready. Rejects after `withinMs`. */
   async ready(withinMs: number): Promise<void> {
     await Promise.all(
       this.replicas.map(({ name, server }) =>
@@ -214,7 +214,6 @@ export class Site {
     );
   }
 
-  /** How many connections the replicas have at the database. */
   async databaseConnections(): Promise<number> {
     const rows = await this.primary.sql(
       "SELECT count(*)::int AS n FROM pg_stat_activity WHERE usename = 'halo_serving'",
@@ -222,26 +221,26 @@ export class Site {
     return Number(rows[0]?.['n']);
   }
 
-  /** A standby with every answered write takes over. Resolves when all have left the old one. */
+  /** Promotes an up-to-date standby. Resolves when all replicas have left the old primary. */
   async failOver(): Promise<void> {
     const old = this.primary;
     const standby = await startStandby(old);
     await this.old?.stop();
-    this.isMoving = true;
+    this.isFailingOver = true;
     await standby.sql('SELECT pg_promote()');
     for (const { proxy } of this.replicas) proxy.leadTo(standby);
     this.old = old;
     this.primary = standby;
     const isLeft = async (): Promise<boolean> => {
-      // The others wait for a lock, or for a standby that is none any more, and answer nothing.
+      // Other sessions are blocked on a lock or on the former standby, and return nothing.
       const rows = await old.sql(`SELECT pid FROM pg_stat_activity
         WHERE usename = 'halo_serving' AND wait_event_type = 'Client'`);
       return rows.length === 0;
     };
-    // Whoever has not left it by then is judged by what it answers.
+    // If a replica has not left by then, the oracles catch its stale responses.
     await eventually(isLeft, LEFT_WITHIN_MS).catch(() => undefined);
     await pause(LAST_ANSWERS_MS);
-    this.isMoving = false;
+    this.isFailingOver = false;
   }
 
   async stop(): Promise<void> {

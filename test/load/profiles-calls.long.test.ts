@@ -21,7 +21,7 @@ t.test('holds and usage of one subject are counted exactly, on files and Postgre
   const { measured, facts, verdicts } = checkedReport(t, held, json);
   t.same(
     measured.map(({ name }) => name),
-    ['halos', '10 in each', 'fastify-pg'],
+    ['halos', 'batches of 10', 'fastify-pg'],
   );
   t.ok(facts['ofFastify']! > 0 && facts['fastifyCpuOfHalos']! > 0);
   t.ok(verdicts.some(({ what, met }) => what === 'uncounted holds' && met));

@@ -61,7 +61,7 @@ t.test('a server starts, is measured, and ends by SIGTERM', async (t) => {
 
 t.test('a server that ends at once is reported with its last words', async (t) => {
   const start = ServerProcess.start(specOf(t, 'process.exit(3);'));
-  await t.rejects(start, /The server program ended:\nhello from the program/);
+  await t.rejects(start, /The server program exited:\nhello from the program/);
 });
 
 t.test('a server that is never ready is killed and reported', async (t) => {

@@ -15,7 +15,7 @@ const EXIT_USAGE = 2;
 async function replay(seed: number, answersOnly: boolean): Promise<boolean> {
   const { failure, trace, hash, calls } = await simulate(seed, answersOnly);
   if (failure !== undefined) console.log(trace.join('\n'));
-  console.log(`seed ${seed}: ${failure ?? 'every promise was kept'}`);
+  console.log(`seed ${seed}: ${failure ?? 'every invariant held'}`);
   console.log(`${calls} calls, trace ${hash}`);
   return failure === undefined;
 }

@@ -21,15 +21,15 @@ const INSTALL = `
   CREATE TRIGGER halo_chaos_early_term AFTER UPDATE ON halo_leases
     FOR EACH ROW EXECUTE FUNCTION halo_chaos.note_early_term()`;
 
-/** In a database that no replica has come to yet, or while they run. */
-export async function installWitness(database: TestDatabase): Promise<void> {
+/** Safe to call while replicas are running. */
+export async function installTermTrigger(database: TestDatabase): Promise<void> {
   await database.sql(INSTALL);
 }
 
-/** The first term that began early; undefined: none did. */
+/** Describes the first term that started early, if any. */
 export async function earlyTermFault(database: TestDatabase): Promise<string | undefined> {
   const [row] = await database.sql('SELECT * FROM halo_chaos.early_terms ORDER BY n LIMIT 1');
   if (row === undefined) return undefined;
   const { lease, token, earlier, left_ms: leftMs } = row;
-  return `${lease}: ${token} began when ${earlier} had ${Math.round(Number(leftMs))} ms left`;
+  return `${lease}: term ${token} began when ${earlier} had ${Math.round(Number(leftMs))} ms left`;
 }

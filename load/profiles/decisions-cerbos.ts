@@ -26,25 +26,25 @@ const READY_WITHIN_MS = 20_000;
 const PACKAGE = '@cerbos/cerbos-linux-x64';
 
 /**
- * With it every request is another one to the policies; without, few are, and the policy engine is
- * asked about those.
+ * A policy that reads `env`, which differs in every request, so no decision can be cached. Without
+ * it, the policy engine evaluates only a few distinct requests.
  */
-const LOOKS_AT_ALL = `@id("each-is-another")
+const UNCACHEABLE_POLICY = `@id("each-is-another")
 forbid (principal, action == Action::"tool:call", resource)
 when { context has env && context.env like "never-*" };
 `;
 const POLICY_POLL_MS = 100;
 const ACCEPTED = 'halo_policy_accepted_total';
 
-/** Medians of the rounds; where Cerbos is not installed only those of one server. */
+/** Medians over the rounds. If Cerbos is not installed, only Halos's figures are present. */
 export interface CerbosComparison {
   readonly facts: Readonly<Record<string, number>>;
-  /** Decisions a second, of Cerbos's; the median of the ratios within each round. */
+  /** Halos's decisions/s divided by Cerbos's: the median of the per-round ratios. */
   readonly ofCerbos: number | undefined;
   readonly results: readonly DecisionsResult[];
 }
 
-/** `policy` is the directory of the server's policy. */
+/** `policy` is the server's policy directory. */
 export async function compareWithCerbos(
   job: DecisionsJob,
   server: ServerProcess,
@@ -62,7 +62,7 @@ export async function compareWithCerbos(
     oneServerDatabaseCpuUs: few.ours('databaseCpuUs'),
   };
   if (cerbos === undefined) return { facts: ours, ofCerbos: undefined, results: few.results };
-  await acceptMore(server, join(policy, 'each.cedar'), LOOKS_AT_ALL);
+  await addPolicyFile(server, join(policy, 'each.cedar'), UNCACHEABLE_POLICY);
   const each = await rounds();
   return {
     facts: {
@@ -79,7 +79,7 @@ export async function compareWithCerbos(
   };
 }
 
-/** Medians; `ofTheirs` is that of the ratios of decisions a second within each round. */
+/** Medians over the rounds. `ofTheirs` is the median per-round ratio of decisions/s. */
 interface Rounds {
   ours(fact: keyof SaturatedFacts): number;
   theirs(fact: keyof SaturatedFacts): number;
@@ -115,8 +115,8 @@ async function inTurn(
   };
 }
 
-/** Adds a file to a policy, and waits until the server decides by it. */
-async function acceptMore(server: ServerProcess, file: string, text: string): Promise<void> {
+/** Adds a policy file and waits until the server has loaded it. */
+async function addPolicyFile(server: ServerProcess, file: string, text: string): Promise<void> {
   const accepted = async (): Promise<number> => {
     const metrics = await fetch(`${server.ready.metricsUrl}/metrics`);
     return sampleOf(await metrics.text(), ACCEPTED);
@@ -130,7 +130,7 @@ async function acceptMore(server: ServerProcess, file: string, text: string): Pr
   }
 }
 
-/** Undefined where its binary is not installed: it is not among the dependencies. */
+/** Returns undefined if Cerbos is not installed. It is not a dependency. */
 async function startCerbos(context: RunContext): Promise<ServerProcess | undefined> {
   const binary = cerbosBinary();
   if (binary === undefined) {

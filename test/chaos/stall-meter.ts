@@ -3,12 +3,12 @@
  * keeps the reference clock, so a deadline missed during a stall is not counted as a failure.
  */
 const TICK_MS = 10;
-/** What a busy machine does all the time; the bounds have room for it. */
+/** Shorter delays are normal on a busy machine, and the time limits allow for them. */
 const NOTICED_MS = 50;
 
-/** Runs from `start` to `stop`. */
-export class Standstill {
-  private readonly stood: { readonly endMs: number; readonly forMs: number }[] = [];
+/** Measures from construction until `stop`. */
+export class StallMeter {
+  private readonly stalls: { readonly endMs: number; readonly forMs: number }[] = [];
   private readonly timer = setInterval(() => this.tick(), TICK_MS);
   private lastMs: number;
 
@@ -17,11 +17,11 @@ export class Standstill {
     this.lastMs = now();
   }
 
-  /** How much of the time since then it stood still, in ms. */
+  /** Total stall time since `fromMs`, in ms. */
   since(fromMs: number): number {
-    // The judge may be awake before the timer is.
+    // After a stall, the caller may run before the timer fires.
     this.tick();
-    return this.stood
+    return this.stalls
       .filter(({ endMs }) => endMs > fromMs)
       .reduce((sum, { endMs, forMs }) => sum + Math.min(forMs, endMs - fromMs), 0);
   }
@@ -33,7 +33,7 @@ export class Standstill {
   private tick(): void {
     const nowMs = this.now();
     const forMs = nowMs - this.lastMs - TICK_MS;
-    if (forMs > NOTICED_MS) this.stood.push({ endMs: nowMs, forMs });
+    if (forMs > NOTICED_MS) this.stalls.push({ endMs: nowMs, forMs });
     this.lastMs = nowMs;
   }
 }
