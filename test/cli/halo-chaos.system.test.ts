@@ -1,4 +1,4 @@
-/** `halo chaos` as a command: what it plays, and what it refuses. */
+/** The `halo chaos` command: scenarios and usage errors. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ async function halo(...args: string[]): Promise<{ exitCode: number; out: string;
   return { exitCode, out, err };
 }
 
-t.test('a leader that is stopped past its lease: what was tested held, by name', async (t) => {
+t.test('pausing the leader past its lease reports each invariant as held', async (t) => {
   const temporary = mkdtempSync(join(tmpdir(), 'chaos-'));
   const { TMPDIR } = process.env;
   process.env['TMPDIR'] = temporary;
@@ -60,7 +60,7 @@ t.test('a rollback survives the loss of its leader', async (t) => {
   t.match(out, /no pull request is duplicated +held/);
 });
 
-t.test('it lists what it plays, and refuses what it does not know', async (t) => {
+t.test('it lists its scenarios and rejects invalid options', async (t) => {
   const listed = await halo('--list');
   t.equal(listed.exitCode, 0);
   t.match(listed.out, /leader-killed[\s\S]*clock-skewed[\s\S]*only the leader exports/);

@@ -23,8 +23,8 @@ async function run(
   return { exitCode, out, err };
 }
 
-/** The options that are promised: none may go or be renamed. */
-const PROMISED = [
+/** Public options, which must not be removed or renamed. */
+const PUBLIC_OPTIONS = [
   'dev',
   'listen',
   'metrics-listen',
@@ -71,11 +71,11 @@ t.test('help of serve names every option and the environment', async (t) => {
   const { exitCode, out, err } = await run(['serve', '--help']);
   t.equal(exitCode, 0);
   t.equal(err, '');
-  for (const name of PROMISED) t.match(out, new RegExp(`  --${name}\\b`), name);
+  for (const name of PUBLIC_OPTIONS) t.match(out, new RegExp(`  --${name}\\b`), name);
   t.match(out, /HALO_LISTEN for --listen/);
   t.match(out, /port\s+0\s+if\s+--listen\s+uses\s+port\s+0/);
   t.match(out, /Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected/);
-  t.same(SERVE_OPTIONS.map(({ name }) => name).sort(), [...PROMISED].sort());
+  t.same(SERVE_OPTIONS.map(({ name }) => name).sort(), [...PUBLIC_OPTIONS].sort());
   t.equal(environmentName('database-max-conns'), 'HALO_DATABASE_MAX_CONNS');
 });
 
@@ -84,7 +84,7 @@ t.test('the version is that of the package', async (t) => {
   t.same(await run(['--version']), { exitCode: 0, out: `${version}\n`, err: '' });
 });
 
-t.test('a wrong command line of halo-server ends with 2 and says why', async (t) => {
+t.test('invalid usage of halo-server exits with code 2 and the reason', async (t) => {
   const secret = 'postgres://halo:hunter2@db/halo';
   const wrong: ReadonlyArray<readonly [string[], RegExp]> = [
     [[], /Usage: halo-server/],
@@ -111,7 +111,7 @@ t.test('a wrong command line of halo-server ends with 2 and says why', async (t)
   t.match(fromEnvironment, { exitCode: 2, err: /requires --signing-key-file/ });
 });
 
-t.test('a limit of headers that the HTTP library would misread is refused', async (t) => {
+t.test('a header size limit that the HTTP library would misread is rejected', async (t) => {
   for (const UWS_HTTP_MAX_HEADERS_SIZE of ['', '16k', '-1', '0', '99999999']) {
     const { exitCode, err } = await run(['serve', '--dev'], { UWS_HTTP_MAX_HEADERS_SIZE });
     t.equal(exitCode, 2);

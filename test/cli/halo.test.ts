@@ -1,4 +1,4 @@
-/** What `halo` says of a server's answers, and how it ends. The server is a stand-in. */
+/** The output and exit codes of `halo`, against a mock server. */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -14,8 +14,8 @@ interface Call {
 }
 type Answer = readonly [status: number, body: unknown];
 
-/** Control and formatting characters, line ends aside. */
-const STEERING = /[^\P{C}\n]/u;
+/** Control and formatting characters, except line feeds. */
+const CONTROL_CHARACTERS = /[^\P{C}\n]/u;
 const TOKEN = 'x'.repeat(40);
 
 const device = (index: number, extra: object = {}): object => ({
@@ -27,8 +27,8 @@ const device = (index: number, extra: object = {}): object => ({
   ...extra,
 });
 
-/** A server that gives prepared answers, in order, and remembers what it was asked. */
-async function standIn(t: Test, answers: readonly Answer[]) {
+/** A server that records requests and returns scripted responses in order. */
+async function mockServer(t: Test, answers: readonly Answer[]) {
   const calls: Call[] = [];
   const rest = [...answers];
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
@@ -82,7 +82,7 @@ t.test('devices are listed as a table, over pages, up to the limit', async (t) =
       },
     ],
   ];
-  const { calls, halo } = await standIn(t, pages);
+  const { calls, halo } = await mockServer(t, pages);
   const { exitCode, out } = await halo('devices', '--user', 'Ann B', '--limit', '501');
   t.equal(exitCode, 0);
   t.equal(
@@ -107,10 +107,10 @@ t.test('devices are listed as a table, over pages, up to the limit', async (t) =
   t.equal(calls[0]?.headers.authorization, `Bearer ${TOKEN}`);
 });
 
-t.test('columns stay in line, whatever script a name is in', async (t) => {
+t.test('columns stay aligned with wide and combining characters', async (t) => {
   const names = ['笔记本', 'cafe\u0301', '🦊'];
   const items = names.map((name, index) => device(index, { name }));
-  const { halo } = await standIn(t, [[200, { items }]]);
+  const { halo } = await mockServer(t, [[200, { items }]]);
   const lines = (await halo('devices')).out.split('\n').slice(1, 4);
   t.same(
     lines.map((line) => line.slice(0, line.indexOf('linux'))),
@@ -118,8 +118,8 @@ t.test('columns stay in line, whatever script a name is in', async (t) => {
   );
 });
 
-t.test('a word that is no command is named, with those that there are', async (t) => {
-  const { calls, halo } = await standIn(t, []);
+t.test('an unknown command is reported with the available ones', async (t) => {
+  const { calls, halo } = await mockServer(t, []);
   for (const group of ['devices', 'session', 'gateway', 'leader', 'budget']) {
     const { exitCode, err } = await halo(group, 'nosuch');
     t.equal(exitCode, 2);
@@ -130,8 +130,8 @@ t.test('a word that is no command is named, with those that there are', async (t
   t.same(calls, []);
 });
 
-t.test('a list that was cut says so, and an empty one too', async (t) => {
-  const { halo } = await standIn(t, [
+t.test('truncated and empty lists are reported as such', async (t) => {
+  const { halo } = await mockServer(t, [
     [200, { items: [device(1)], next: 'c' }],
     [200, { items: [] }],
     [200, { items: [device(1)], next: 'c' }],
@@ -147,7 +147,7 @@ t.test('a list that was cut says so, and an empty one too', async (t) => {
 
 t.test('a device is shown, revoked and rotated by its id', async (t) => {
   const revoked = device(1, { revokedAt: '2026-10-22T00:00:00.000Z', revokedReason: 'lost' });
-  const { calls, halo } = await standIn(t, [
+  const { calls, halo } = await mockServer(t, [
     [200, device(1)],
     [200, revoked],
     [200, { credential: 'halo_device_new' }],
@@ -167,9 +167,9 @@ t.test('a device is shown, revoked and rotated by its id', async (t) => {
   t.match(calls[1]?.headers['idempotency-key'], /^[0-9a-f-]{36}$/);
 });
 
-t.test('an enrolment token is made for a user, for a time', async (t) => {
+t.test('an enrollment token is created for a user with a TTL', async (t) => {
   const minted = { token: 'halo_enroll_x', expiresAt: '2026-10-21T15:00:00.000Z' };
-  const { calls, halo } = await standIn(t, [
+  const { calls, halo } = await mockServer(t, [
     [201, minted],
     [200, { known: true }],
     [201, minted],
@@ -180,7 +180,7 @@ t.test('an enrolment token is made for a user, for a time', async (t) => {
   t.same(JSON.parse((await halo('enroll-token', 'ann', '--json')).out), minted);
 });
 
-t.test('status shows whatever the server says of itself', async (t) => {
+t.test('status shows every field that the server reports', async (t) => {
   const status = {
     replica: 'r1',
     backend: 'file',
@@ -202,7 +202,7 @@ t.test('status shows whatever the server says of itself', async (t) => {
       { name: 'kill-list', thread: 'actor-2', newer: { a: 1 } },
     ],
   };
-  const { calls, halo } = await standIn(t, [
+  const { calls, halo } = await mockServer(t, [
     [200, status],
     [200, status],
   ]);
@@ -231,7 +231,7 @@ t.test('status shows whatever the server says of itself', async (t) => {
   t.same(JSON.parse((await halo('status', '--json')).out), status);
 });
 
-t.test('status says first that a replica is not ready, and what is unknown', async (t) => {
+t.test('status shows unreadiness first, and marks unknown values', async (t) => {
   const status = {
     readiness: { ready: false, reasons: ['storage is not writable', 'no policy'] },
     replica: 'r1',
@@ -240,7 +240,7 @@ t.test('status says first that a replica is not ready, and what is unknown', asy
     leader: { lease: 'controller', isLeader: false, holder: 'r2.1', token: 3, remainingMs: 0 },
     actors: [],
   };
-  const { halo } = await standIn(t, [
+  const { halo } = await mockServer(t, [
     [200, status],
     [200, { ...status, readiness: { ready: true, reasons: [] } }],
   ]);
@@ -258,14 +258,14 @@ t.test('status says first that a replica is not ready, and what is unknown', asy
   t.match((await halo('status')).out, /^ready +yes\n/);
 });
 
-t.test('a problem is told with its code and request id, and ends with 1', async (t) => {
+t.test('an error response prints its code and request ID, and exits with code 1', async (t) => {
   const problem = {
     title: 'The replica is tired.',
     code: 'replica_tired',
     requestId: 'r-17',
     retryable: false,
   };
-  const { halo } = await standIn(t, [
+  const { halo } = await mockServer(t, [
     [404, problem],
     [
       503,
@@ -292,18 +292,18 @@ t.test('a problem is told with its code and request id, and ends with 1', async 
   t.match(await halo('devices'), { exitCode: 1, err: /unexpected response format/ });
 });
 
-t.test('what a server sends cannot steer the terminal', async (t) => {
+t.test('a server cannot send control characters to the terminal', async (t) => {
   const evil = '\u001b]0;owned\u0007\u202e';
-  const { halo } = await standIn(t, [
+  const { halo } = await mockServer(t, [
     [200, { items: [device(1, { name: evil })] }],
     [400, { title: evil, code: evil }],
   ]);
-  t.notMatch((await halo('devices')).out, STEERING);
-  t.notMatch((await halo('devices')).err, STEERING);
+  t.notMatch((await halo('devices')).out, CONTROL_CHARACTERS);
+  t.notMatch((await halo('devices')).err, CONTROL_CHARACTERS);
 });
 
 t.test('a server that cannot be reached is a failure, not a crash', async (t) => {
-  const { halo, tokenFile } = await standIn(t, []);
+  const { halo, tokenFile } = await mockServer(t, []);
   const closed = createServer();
   await new Promise<void>((resolve) => closed.listen(0, '127.0.0.1', resolve));
   const { port } = closed.address() as AddressInfo;
@@ -330,9 +330,9 @@ t.test('a server that cannot be reached is a failure, not a crash', async (t) =>
   t.match(await halo('status'), { exitCode: 1, err: /^halo: .*\/token contains no token\n$/ });
 });
 
-t.test('a problem that a person can do something about says what', async (t) => {
+t.test('an actionable error suggests the fix', async (t) => {
   const problem = (title: string, code: string): object => ({ title, code, detail: `${title}.` });
-  const { halo, tokenFile } = await standIn(t, [
+  const { halo, tokenFile } = await mockServer(t, [
     [401, problem('Unknown token', 'token_unknown')],
     [404, problem('Device not found', 'device_not_found')],
     [404, problem('Gateway not found', 'gateway_not_found')],
@@ -357,8 +357,8 @@ t.test('a problem that a person can do something about says what', async (t) => 
   );
 });
 
-t.test('a token file that others can read is told of, and used', async (t) => {
-  const { halo, tokenFile } = await standIn(t, [
+t.test('a token file that others can read causes a warning but is used', async (t) => {
+  const { halo, tokenFile } = await mockServer(t, [
     [200, { items: [] }],
     [200, { items: [] }],
   ]);
@@ -368,8 +368,8 @@ t.test('a token file that others can read is told of, and used', async (t) => {
   t.same(await halo('devices'), { exitCode: 0, out: 'No devices.\n', err: expected });
 });
 
-t.test('a token is never carried to where a redirect leads', async (t) => {
-  const target = await standIn(t, [[200, {}]]);
+t.test('a token is never sent to a redirect target', async (t) => {
+  const target = await mockServer(t, [[200, {}]]);
   const server = createServer((_, response) => {
     response.writeHead(307, { location: `${target.url}/v1/status` }).end();
   });
@@ -381,8 +381,8 @@ t.test('a token is never carried to where a redirect leads', async (t) => {
   server.closeAllConnections();
 });
 
-t.test('a wrong command line of halo ends with 2 before anything is asked', async (t) => {
-  const { calls, halo } = await standIn(t, []);
+t.test('invalid usage of halo exits with code 2 before any request', async (t) => {
+  const { calls, halo } = await mockServer(t, []);
   const wrong = [
     ['bogus'],
     ['devices', 'show'],
@@ -410,8 +410,8 @@ t.test('a wrong command line of halo ends with 2 before anything is asked', asyn
   t.equal(calls.length, 0);
 });
 
-t.test('help names every command, and ends with 0', async (t) => {
-  const { halo } = await standIn(t, []);
+t.test('help lists every command and exits with code 0', async (t) => {
+  const { halo } = await mockServer(t, []);
   const { exitCode, out, err } = await halo('--help');
   t.equal(exitCode, 0);
   t.equal(err, '');

@@ -1,4 +1,4 @@
-/** What `halo-server import` refuses, by exit code 3: the database stays empty, the files as is. */
+/** `halo-server import` rejects these with exit code 3, changing neither database nor files. */
 import { createHash } from 'node:crypto';
 import {
   appendFileSync,
@@ -44,7 +44,7 @@ function copyOf(t: Test): string {
   return copy;
 }
 
-/** Names, sizes and contents. */
+/** A hash of the directory's file names, sizes and contents. */
 function fingerprint(dataDir: string): string {
   const sum = createHash('sha256');
   for (const name of readdirSync(dataDir, { recursive: true }).map(String).sort()) {
@@ -55,8 +55,8 @@ function fingerprint(dataDir: string): string {
   return sum.digest('hex');
 }
 
-/** The import ends with 3, says why, and leaves the directory alone. */
-async function refuses(t: Test, dataDir: string, said: RegExp, ...more: string[]): Promise<void> {
+/** Asserts that the import exits with code 3 and the reason, and leaves the directory unchanged. */
+async function assertRejected(t: Test, dataDir: string, said: RegExp, ...more: string[]): Promise<void> {
   const before = fingerprint(dataDir);
   t.match(await importFrom(dataDir, ...more), { exitCode: 3, out: '', err: said });
   t.equal(fingerprint(dataDir), before, 'nothing in the directory has changed');
@@ -67,7 +67,7 @@ function fileIn(dataDir: string, folder: string, which: number): string {
   return join(dataDir, folder, names.sort().at(which) ?? '');
 }
 
-t.test('an altered experiment history', async (t) => {
+t.test('an altered experiment history is rejected', async (t) => {
   const release = (id: string): string =>
     `{id: ${id}, current: a, metrics: {e: {}}, experiment: ` +
     `{name: try-${id}, candidate: b, share: 0.1}}`;
@@ -91,12 +91,12 @@ t.test('an altered experiment history', async (t) => {
   }));
   await files.close();
   const error = new RegExp(`The history of ${key.id} was altered.*history_invalid`);
-  await refuses(t, dataDir, error, '--signing-key-file', installation.keyFile);
+  await assertRejected(t, dataDir, error, '--signing-key-file', installation.keyFile);
 });
 
-t.test('a directory without a store, or in use', async (t) => {
+t.test('a directory that has no data or is in use is rejected', async (t) => {
   const empty = t.testdir({ empty: {}, file: '' });
-  await refuses(t, join(empty, 'empty'), /No server data found .*data_dir_unusable/);
+  await assertRejected(t, join(empty, 'empty'), /No server data found .*data_dir_unusable/);
   t.match(await importFrom(join(empty, 'none')), { exitCode: 3, err: /ENOENT.*unusable/ });
   t.match(await importFrom(join(empty, 'file')), { exitCode: 3, err: /ENOTDIR.*unusable/ });
   const dataDir = copyOf(t);
@@ -105,20 +105,20 @@ t.test('a directory without a store, or in use', async (t) => {
   await held.close();
 });
 
-t.test('a chain that is not whole, or that nobody could go on with', async (t) => {
+t.test('a damaged audit log or a missing signing key is rejected', async (t) => {
   const dataDir = copyOf(t);
   const segment = fileIn(dataDir, 'chain', 1);
   const text = readFileSync(segment, 'utf8');
   const seq = Number.parseInt(segment.slice(-22), 10);
   writeFileSync(segment, text.replace('"kind":"test.happened"', '"kind":"test.happenes"'));
-  await refuses(
+  await assertRejected(
     t,
     dataDir,
     new RegExp(`Audit record ${seq} failed the hash .*\\(chain_invalid\\)`),
   );
 
   renameSync(segment, `${segment}.away`);
-  await refuses(
+  await assertRejected(
     t,
     dataDir,
     new RegExp(`is missing records ${seq} to ${seq + 49}: .*chain_archived`),
@@ -126,43 +126,43 @@ t.test('a chain that is not whole, or that nobody could go on with', async (t) =
   writeFileSync(segment, text);
   const first = fileIn(dataDir, 'chain', 0);
   renameSync(first, join(dataDir, 'archived'));
-  await refuses(t, dataDir, /is missing records 0 to 49: restore .*\(chain_archived\)/);
+  await assertRejected(t, dataDir, /is missing records 0 to 49: restore .*\(chain_archived\)/);
   renameSync(join(dataDir, 'archived'), first);
 
   const checkpoints = join(dataDir, 'published-checkpoints.json');
   const lost = { checkpoints: [{ seq: 20, hash: 'a'.repeat(64) }] };
   writeFileSync(checkpoints, JSON.stringify(lost));
-  await refuses(t, dataDir, /is missing the published checkpoint 20.*\(chain_rewound\)/);
+  await assertRejected(t, dataDir, /is missing the published checkpoint 20.*\(chain_rewound\)/);
   rmSync(checkpoints);
 
   const key = join(dataDir, 'signing-key.pem');
   writeFileSync(key, newSigningKeyPem());
-  await refuses(
+  await assertRejected(
     t,
     dataDir,
     /does not contain the audit log’s current signing key.*\(signing_key_missing\)/,
   );
   rmSync(key);
-  await refuses(
+  await assertRejected(
     t,
     dataDir,
     /No signing key found at .*--signing-key-file.*\(signing_key_missing\)/,
   );
 });
 
-t.test('a database that is not migrated, not empty, or behind in time', async (t) => {
+t.test('a database that is unmigrated, not empty or behind in time is rejected', async (t) => {
   const bare = urlFileOf((await databases.emptyDatabase()).ownerUrl);
-  await refuses(t, whole, /run halo-server migrate.*schema_behind/, '--database-url-file', bare);
+  await assertRejected(t, whole, /run halo-server migrate.*schema_behind/, '--database-url-file', bare);
   const full = await databases.database();
   await full.sql("INSERT INTO halo_leases VALUES ('controller', 'rep', 1, now())");
   const used = ['--database-url-file', urlFileOf(full.ownerUrl)];
-  await refuses(t, whole, /rows in halo_leases: .*\(database_not_empty\)/, ...used);
+  await assertRejected(t, whole, /rows in halo_leases: .*\(database_not_empty\)/, ...used);
   const ahead = t.testdir();
   await makeStoppedDirectory(ahead, { seed, commits: 3, aheadMs: 3_600_000 });
-  await refuses(t, ahead, /clock is 3\d{3} s behind .*\(database_clock_behind\)/);
+  await assertRejected(t, ahead, /clock is 3\d{3} s behind .*\(database_clock_behind\)/);
 });
 
-t.test('any byte that is another one than was written', async (t) => {
+t.test('any corrupted byte is rejected', async (t) => {
   const random = seededRandom(seed);
   const below = (bound: number): number => Math.floor(random.fraction() * bound);
   const dataDir = copyOf(t);
@@ -194,7 +194,7 @@ t.test('any byte that is another one than was written', async (t) => {
   t.match(await importFrom(dataDir), { exitCode: 0, err: left }, 'the database was still empty');
 });
 
-t.test('a wrong command line ends with 2', async (t) => {
+t.test('invalid usage exits with code 2', async (t) => {
   mkdirSync(join(t.testdir({}), 'x'));
   const wrong = [[], ['--from-data-dir', 'x'], ['--database-url-file', 'x'], ['--data-dir', 'x']];
   for (const args of wrong) {

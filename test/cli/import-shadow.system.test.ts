@@ -1,4 +1,4 @@
-/** `halo-shadow import`: pairs and the budget of a worker on files go on in a database. */
+/** `halo-shadow import` moves a worker's pairs and budget from files to a database. */
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';

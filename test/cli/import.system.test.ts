@@ -1,4 +1,4 @@
-/** `halo-server import` on real servers: what was stored on files goes on in a database. */
+/** `halo-server import` moves a real server's data from files to a database. */
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
@@ -17,21 +17,21 @@ import { fullOptions, makeEverything, readEverything } from './fixtures/full-ins
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
 
-/** What another store and another moment answer differently, wherever it stands. */
-const OF_THE_MOMENT = new Set([
+/** Fields, at any depth, that vary with the backend or the time. */
+const VOLATILE_FIELDS = new Set([
   ...['epoch', 'asOf', 'next', 'connections', 'requestId'],
-  // Of SCIM: addresses with the server's port.
+  // SCIM URLs, which contain the server's port.
   ...['location', '$ref'],
-  // The newest evidence is of the server that answers.
+  // These depend on the newest audit records, which the responding server wrote.
   ...['leader', 'cursor', 'head', 'lagRecords', 'lagSeconds', 'lastDeliveredAt', 'verified'],
 ]);
 
-/** An answer without that, and without records after the last one that was imported. */
-function lasting({ status, text, json }: HaloAnswer, lastSeq: number): unknown {
+/** A response without volatile fields or audit records newer than the import. */
+function stablePart({ status, text, json }: HaloAnswer, lastSeq: number): unknown {
   if (json === undefined) return { status, lines: text.split('\n').slice(0, lastSeq + 1) };
   const kept = JSON.parse(text, (key, value) => {
-    if (OF_THE_MOMENT.has(key)) return undefined;
-    // An entity tag; that of the kill list is a number, and stays.
+    if (VOLATILE_FIELDS.has(key)) return undefined;
+    // An ETag. The kill list's version is a number, and is kept.
     if (key === 'version' && typeof value === 'string') return undefined;
     if (!Array.isArray(value)) return value;
     return value.filter((one) => !(one?.prev_hash !== undefined && one.seq > lastSeq));
@@ -39,7 +39,7 @@ function lasting({ status, text, json }: HaloAnswer, lastSeq: number): unknown {
   return { status, kept };
 }
 
-t.test('all that was stored on files is answered the same from a database', async (t) => {
+t.test('all data from files reads the same after an import into a database', async (t) => {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const options = fullOptions(installation);
@@ -71,7 +71,7 @@ t.test('all that was stored on files is answered the same from a database', asyn
   for (const [path, answer] of await readEverything(after, made)) {
     const expected = answers.get(path);
     t.equal(answer.status, 200, path);
-    t.same(lasting(answer, lastSeq), expected && lasting(expected, lastSeq), path);
+    t.same(stablePart(answer, lastSeq), expected && stablePart(expected, lastSeq), path);
   }
   t.equal(await after.authenticate(made.credential), 'in');
   const { cookie } = made;

@@ -1,4 +1,4 @@
-/** `halo-server migrate` on a real database: what it says, and how it ends. */
+/** The output and exit codes of `halo-server migrate` on a real database. */
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
@@ -13,7 +13,7 @@ function run(...args: string[]): Promise<RanInProcess> {
   return runInProcess(runHaloServer, ['migrate', ...args]);
 }
 
-t.test('an empty database is planned, refused, migrated and then accepted', async (t) => {
+t.test('an empty database is planned, rejected, migrated and then accepted', async (t) => {
   const database = await cluster.emptyDatabase();
   const file = urlFileOf(database.ownerUrl);
   const planned = await run('--database-url-file', file, '--plan');
@@ -47,14 +47,14 @@ t.test('an empty database is planned, refused, migrated and then accepted', asyn
   });
 });
 
-t.test('a database that cannot be written is none to be served', async (t) => {
+t.test('--check fails on a read-only database', async (t) => {
   const database = await cluster.database();
   const check = ['--database-url-file', urlFileOf(database.url), '--check'];
   await database.sql(`ALTER DATABASE ${database.name} SET default_transaction_read_only = on`);
   t.match(await run(...check), { exitCode: 1, out: '', err: /read-only\. \(store_unavailable\)/ });
 });
 
-t.test('a newer database is refused unless it still accepts this version', async (t) => {
+t.test('a newer database is rejected unless it still supports this version', async (t) => {
   const database = await cluster.database();
   const file = urlFileOf(database.ownerUrl);
   const add = (minBinary: number): string =>
@@ -89,7 +89,7 @@ t.test('finish names the replica that is too old, and otherwise raises the forma
   t.match(finished, { exitCode: 0, out: /previously 1/ }, 'as the role that serves can');
 });
 
-t.test('a database gets another epoch, also from the role that serves', async (t) => {
+t.test('--new-epoch changes the epoch, even with the serving role', async (t) => {
   const empty = await cluster.emptyDatabase();
   t.match(await run('--database-url-file', urlFileOf(empty.ownerUrl), '--new-epoch'), {
     exitCode: 3,
@@ -105,7 +105,7 @@ t.test('a database gets another epoch, also from the role that serves', async (t
   t.not(to, from);
 });
 
-t.test('with --json a result and a refusal are both one JSON object', async (t) => {
+t.test('with --json, both a result and an error are one JSON object', async (t) => {
   const database = await cluster.emptyDatabase();
   const file = urlFileOf(database.ownerUrl);
   const refused = await run('--database-url-file', file, '--check', '--json');
@@ -115,7 +115,7 @@ t.test('with --json a result and a refusal are both one JSON object', async (t) 
   t.match(JSON.parse(done.out), { ok: true, from: 0, applied: [{ version: 1, name: 'init' }] });
 });
 
-t.test('nothing of a URL is ever said', async (t) => {
+t.test('no part of a database URL is printed', async (t) => {
   const urls: ReadonlyArray<readonly [string, number]> = [
     ['postgres://halo:hunter2@db.example/halo', 3],
     ['postgres://halo:hunter2@127.0.0.1:1/halo', 1],
@@ -135,7 +135,7 @@ t.test('nothing of a URL is ever said', async (t) => {
   });
 });
 
-t.test('a wrong command line of migrate ends with 2', async (t) => {
+t.test('invalid usage of migrate exits with code 2', async (t) => {
   const secret = 'postgres://halo:hunter2@127.0.0.1/halo';
   const wrong = [
     [],
@@ -155,7 +155,7 @@ t.test('a wrong command line of migrate ends with 2', async (t) => {
   }
 });
 
-t.test('a store on files is finished too, once its server has stopped', async (t) => {
+t.test('--finish works on a data directory once its server has stopped', async (t) => {
   const dataDir = join(t.testdir(), 'data');
   const made = await startStorageThread({ dataDir });
   const held = await run('--finish', '--data-dir', dataDir);

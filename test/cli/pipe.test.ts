@@ -1,4 +1,4 @@
-/** Commands whose reader goes away, as in `halo devices list | head -1`. */
+/** Commands whose output pipe is closed, as in `halo devices list | head -1`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ const VECTORS = fileURLToPath(new URL('../../../test/vectors/', import.meta.url)
 const program = (name: string): string =>
   fileURLToPath(new URL(`../../src/cli/${name}.js`, import.meta.url));
 
-/** Long before the program has started one of its outputs has no reader any more. */
+/** Runs a program after closing the read end of one of its outputs. */
 async function unread(output: 'stdout' | 'stderr', name: string, ...args: readonly string[]) {
   const child = spawn(process.execPath, [program(name), ...args]);
   child[output].destroy();
@@ -21,7 +21,7 @@ async function unread(output: 'stdout' | 'stderr', name: string, ...args: readon
   return [code, await said];
 }
 
-t.test('whoever reads its words, a command ends with its own exit code', async (t) => {
+t.test('a closed output pipe does not change the exit code', async (t) => {
   const forged = join(VECTORS, 'flipped-data.jsonl');
   const noPolicy = t.testdir();
   t.same(await unread('stdout', 'halo', '--help'), [0, ''], 'quietly');
@@ -33,7 +33,7 @@ t.test('whoever reads its words, a command ends with its own exit code', async (
   t.same(await unread('stderr', 'halo-server', 'serve', '--nonsense'), [2, '']);
 });
 
-t.test('results that a full disk does not take are no success', async (t) => {
+t.test('a command fails if its output hits a full disk', async (t) => {
   const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
   const child = spawn(process.execPath, [program('halo'), '--help'], { stdio: [...stdio] });
   const said = text(child.stderr as NonNullable<typeof child.stderr>);
@@ -41,7 +41,7 @@ t.test('results that a full disk does not take are no success', async (t) => {
   t.equal(await said, 'Cannot write the output: ENOSPC.\n');
 });
 
-t.test('a command that writes on and on ends with its reader', async (t) => {
+t.test('a command with endless output exits when its reader does', async (t) => {
   const server = await startScripted();
   t.teardown(() => server.close());
   const tokenFile = join(t.testdir(), 'token');

@@ -1,4 +1,4 @@
-/** Files that people write for a server or a command: read however they were saved. */
+/** Hand-edited secret and key files are read in any common encoding. */
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ async function sinkSecret(path: string): Promise<unknown> {
   return readAuditSinks(`${path}.yaml`, silentLog);
 }
 
-/** What each file holds, and how it is read. */
+/** The content of each file, and its reader. */
 const FILES: Readonly<Record<string, readonly [text: string, read: (path: string) => unknown]>> = {
   'admin tokens': [`ann:${SECRET}\n\nbob:${SECRET}-2\n`, adminTokens],
   'the token of halo': [
@@ -66,7 +66,7 @@ const FILES: Readonly<Record<string, readonly [text: string, read: (path: string
 };
 
 for (const [what, [text, read]] of Object.entries(FILES)) {
-  t.test(`${what} can be saved in any way, or the line is named`, async (t) => {
+  t.test(`${what} is read in any common encoding, or the bad line is named`, async (t) => {
     const path = join(t.testdir(), 'file');
     const readAs = async (bytes: string | Buffer): Promise<unknown> => {
       writeFileSync(path, bytes, { mode: 0o600 });
@@ -84,7 +84,7 @@ for (const [what, [text, read]] of Object.entries(FILES)) {
   });
 }
 
-t.test('what can only be a slip in a secret is refused with its line', async (t) => {
+t.test('an obvious mistake in a secret is rejected with its line', async (t) => {
   const slips = [
     ...[`"${SECRET}"`, `'${SECRET}'`, `TOKEN=${SECRET}`, `TOKEN="${SECRET}"`, `ann,${SECRET}`],
     ...[`${SECRET},`, `${SECRET};`, `<${SECRET}>`, `ann|${SECRET}`, `${SECRET}=,`],
@@ -99,7 +99,7 @@ t.test('what can only be a slip in a secret is refused with its line', async (t)
     t.throws(() => firstToken(comment), { message: /^line 1 looks like a comment/ }, comment);
   }
   t.throws(() => onlySecret(`${SECRET}\n${SECRET}`), { message: /^line 2 is an extra line/ });
-  // As programs make them: base64 with its padding, and with signs of all kinds.
+  // Generated secrets: padded base64, and arbitrary punctuation.
   for (const sound of [
     SECRET,
     'q83vEjRWeJCrze8SNFZ4kKvN7xI0VniQ/+8=',

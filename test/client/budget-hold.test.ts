@@ -1,4 +1,4 @@
-/** Whether a call may be made, whatever the control plane does meanwhile. */
+/** Budget holds in the SDK while the control plane is slow, failing or unreachable. */
 import { createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
 import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';
@@ -27,8 +27,8 @@ async function open(
   return { server, budgets };
 }
 
-/** A port where connections are taken and nothing is ever said. */
-async function startMute(t: Test, onConnection: () => void): Promise<string> {
+/** A server that accepts connections and never responds. */
+async function startSilentServer(t: Test, onConnection: () => void): Promise<string> {
   const mute: Server = createServer(onConnection);
   await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve));
   t.teardown(() => mute.close());
@@ -36,7 +36,7 @@ async function startMute(t: Test, onConnection: () => void): Promise<string> {
   return `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
 }
 
-t.test('a hold whose answer was lost is asked for again, and made once', async (t) => {
+t.test('a hold whose response was lost is retried and created once', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   server.fault = (_, attempt) => (attempt < 3 ? 'lost' : undefined);
   const hold = await budgets.hold(ITEMS, { ttlSeconds: 60 });
@@ -50,7 +50,7 @@ t.test('a hold whose answer was lost is asked for again, and made once', async (
   t.equal(budgets.counts.waiting, 0, 'the other hold is left alone');
 });
 
-t.test('without an answer whenAway decides, in the time that was stated', async (t) => {
+t.test('without a response, whenAway decides within the timeout', async (t) => {
   const clock = steppedClock();
   const { server, budgets } = await open(t, { holdTimeoutMs: 1_000 }, clock);
   const hold = async (whenAway?: 'allow' | 'refuse') => {
@@ -79,7 +79,7 @@ t.test('without an answer whenAway decides, in the time that was stated', async 
   t.equal(budgets.counts.waiting, waiting, 'what was never sent need not be given back');
 });
 
-t.test('a hold that was refused for want of an answer is given back', async (t) => {
+t.test('a hold that was denied for lack of a response is released', async (t) => {
   // Long enough to send the request; an unsent hold needs no release.
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
   server.fault = () => 'lost';
@@ -97,10 +97,10 @@ t.test('a hold that was refused for want of an answer is given back', async (t) 
   ]);
 });
 
-t.test('another address answers in time where the first one is mute', async (t) => {
+t.test('a second URL responds in time when the first one hangs', async (t) => {
   const { server, budgets } = await open(t);
   let muteConnections = 0;
-  const url = [await startMute(t, () => muteConnections++), server.url];
+  const url = [await startSilentServer(t, () => muteConnections++), server.url];
   const both = new BudgetClient({ url, token: 'x', holdTimeoutMs: 4_000 }, systemClock, {
     ...seededRandom(2),
   });
@@ -131,7 +131,7 @@ t.test('another address answers in time where the first one is mute', async (t) 
   );
 });
 
-t.test('holds of one turn are one request, and each has its own answer', async (t) => {
+t.test('holds in one event-loop iteration share a request, with separate results', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   const [item] = ITEMS as [(typeof ITEMS)[0]];
   await budgets.hold(ITEMS, { id: 'taken' });
@@ -143,7 +143,7 @@ t.test('holds of one turn are one request, and each has its own answer', async (
   t.same([sent, server.holds.size], [[100, 50], 150]);
 });
 
-t.test('a hold that cannot be written as JSON concerns no other of its turn', async (t) => {
+t.test('an unserializable hold does not affect others in its batch', async (t) => {
   const { budgets } = await open(t, { holdTimeoutMs: 5_000 });
   const [item] = ITEMS as [(typeof ITEMS)[0]];
   const wrong = budgets.hold([{ ...item, amount: 5n as never }]);
@@ -152,7 +152,7 @@ t.test('a hold that cannot be written as JSON concerns no other of its turn', as
   t.match(await right, { allowed: true, isAway: false });
 });
 
-t.test('a server that knows no batches, or refuses one, is asked one by one', async (t) => {
+t.test('holds are sent singly if the server lacks or rejects batches', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   const three = () => Promise.all([1, 2, 3].map(() => budgets.hold(ITEMS)));
   const paths = () => server.requests.splice(0).map(({ path }) => path.split('/').at(-1));
@@ -166,7 +166,7 @@ t.test('a server that knows no batches, or refuses one, is asked one by one', as
   t.same(paths(), ['holds', 'holds', 'holds'], 'an older server is left alone with batches');
 });
 
-t.test('a gateway that is refused asks no more for each hold of the turn', async (t) => {
+t.test('a rate-limited batch is not retried hold by hold', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   server.fault = () => ({ status: 429, body: { code: 'too_many_failures' } });
   const holds = await Promise.all([1, 2, 3].map(() => budgets.hold(ITEMS)));
@@ -175,7 +175,7 @@ t.test('a gateway that is refused asks no more for each hold of the turn', async
   t.equal(server.requests.length, 1);
 });
 
-t.test('a 200 that says neither yes nor no leaves holds in doubt', async (t) => {
+t.test('a malformed 200 leaves holds in doubt', async (t) => {
   for (const body of [{}, { holds: [null, null] }]) {
     const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
     server.fault = () => ({ status: 200, body });
@@ -185,7 +185,7 @@ t.test('a 200 that says neither yes nor no leaves holds in doubt', async (t) => 
   }
 });
 
-t.test('a time too long for a timer is long, and NaN is the usual one', async (t) => {
+t.test('an oversized timeout still waits, and NaN uses the default', async (t) => {
   for (const timeoutMs of [Infinity, 2 ** 31, Number.NaN]) {
     const { server, budgets } = await open(t, { holdTimeoutMs: timeoutMs });
     server.fault = (_, attempt) => (attempt === 1 ? 'cut' : undefined);
@@ -195,7 +195,7 @@ t.test('a time too long for a timer is long, and NaN is the usual one', async (t
   }
 });
 
-t.test('a release gives back its own hold, and no other', async (t) => {
+t.test('a release affects only its own hold', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   const item = { ...ITEMS[0]! };
   const hold = await budgets.hold([item], { id: 'one' });
@@ -207,7 +207,7 @@ t.test('a release gives back its own hold, and no other', async (t) => {
   t.equal([...server.batches.values()].flat().at(-1)?.subject, 'ann', 'as it was asked for');
 });
 
-t.test('an id that was given back for want of an answer allows nothing', async (t) => {
+t.test('an ID that was released for lack of a response allows nothing', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
   server.fault = () => 'lost';
   t.match(await budgets.hold(ITEMS, { id: 'one' }), { allowed: false, isAway: true });
@@ -215,7 +215,7 @@ t.test('an id that was given back for want of an answer allows nothing', async (
   t.match(await budgets.hold(ITEMS, { id: 'one' }), { allowed: false, problem: 'hold_mismatch' });
 });
 
-t.test('close gives back a hold that is on its way, and none is made after it', async (t) => {
+t.test('close releases a hold in flight and prevents new ones', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
   server.fault = (path) => (path.endsWith('/holds') ? 'lost' : undefined);
   const [{ id }] = await Promise.all([budgets.hold(ITEMS), budgets.close()]);

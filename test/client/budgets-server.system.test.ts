@@ -1,4 +1,4 @@
-/** Gateways on a real server that dies, over a network that breaks: the sums are exact. */
+/** Usage totals stay exact with a real server that crashes and an unreliable network. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -23,7 +23,7 @@ const targetOf = ({ url }: HaloServer): TcpProxyTarget => {
   return { host, port: Number(port) };
 };
 
-t.test('what was held is settled or given back, and counts once', async (t) => {
+t.test('every hold is settled or released, and counts once', async (t) => {
   const installation = newInstallation();
   const policy = join(installation.directory, 'policy');
   mkdirSync(policy);

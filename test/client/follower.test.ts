@@ -1,4 +1,4 @@
-/** How a gateway follows the kill list over connections that fail in every way. */
+/** The SDK's kill list follower under every kind of connection failure. */
 import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -36,7 +36,7 @@ async function open(t: Test) {
   return { server, follower, events, clock, types, last };
 }
 
-t.test('it asks for the protocol with its token, and acknowledges what it has', async (t) => {
+t.test('it sends the protocol and its token, and acknowledges each version', async (t) => {
   const { server, follower, types } = await open(t);
   const first = await server.connection(0);
   t.equal(first.request.headers.authorization, 'Bearer secret');
@@ -55,7 +55,7 @@ t.test('it asks for the protocol with its token, and acknowledges what it has', 
   t.equal(follower.copy.version, 2);
 });
 
-t.test('it resumes where it is, and acknowledges to the next connection too', async (t) => {
+t.test('it resumes from its version, and acknowledges it on the new connection', async (t) => {
   const { server, follower, last } = await open(t);
   const first = await server.connection(0);
   first.send(snapshot(7, ['a']));
@@ -77,7 +77,7 @@ for (const [what, frames] of [
   ['an older snapshot', [snapshot(6, ['old'])]],
   ['what is no frame', [{ type: 'surprise', version: 8 }]],
 ] as const) {
-  t.test(`after ${what} it connects again from where it is`, async (t) => {
+  t.test(`after ${what} it reconnects from its current version`, async (t) => {
     const { server, follower, types } = await open(t);
     const first = await server.connection(0);
     first.send(snapshot(7, ['a']));
@@ -94,7 +94,7 @@ for (const [what, frames] of [
   });
 }
 
-t.test('another epoch starts over', async (t) => {
+t.test('a new epoch replaces the list', async (t) => {
   const { server, follower } = await open(t);
   const first = await server.connection(0);
   first.send(snapshot(7, ['a']));
@@ -107,7 +107,7 @@ t.test('another epoch starts over', async (t) => {
   t.notOk(follower.copy.find('agent', 'a', 0, 0));
 });
 
-t.test('closes are followed by the pause that their code asks for', async (t) => {
+t.test('the reconnect delay depends on the close code', async (t) => {
   const { server, events, clock } = await open(t);
   const paused = async (index: number, code: number, reason = '') => {
     const connection = await server.connection(index);
@@ -134,7 +134,7 @@ t.test('closes are followed by the pause that their code asks for', async (t) =>
   t.ok(odd.ms <= 61_000, 'nobody is sent away for ever');
 });
 
-t.test('a refused upgrade is tried again, a refused token rarely', async (t) => {
+t.test('a rejected upgrade is retried, and a rejected token rarely', async (t) => {
   const { server, follower, last } = await open(t);
   const first = await server.connection(0);
   first.send(snapshot(7, ['a']));
@@ -153,7 +153,7 @@ t.test('a refused upgrade is tried again, a refused token rarely', async (t) => 
   t.equal((await server.connection(1)).since, `${EPOCH}.7`);
 });
 
-t.test('another token is tried at once, whatever pause its predecessor earned', async (t) => {
+t.test('a new token is tried immediately, despite the old one’s backoff', async (t) => {
   const server = await startScripted();
   let token = 'old';
   const { follower, events } = follow([server.url], () => token, systemClock);
@@ -179,7 +179,7 @@ t.test('another token is tried at once, whatever pause its predecessor earned', 
   t.equal(third.request.headers.authorization, 'Bearer again', 'too many refusals hold up none');
 });
 
-t.test('after a sleep it connects at once, whatever it waited for', async (t) => {
+t.test('after a system sleep it reconnects immediately, despite any backoff', async (t) => {
   const server = await startScripted();
   let sleptMs = 0;
   const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + sleptMs };
@@ -203,7 +203,7 @@ t.test('after a sleep it connects at once, whatever it waited for', async (t) =>
   t.equal((await server.connection(2)).since, `${EPOCH}.7`);
 });
 
-t.test('what arrives late makes the list no younger', async (t) => {
+t.test('delayed frames do not reduce the list’s age', async (t) => {
   const { server, clock, follower } = await open(t);
   const first = await server.connection(0);
   first.send(snapshot(7, []));
@@ -212,7 +212,7 @@ t.test('what arrives late makes the list no younger', async (t) => {
   clock.advance(6_000);
   first.send(heartbeat(7));
   await until(() => age() < 5_000);
-  // It goes on sending, and answers nothing: what it says was said long ago.
+  // The server keeps sending but ignores pings, so its frames may be arbitrarily old.
   first.socket.pause();
   clock.advance(12_000);
   first.send(delta(7, 8, ['late']));
@@ -223,7 +223,7 @@ t.test('what arrives late makes the list no younger', async (t) => {
   await until(() => age() < 12_000);
 });
 
-t.test('a server that falls silent is left, one that only sends slowly is not', async (t) => {
+t.test('it disconnects from a silent server, but not from a slow one', async (t) => {
   const { server, clock, follower } = await open(t);
   const first = await server.connection(0);
   first.send(snapshot(7, []));
@@ -244,7 +244,7 @@ t.test('a server that falls silent is left, one that only sends slowly is not', 
   });
 });
 
-t.test('several servers are tried in turn, and the token is asked for each time', async (t) => {
+t.test('servers are tried in turn, and the token is read for each attempt', async (t) => {
   const servers = [await startScripted(), await startScripted()];
   let asked = 0;
   const { follower } = follow(
@@ -268,7 +268,7 @@ t.test('several servers are tried in turn, and the token is asked for each time'
   t.equal(third.request.headers.authorization, 'Bearer token-4');
 });
 
-t.test('pauses grow to their bound, are spread, and start over after a stable time', async (t) => {
+t.test('backoff is capped, has jitter, and resets after a stable connection', async (t) => {
   const pause = new ReconnectPause(seededRandom(3));
   const grown: number[] = [];
   for (let failure = 1; failure <= 12; failure += 1) {
@@ -284,14 +284,14 @@ t.test('pauses grow to their bound, are spread, and start over after a stable ti
   t.ok(pause.nextMs() <= PAUSE_MIN_MS);
 });
 
-t.test('an address that is none is refused at once, also one that is not set', async (t) => {
+t.test('an invalid or missing URL is rejected immediately', async (t) => {
   const follow = (url: unknown) => followKillList({ url: url as string, token: 'x' });
   for (const url of [undefined, null, '', 'halos.example', 'ws://x', [], ['http://x', undefined]]) {
     t.throws(() => follow(url), /^url must be a URL/);
   }
 });
 
-/** An agent whose connections lead to that server, whatever they are for. */
+/** An HTTP agent that connects to this server whatever the target. */
 function agentTo(url: string): { readonly agent: Agent; readonly sockets: Socket[] } {
   const agent = new Agent();
   const sockets: Socket[] = [];
@@ -303,7 +303,7 @@ function agentTo(url: string): { readonly agent: Agent; readonly sockets: Socket
   return { agent, sockets };
 }
 
-t.test('an agent makes the connections, and a silent server holds up no end', async (t) => {
+t.test('it uses the given agent, and a silent server does not delay close', async (t) => {
   const server = await startScripted();
   t.teardown(() => server.close());
   const { agent, sockets } = agentTo(server.url);
@@ -320,7 +320,7 @@ t.test('an agent makes the connections, and a silent server holds up no end', as
   t.ok(systemClock.monotonicMs() - beganAtMs < 10_000);
 });
 
-t.test('a proxy of the environment that is not used is named', async (t) => {
+t.test('an ignored proxy environment variable is reported', async (t) => {
   t.equal(unusedProxy({}), '');
   t.equal(unusedProxy({ HTTP_PROXY: '' }), '');
   t.equal(unusedProxy({ HTTP_PROXY: 'http://p:1', NODE_USE_ENV_PROXY: '1' }), '');

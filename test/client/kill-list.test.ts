@@ -1,4 +1,4 @@
-/** What a gateway's copy of the kill list holds, whatever a server sends. */
+/** A gateway's copy of the kill list, given any sequence of frames. */
 import t from 'tap';
 import { parseFrame } from '../../src/client/frames.js';
 import { KillListCopy } from '../../src/client/kill-list-copy.js';
@@ -20,7 +20,7 @@ const ids = (copy: KillListCopy, nowMs = NOW, wallMs = WALL): string[] =>
     .map(({ id }) => id)
     .sort();
 
-t.test('a snapshot is in force once its last page is there, deltas follow on it', async (t) => {
+t.test('a snapshot applies with its last page, and deltas build on it', async (t) => {
   const copy = new KillListCopy();
   t.equal(copy.since, undefined);
   t.equal(take(copy, snapshot(7, ['a'], true)), 'part');
@@ -36,7 +36,7 @@ t.test('a snapshot is in force once its last page is there, deltas follow on it'
   t.notOk(copy.find('model', 'b', NOW, WALL));
 });
 
-t.test('what does not follow is a gap and changes nothing', async (t) => {
+t.test('an out-of-sequence frame is a gap and changes nothing', async (t) => {
   const copy = new KillListCopy();
   t.equal(take(copy, delta(0, 1, ['x'])), 'gap', 'a delta on nothing');
   t.equal(take(copy, heartbeat(0)), 'gap', 'nor is a heartbeat a list');
@@ -52,7 +52,7 @@ t.test('what does not follow is a gap and changes nothing', async (t) => {
   t.same([ids(copy), copy.version], [['a'], 7]);
 });
 
-t.test('it never goes back within an epoch, and starts over with another', async (t) => {
+t.test('the version never decreases within an epoch, and resets with a new one', async (t) => {
   const copy = new KillListCopy();
   take(copy, snapshot(7, ['a']));
   t.equal(take(copy, snapshot(6, ['old'])), 'gap');
@@ -64,7 +64,7 @@ t.test('it never goes back within an epoch, and starts over with another', async
   t.same([ids(copy), copy.since], [['new'], 'fedcba9876543210.2']);
 });
 
-t.test('entries end by the server’s clock, also while nobody says so', async (t) => {
+t.test('entries expire by the server’s clock, even without a frame', async (t) => {
   const copy = new KillListCopy();
   const endMs = WALL + 60_000;
   const end = new Date(endMs).toISOString();
@@ -77,7 +77,7 @@ t.test('entries end by the server’s clock, also while nobody says so', async (
   t.equal(copy.find('agent', 'a', NOW + 60_000, 0), undefined);
 });
 
-t.test('the age counts from when the server last looked, as far as it proved that', async (t) => {
+t.test('the age counts from the server’s last proven read', async (t) => {
   const copy = new KillListCopy();
   const age = (nowMs: number, wallMs?: number) => copy.ageMs(at(nowMs, wallMs));
   t.equal(age(NOW), undefined);
@@ -97,7 +97,7 @@ t.test('the age counts from when the server last looked, as far as it proved tha
   t.equal(age(NOW + 10_500, WALL), 500, 'the clock of the machine was put back');
 });
 
-t.test('what is no frame is recognised as such', async (t) => {
+t.test('invalid frames are rejected', async (t) => {
   const good = snapshot(1, ['a']) as Record<string, unknown>;
   t.ok(parseFrame(JSON.stringify({ ...good, later: 'field' })));
   for (const bad of [

@@ -1,4 +1,4 @@
-/** `halos/gateway` as a project of somebody else has it: typed, and bundled. */
+/** `halos/gateway` as a dependency of another project: its types and bundling. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ function project(t: Test): string {
   return folder;
 }
 
-t.test('its types are found, whatever way modules are resolved', async (t) => {
+t.test('its types are found with every module resolution mode', async (t) => {
   const from = join(project(t), 'gateway.ts');
   const { Node10, Bundler, NodeNext } = ts.ModuleResolutionKind;
   for (const moduleResolution of [Node10, Bundler, NodeNext]) {
@@ -43,7 +43,7 @@ t.test('a project with default settings and no Node types compiles', async (t) =
   t.same(errors, []);
 });
 
-t.test('it runs bundled, in both formats of modules', async (t) => {
+t.test('it runs bundled as CommonJS and as an ES module', async (t) => {
   const cwd = project(t);
   const formats: readonly (readonly [Format, string, readonly string[]])[] = [
     ['cjs', 'gateway.cjs', []],

@@ -1,4 +1,4 @@
-/** What a gateway reports is counted once, whatever happens to the requests, or it is told. */
+/** Reported usage is counted once whatever happens to the requests, or its loss is reported. */
 import t, { type Test } from 'tap';
 import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';
 import type { UsageEvent } from '../../src/client/usage-events.js';
@@ -38,7 +38,7 @@ async function open(t: Test, options: Partial<BudgetsOptions> = {}): Promise<Ope
 
 const use = (amount: number, subject = 'ann', budget = 'spend') => ({ budget, subject, amount });
 
-t.test('usage goes in batches, which are sent again under their ids until counted', async (t) => {
+t.test('usage batches are retried under the same ID until counted', async (t) => {
   const { server, budgets, events } = await open(t);
   const faults = [
     ...(['cut', 'lost'] as const),
@@ -61,7 +61,7 @@ t.test('usage goes in batches, which are sent again under their ids until counte
   t.ok(events.every(({ type }) => type === 'delayed'));
 });
 
-t.test('a full batch goes at once, the rest after a second, without being asked', async (t) => {
+t.test('a full batch is sent immediately, and the rest after a second', async (t) => {
   const { server, budgets } = await open(t);
   server.fault = () => ({ status: 503 });
   budgets.report([use(1)]);
@@ -80,7 +80,7 @@ t.test('a full batch goes at once, the rest after a second, without being asked'
   t.ok(Math.max(...bytes) < 1024 * 1024, 'a batch has an end in bytes, too');
 });
 
-t.test('flush waits for what was on its way, and not for what comes meanwhile', async (t) => {
+t.test('flush waits for earlier usage, but not for usage reported meanwhile', async (t) => {
   const { server, budgets } = await open(t);
   server.fault = (_, attempt) => (attempt === 1 ? 'silent' : undefined);
   budgets.report([use(1)]);
@@ -98,7 +98,7 @@ t.test('flush waits for what was on its way, and not for what comes meanwhile', 
   t.equal(await budgets.flush({ timeoutMs: 500 }), 1, 'it ends, and says what waits');
 });
 
-t.test('a budget that a replica does not know yet is sent again for 10 minutes', async (t) => {
+t.test('usage of a budget unknown to a replica is retried for 10 minutes', async (t) => {
   const { server, budgets, events, clock } = await open(t);
   budgets.report([use(1), use(2, 'ann', 'new'), use(4)]);
   budgets.settle({ id: 'h' }, [use(8, 'bob', 'never')]);
@@ -126,7 +126,7 @@ t.test('usage of an unknown budget cannot crowd out the usage of another', async
   t.ok(budgets.counts.waiting > 0, 'the oldest are still retried');
 });
 
-t.test('what the server does not take is told with its record, and the rest counts', async (t) => {
+t.test('rejected records are reported, and the rest are counted', async (t) => {
   const { server, budgets, events } = await open(t);
   const late = new Date(0);
   budgets.report([{ ...use(1), at: late }, use(2)]);
@@ -155,7 +155,7 @@ t.test('what the server does not take is told with its record, and the rest coun
   t.match(events[4], { type: 'refused', code: 'validation_failed', record: { amount: 16 } });
 });
 
-t.test('there is a bound, and what does not fit is told and counted', async (t) => {
+t.test('the queue is bounded, and overflow is reported and counted', async (t) => {
   const { server, budgets, events } = await open(t, { waitingBytesMax: 1_000 });
   server.fault = () => ({ status: 503 });
   for (let count = 0; count < 100; count += 1) budgets.report([use(1)]);
@@ -174,7 +174,7 @@ t.test('there is a bound, and what does not fit is told and counted', async (t) 
   t.equal(server.used(), waiting + 1, 'there is room again');
 });
 
-t.test('a batch that fails for good holds up no other one', async (t) => {
+t.test('a permanently failing batch blocks no other', async (t) => {
   const { server, budgets } = await open(t);
   server.fault = () => ({ status: 503 });
   for (let count = 0; count < 1_500; count += 1) budgets.report([use(1)]);
@@ -188,7 +188,7 @@ t.test('a batch that fails for good holds up no other one', async (t) => {
   t.equal(server.used(), 500);
 });
 
-t.test('usage of more than a week ago is given up: it might count twice', async (t) => {
+t.test('usage older than a week is dropped, because it might count twice', async (t) => {
   const { server, budgets, events, clock } = await open(t);
   server.fault = () => 'lost';
   budgets.report([use(1)]);
@@ -202,7 +202,7 @@ t.test('usage of more than a week ago is given up: it might count twice', async 
   t.equal(server.requests.length, sent);
 });
 
-t.test('close sends what is left, and tells what it could not', async (t) => {
+t.test('close sends the remaining usage and reports what it could not send', async (t) => {
   const { server, budgets, events } = await open(t);
   budgets.report([use(1)]);
   const [closing, again] = [budgets.close(), budgets.close()];
@@ -219,7 +219,7 @@ t.test('close sends what is left, and tells what it could not', async (t) => {
   t.same(other.budgets.counts, { waiting: 0, counted: 0, refused: 0, lost: 2 });
 });
 
-t.test('another token is tried as soon as one is refused', async (t) => {
+t.test('a new token is tried as soon as the old one is rejected', async (t) => {
   let token = 'old';
   const { server, budgets, events } = await open(t, { token: () => `${token}\n` });
   budgets.report([use(1)]);
@@ -246,7 +246,7 @@ t.test('another token is tried as soon as one is refused', async (t) => {
   });
 });
 
-t.test('a 200 that does not say what was counted is no answer', async (t) => {
+t.test('a malformed 200 is retried', async (t) => {
   const { server, budgets } = await open(t);
   const bodies = [{ status: 'maintenance' }, [], { applied: true, refused: [null] }];
   server.fault = (_, attempt) => {
@@ -258,7 +258,7 @@ t.test('a 200 that does not say what was counted is no answer', async (t) => {
   t.same([server.used(), budgets.counts.counted], [1, 1]);
 });
 
-t.test('a record with an object for a name is refused before it is in a batch', async (t) => {
+t.test('a record with an object as its subject is rejected before batching', async (t) => {
   const { server, budgets } = await open(t);
   budgets.report([use(1), use(2, JSON.parse('{"__proto__":1}'))]);
   await budgets.flush();

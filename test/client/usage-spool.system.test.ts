@@ -1,4 +1,4 @@
-/** What a gateway has reported outlives it, in whatever way it ends. */
+/** The spool preserves reported usage however a gateway exits. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,14 +44,14 @@ function open(t: Test, url: string, folder: string, options: Partial<BudgetsOpti
   return { budgets, events, clock };
 }
 
-/** Files of batches in all parts of the folder. */
+/** The batch files in all parts of the spool directory. */
 function filesIn(folder: string): string[] {
   return readdirSync(folder, { recursive: true })
     .map(String)
     .filter((name) => name.endsWith('.jsonl'));
 }
 
-t.test('what could not be sent is sent by whoever opens the folder next', async (t) => {
+t.test('unsent usage is sent by the next process that opens the spool', async (t) => {
   const server = await startServer(t);
   const folder = join(t.testdir(), 'made', 'here');
   server.fault = () => 'lost';
@@ -71,7 +71,7 @@ t.test('what could not be sent is sent by whoever opens the folder next', async 
   t.same([filesIn(folder), readdirSync(folder)], [[], []], 'nothing is left behind');
 });
 
-t.test('processes on one folder leave each other alone while they live', async (t) => {
+t.test('running processes that share a spool do not take each other’s batches', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   server.fault = () => ({ status: 503 });
@@ -88,7 +88,7 @@ t.test('processes on one folder leave each other alone while they live', async (
   t.equal(server.used(), 3, 'those that live on look for what others have left');
 });
 
-t.test('a torn line, a damaged file and one of a later version harm nothing else', async (t) => {
+t.test('a torn line, a damaged file or a newer format affects nothing else', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   const part = join(folder, 'part-0123456789abcdef');
@@ -117,7 +117,7 @@ t.test('a torn line, a damaged file and one of a later version harm nothing else
   t.ok(left.some((name) => name.endsWith('notes.txt')));
 });
 
-t.test('what a full disk has torn takes no other record along', async (t) => {
+t.test('a record torn by a full disk damages no other record', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   server.fault = () => 'cut';
@@ -135,7 +135,7 @@ t.test('what a full disk has torn takes no other record along', async (t) => {
   t.equal(server.used(), 3);
 });
 
-t.test('of a batch that was counted whole, what the disk has kept counts no more', async (t) => {
+t.test('a truncated copy of a counted batch is not counted again', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   server.fault = () => 'lost';
@@ -151,7 +151,7 @@ t.test('of a batch that was counted whole, what the disk has kept counts no more
   t.same([server.used(), second.events], [3, []]);
 });
 
-t.test('who dies while it sorts out refused records has them counted once', async (t) => {
+t.test('rejected records count once after a crash while they are requeued', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   const first = open(t, server.url, folder);
@@ -172,7 +172,7 @@ t.test('who dies while it sorts out refused records has them counted once', asyn
   t.equal(server.used(), 1);
 });
 
-t.test('what is left is taken over as far as there is room', async (t) => {
+t.test('leftover batches are adopted only up to the queue’s capacity', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   server.fault = () => ({ status: 503 });
@@ -194,10 +194,10 @@ t.test('what is left is taken over as far as there is room', async (t) => {
   await until(() => server.used() === 30);
 });
 
-t.test('a gateway on a full disk goes on in memory, and says so once', async (t) => {
+t.test('a gateway on a full disk continues in memory and reports that once', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
-  // No file of the process may be longer: a write gets less through than it was given, then fails.
+  // With a file size limit, a write is first short and then fails.
   const limited = `trap '' XFSZ; ulimit -f 2; exec "$@"`;
   const args = [process.execPath, GATEWAY, server.url, folder, 'secret', '1', '300'];
   const gateway = spawn('sh', ['-c', limited, 'sh', ...args]);
@@ -208,9 +208,9 @@ t.test('a gateway on a full disk goes on in memory, and says so once', async (t)
   t.same(filesIn(folder), []);
 });
 
-/** Runs the gateway on a file system of its own, which nobody else sees, with that much room. */
-function onDisk(room: string, folder: string, url: string): Promise<string> {
-  const script = `mount -t tmpfs -o ${room} none "$1" && shift && exec "$@"`;
+/** Runs the gateway on a private tmpfs with these mount options. */
+function onDisk(mountOptions: string, folder: string, url: string): Promise<string> {
+  const script = `mount -t tmpfs -o ${mountOptions} none "$1" && shift && exec "$@"`;
   const gateway = [process.execPath, GATEWAY, url, folder, 'secret', '1', '300'];
   const args = ['-Urm', 'sh', '-c', script, 'sh', folder, ...gateway];
   return text(spawn('unshare', args, { stdio: ['ignore', 'pipe', 'ignore'] }).stdout);
@@ -221,15 +221,15 @@ const canMount =
 const skip = canMount ? false : 'this user may not mount anything, even for itself';
 
 t.test('a disk that is full at the start, or later, stops no gateway', { skip }, async (t) => {
-  for (const room of ['nr_inodes=1', 'nr_inodes=2', 'nr_inodes=3', 'size=8k']) {
+  for (const mountOptions of ['nr_inodes=1', 'nr_inodes=2', 'nr_inodes=3', 'size=8k']) {
     const server = await startServer(t);
-    const out = await onDisk(room, t.testdir(), server.url);
-    t.match(out, /"unsaved","reason":"ENOSPC"[\s\S]*\n300\n[\s\S]*closed with 0\n$/, room);
+    const out = await onDisk(mountOptions, t.testdir(), server.url);
+    t.match(out, /"unsaved","reason":"ENOSPC"[\s\S]*\n300\n[\s\S]*closed with 0\n$/, mountOptions);
     t.equal(server.used(), 300);
   }
 });
 
-t.test('a gateway that only reports ends by itself, and its usage is kept', async (t) => {
+t.test('a gateway that only reports exits without close, and its usage is kept', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   const library = new URL('../../src/client/gateway.js', import.meta.url).href;
@@ -260,7 +260,7 @@ t.test('a gateway that only reports ends by itself, and its usage is kept', asyn
   t.equal(server.used(), 3, 'a worker of a cluster has a part of its own');
 });
 
-t.test('a gateway that is killed again and again loses nothing and counts once', async (t) => {
+t.test('a gateway that is killed repeatedly loses nothing and counts once', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   const random = seededRandom(7);
@@ -299,7 +299,7 @@ t.test('a gateway that is killed again and again loses nothing and counts once',
   t.ok(uses.length - said <= 4, 'at most the one that was being said, each time');
 });
 
-t.test('a batch comes from the disk as it was sent, with its wrong records', async (t) => {
+t.test('a batch is reloaded from disk as sent, including its invalid records', async (t) => {
   const server = await startServer(t);
   const folder = t.testdir();
   server.fault = () => 'cut';
@@ -309,7 +309,7 @@ t.test('a batch comes from the disk as it was sent, with its wrong records', asy
   t.equal(await open(t, server.url, folder).budgets.close({ timeoutMs: 0 }), 2);
 });
 
-t.test('what the folder did not take is written later, or told as lost', async (t) => {
+t.test('usage that could not be spooled is written later or reported as lost', async (t) => {
   const server = await startServer(t);
   const root = t.testdir();
   server.fault = () => 'cut';
@@ -331,7 +331,7 @@ t.test('what the folder did not take is written later, or told as lost', async (
   }
 });
 
-t.test('a relative folder stays where it was when the process moves', async (t) => {
+t.test('a relative spool path is unaffected by a later chdir', async (t) => {
   const server = await startServer(t);
   const root = t.testdir({ elsewhere: {} });
   const before = process.cwd();

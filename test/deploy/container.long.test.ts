@@ -1,4 +1,4 @@
-/** The container image, as far as it can be tried without a container engine. */
+/** The container image, as far as it can be tested without a container engine. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
@@ -28,10 +28,10 @@ import {
   INSTALLED,
 } from './fixtures/deploy-image.js';
 
-/** More than this in the folder is something that a server does not need. */
+/** A larger installation would contain files that a server does not need. */
 const FOLDER_BYTES_MAX = 32e6;
 const { platform, arch, version, versions } = process;
-/** The one that this Node loads. */
+/** The native library for this Node version and platform. */
 const NATIVE_FILE = `dist/src/native/uws_${platform}_${arch}_${versions.modules}.node`;
 const isRoot = process.getuid?.() === 0;
 const nobody = isRoot ? { uid: 65_534, gid: 65_534 } : {};
@@ -60,7 +60,7 @@ function instructions(name: string): string[] {
     .map(({ text }) => text);
 }
 
-/** The environment that the image sets, without that of the test. */
+/** The image's environment, without the test's own. */
 function environment(port: number): Record<string, string> {
   return { PATH: process.env.PATH ?? '', NODE_ENV: 'production', HALO_LISTEN: `127.0.0.1:${port}` };
 }
@@ -73,8 +73,8 @@ function newDataFolder(): string {
 }
 
 /**
- * Node without what the test runner hands to every child: a module in this checkout, which nobody
- * cannot read where the checkout is below a folder of its owner's own.
+ * Node without the test runner's NODE_OPTIONS. They preload a module from this checkout, which the
+ * user `nobody` cannot read if the checkout is in a private directory.
  */
 const PLAIN_NODE = ['-u', 'NODE_OPTIONS', process.execPath];
 
@@ -89,7 +89,7 @@ const served = (data: string): string[] => [
   ...['serve', '--data-dir', data, '--metrics-listen', '127.0.0.1:0'],
 ];
 
-t.test('the image is made of Node 24 by tag, and runs as nobody in particular', async (t) => {
+t.test('the image is based on a Node 24 tag and runs as an unprivileged user', async (t) => {
   const [build = [], final = []] = dockerfileStages();
   t.equal(dockerfileStages().length, 2);
   t.match(build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
@@ -108,7 +108,7 @@ t.test('the image is made of Node 24 by tag, and runs as nobody in particular', 
   t.equal(forms.length, 3);
 });
 
-t.test('everything that the image copies is let through to the builder', async (t) => {
+t.test('the ignore file allows exactly what the Dockerfile copies', async (t) => {
   const copies = dockerfileStages()[0]?.filter(({ name }) => name === 'COPY') ?? [];
   const sources = copies.flatMap(({ text }) => copied(text).sources);
   t.same(sources.map((source) => source.replace(/^\.\//, '')).sort(), copyable().sort());
@@ -140,7 +140,7 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
   );
 });
 
-t.test('its commands run by their names, also after the folder was moved', (t) => {
+t.test('the commands run by name, even after the folder is moved', (t) => {
   const { bin, version } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
   t.same(readdirSync(join(installed, 'bin')).sort(), Object.keys(bin).sort());
   const moved = `${installed}-moved`;
@@ -157,7 +157,7 @@ t.test('its commands run by their names, also after the folder was moved', (t) =
   t.end();
 });
 
-/** A server from the folder that may write to its data only; resolves when it is ready. */
+/** Starts the installed server with only its data directory writable, and waits until ready. */
 async function startInstalled(t: Test, port: number, data: string) {
   const child = spawn('env', [...PLAIN_NODE, ...served(data)], {
     ...nobody,
@@ -177,7 +177,7 @@ async function startInstalled(t: Test, port: number, data: string) {
   return { child, said, url };
 }
 
-t.test('a server runs from the folder with nothing to write to but its data', async (t) => {
+t.test('the installed server writes only to its data directory', async (t) => {
   const port = await freePort();
   const data = newDataFolder();
   const before = listFiles(installed).map((file) => [file, statSync(file).mtimeMs]);
@@ -201,14 +201,14 @@ t.test('a server runs from the folder with nothing to write to but its data', as
 
 const WITHOUT_NATIVE = `no native library exists for Node ${version} on ${platform} (${arch})`;
 
-/** For as long as the test runs. */
+/** Hides the native library until the test ends. */
 function withoutNativeFile(t: Test): void {
   const file = join(installed, NATIVE_FILE);
   renameSync(file, `${file}.away`);
   t.teardown(() => renameSync(`${file}.away`, file));
 }
 
-t.test('without its native HTTP file a server says so, and serves all the same', async (t) => {
+t.test('without the native HTTP library, a server logs that and still serves', async (t) => {
   withoutNativeFile(t);
   const data = newDataFolder();
   const { child, said, url } = await startInstalled(t, await freePort(), data);
@@ -232,7 +232,7 @@ t.test('without its native HTTP file a server says so, and serves all the same',
   t.same(await ended, [0, null]);
 });
 
-t.test('--front native without that file is wrong usage, in one sentence', async (t) => {
+t.test('--front native without that library is a one-sentence usage error', async (t) => {
   withoutNativeFile(t);
   const data = newDataFolder();
   const { status, stderr } = spawnSync(
@@ -279,7 +279,7 @@ for (const { what, signal, to, code } of [
   { what: 'when its server is killed', signal: 'SIGKILL', to: 'pid', code: 137 },
 ] as const) {
   t.test(
-    `a container ends with ${code} ${what}`,
+    `a container exits with ${code} ${what}`,
     { skip: isRoot ? false : 'needs root' },
     async (t) => {
       const started = await startContained(t);

@@ -1,4 +1,4 @@
-/** Every dependency has a line that says what for, under which licence, and why. */
+/** Every dependency is documented with its purpose, license and reason. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';
@@ -14,13 +14,13 @@ const readPackage = (path: string): Package => JSON.parse(readFileSync(path, 'ut
 const root = readPackage('package.json');
 const page = readFileSync('docs/internals/dependencies.md', 'utf8');
 
-/** Packages that state no license or a wrong one; their license file is what counts. */
+/** Packages whose license field is missing or wrong. These values are from their license files. */
 const CORRECTED_LICENCES: Readonly<Record<string, string>> = {
   '@openfeature/ofrep-provider': 'Apache-2.0',
   'uWebSockets.js': 'Apache-2.0',
 };
 
-/** Six native files take 42 MB of it, so a seventh would exceed it. */
+/** Six native libraries take 42 MB, so a seventh would exceed this. */
 const PACKED_BYTES_MAX = 65e6;
 
 /** The cells of each row of the table under a heading. */
@@ -71,7 +71,7 @@ t.test('versions are exact and overrides are explained', async (t) => {
   t.same(explained, overridden);
 });
 
-t.test('a packed package brings the native files that it needs, and no others', async (t) => {
+t.test('the npm package contains only the native libraries that it needs', async (t) => {
   const args = ['pack', '--dry-run', '--ignore-scripts', '--json'];
   const said = execFileSync('npm', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
   const [{ files, unpackedSize }] = JSON.parse(said) as [
@@ -87,7 +87,7 @@ t.test('a packed package brings the native files that it needs, and no others', 
   t.notOk(root.dependencies?.['uWebSockets.js'], 'which would bring all of them');
 });
 
-t.test('nothing installed asks for a newer Node than the project does', async (t) => {
+t.test('no dependency requires a newer Node than the project does', async (t) => {
   const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
     packages: Record<string, { engines?: { node?: string }; optional?: boolean }>;
   };

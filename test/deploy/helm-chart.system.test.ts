@@ -32,7 +32,7 @@ import { faultsOf } from './fixtures/manifest-types.js';
 const IMAGE = { image: { repository: 'registry.example.com/halos' } };
 const EXAMPLES = readdirSync(join(CHART, 'ci')).filter((name) => name.endsWith('-values.yaml'));
 const REFUSED = readdirSync(join(CHART, 'ci/refused'));
-/** Where the schema sees the fault, and what the templates say of it. */
+/** For each invalid values file: the path in the schema error, and the templates' message. */
 const REASONS: Readonly<Record<string, readonly [string, RegExp]>> = {
   'replicas-on-files.yaml': ['/server/database/existingSecret', /more than one replica requires/],
   'database-and-files.yaml': ['/server/persistence/enabled', /set persistence.enabled to false/],
@@ -45,7 +45,7 @@ const REASONS: Readonly<Record<string, readonly [string, RegExp]>> = {
   'ingress-without-host.yaml': ['/server/ingress/hosts', /specify at least one host/],
   'unreachable-database.yaml': ['/networkPolicy/databaseEgress/to', /pods can reach the database/],
 };
-/** What people add to a chart whose authors did not think of them. */
+/** Typical customizations by users of a chart. */
 const EXTRAS = {
   podLabels: { team: 'agents' },
   podAnnotations: { 'example.com/note': 'x' },
@@ -67,7 +67,7 @@ if (requirePrograms(t, 'helm')) {
   const charts = openChartRenderer();
   t.teardown(() => charts.close());
   testManifests(charts);
-  testRefusals(charts);
+  testInvalidValues(charts);
   testPods(charts);
   testMigrations(charts);
   testLabels(charts);
@@ -80,13 +80,13 @@ function only(manifests: readonly Manifest[], kind: string): Manifest {
   return found[0]!;
 }
 
-/** The Prometheus operator's types are no part of Kubernetes. */
+/** The Prometheus Operator's types are not part of the Kubernetes API. */
 function isTyped({ apiVersion }: Manifest): boolean {
   return !apiVersion.startsWith('monitoring.');
 }
 
 function testManifests(charts: ChartRenderer): void {
-  t.test('what the chart makes is what Kubernetes takes', async (t) => {
+  t.test('the rendered manifests are valid for Kubernetes', async (t) => {
     const rendered = EXAMPLES.map((name) => charts.render(join(CHART, 'ci', name)));
     const shadow = { ...EXTRAS, enabled: true, config: { existingConfigMap: 'shadow' } };
     const long = { fullnameOverride: 'a-name-of-forty-characters-which-is-most' };
@@ -100,7 +100,7 @@ function testManifests(charts: ChartRenderer): void {
     t.match(faultsOf([wrong]), [/"replica"' does not exist/], 'and a slip would be found');
   });
 
-  t.test('the alerts that are shipped hear of the pods', async (t) => {
+  t.test('the shipped alerts match the pods’ job label', async (t) => {
     const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'));
     const { spec } = only(manifests, 'ServiceMonitor');
     const job = spec.endpoints[0].relabelings.find((each: any) => each.targetLabel === 'job');
@@ -128,7 +128,7 @@ function testManifests(charts: ChartRenderer): void {
   });
 }
 
-function testRefusals(charts: ChartRenderer): void {
+function testInvalidValues(charts: ChartRenderer): void {
   t.test('the schema accepts valid values and rejects misspelled ones', async (t) => {
     for (const name of EXAMPLES) {
       t.match(
@@ -143,7 +143,7 @@ function testRefusals(charts: ChartRenderer): void {
     });
   });
 
-  t.test('a null takes a default away, where there may be none', async (t) => {
+  t.test('null removes an optional default, but not a required one', async (t) => {
     const openShift = { podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null } };
     const scaled = {
       ...openShift,
@@ -162,7 +162,7 @@ function testRefusals(charts: ChartRenderer): void {
     });
   });
 
-  t.test('what cannot work is refused, by the schema and by the templates', async (t) => {
+  t.test('invalid values are rejected by both the schema and the templates', async (t) => {
     t.same(REFUSED.toSorted(), Object.keys(REASONS).toSorted());
     for (const name of REFUSED) {
       const [place, reason] = REASONS[name]!;
@@ -174,7 +174,7 @@ function testRefusals(charts: ChartRenderer): void {
   });
 }
 
-/** The options of a pod's container as the program itself reads them. */
+/** Parses a container's arguments with the program's own parser. */
 function optionsOf({ spec }: Manifest): any {
   const [word, ...args]: string[] = spec.template.spec.containers[0].args;
   const parsed = (specs: ReadonlyArray<OptionSpec<string>>, words: string[]) => {
@@ -189,7 +189,7 @@ function optionsOf({ spec }: Manifest): any {
 }
 
 function testPods(charts: ChartRenderer): void {
-  t.test('the programs take the options that they are started with', async (t) => {
+  t.test('the programs accept the options that the chart passes', async (t) => {
     const expectations: ReadonlyArray<readonly [string, string, object]> = [
       ['files', 'StatefulSet', { backend: { kind: 'file' }, frontThreads: 1, actorThreads: 2 }],
       ['cluster', 'StatefulSet', { backend: { kind: 'postgres' }, policyDir: '/halos/policy' }],
@@ -227,7 +227,7 @@ function testMigrations(charts: ChartRenderer): void {
     });
   });
 
-  t.test('a migration runs where the servers may run', async (t) => {
+  t.test('the migration Job has the servers’ scheduling settings', async (t) => {
     const podAnnotations = { 'linkerd.io/inject': 'disabled' };
     const server = { ...EXTRAS, database: { migrateJob: { podAnnotations } } };
     const given = {
@@ -238,7 +238,7 @@ function testMigrations(charts: ChartRenderer): void {
     const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'), given);
     const pod = only(manifests, 'Job').spec.template;
     t.match(pod.metadata, { labels: given.commonLabels, annotations: podAnnotations });
-    // Nobody of these is bound to the life of a server.
+    // These fields apply only to the servers' pods.
     const own = [
       'serviceAccountName',
       'terminationGracePeriodSeconds',
@@ -288,7 +288,7 @@ function testMigrations(charts: ChartRenderer): void {
 }
 
 function testLabels(charts: ChartRenderer): void {
-  t.test('what several values say has one value', async (t) => {
+  t.test('a label or annotation set by several values appears once', async (t) => {
     const version = 'app.kubernetes.io/version';
     const main = 'kubectl.kubernetes.io/default-container';
     const keep = 'helm.sh/resource-policy';
@@ -314,21 +314,21 @@ function testLabels(charts: ChartRenderer): void {
 }
 
 function testUpgrades(charts: ChartRenderer): void {
-  /** What nobody may change of a StatefulSet, or the upgrade fails. */
-  const lasting = (manifests: readonly Manifest[]): object => {
+  /** The immutable fields of a StatefulSet. Changing one fails the upgrade. */
+  const immutableFields = (manifests: readonly Manifest[]): object => {
     const { metadata, spec } = only(manifests, 'StatefulSet');
     const { replicas, template, updateStrategy, ...rest } = spec;
     return { name: metadata.name, ...rest };
   };
 
-  t.test('an upgrade leads from files to a cluster, and the data stay', async (t: Test) => {
+  t.test('an upgrade from files to a cluster keeps the data', async (t: Test) => {
     const before = charts.render(join(CHART, 'ci/files-values.yaml')).manifests;
     const cluster = join(CHART, 'ci/cluster-values.yaml');
     const between = charts.render(cluster, { server: { replicas: 0 } });
     const after = charts.render(cluster).manifests;
-    t.same(lasting(between.manifests), lasting(before));
-    t.same(lasting(after), lasting(before));
-    t.notMatch(JSON.stringify(lasting(before)), parse(chartFile('Chart.yaml')).version);
+    t.same(immutableFields(between.manifests), immutableFields(before));
+    t.same(immutableFields(after), immutableFields(before));
+    t.notMatch(JSON.stringify(immutableFields(before)), parse(chartFile('Chart.yaml')).version);
     t.equal(only(between.manifests, 'StatefulSet').spec.replicas, 0);
     t.match(between.notes, /run the import/);
     const kept = only(before, 'PersistentVolumeClaim').metadata['annotations'];
@@ -338,7 +338,7 @@ function testUpgrades(charts: ChartRenderer): void {
     t.notOk(job.spec.template.spec.serviceAccountName, 'it runs before there is one');
   });
 
-  t.test('the cluster of the page takes over the claims that the page names', async (t) => {
+  t.test('the documented cluster takes over the documented claims', async (t) => {
     const [values = '', text = ''] = pageBlocks();
     const cluster = charts.render(parse(values)).manifests;
     const [job] = manifestsIn(text);

@@ -1,7 +1,6 @@
 /**
- * What docs/operations/kubernetes.md tells, with the containers that the chart makes: a server on
- * files, its data imported by the page's Job, and then a cluster with a worker of halo-shadow
- * beside it.
+ * Follows docs/operations/kubernetes.md with the chart's containers: a server with the file
+ * backend, an import by the documented Job, and then a cluster with a halo-shadow worker.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

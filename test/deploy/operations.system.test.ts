@@ -1,4 +1,4 @@
-/** What the pages for operators promise, compared with real servers on a real database. */
+/** Compares the operator documentation with real servers on a real database. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -46,7 +46,7 @@ function firstCells(text: string): string[] {
   });
 }
 
-/** The options of a command of `halo` and of those below it, as their help names them. */
+/** The options in the help of a `halo` command and its subcommands. */
 async function haloOptions(words: readonly string[]): Promise<string[]> {
   let help = '';
   const out = (text: string): void => {
@@ -59,7 +59,7 @@ async function haloOptions(words: readonly string[]): Promise<string[]> {
   return [...help.matchAll(/^ .*? --([a-z-]+)/gm)].map(([, name = '']) => name).concat(...theirs);
 }
 
-t.test('every metric of Halos is explained, and every one that is named exists', async (t) => {
+t.test('every metric is documented, and every documented metric exists', async (t) => {
   // The pointer's metric exists only if a release is required.
   const policyDir = t.testdir((await ReleaseRegistry.start(t)).policy());
   const halo = await startHaloCluster(1, {}, ['--policy-dir', policyDir]);
@@ -128,7 +128,7 @@ t.test('every field of the status and of a log line is documented', async (t) =>
   }
 });
 
-t.test('every option, file and example address that the page names is one', async (t) => {
+t.test('every documented option, file and example address exists', async (t) => {
   const options = [...SERVE_OPTIONS, ...MIGRATE_OPTIONS, ...IMPORT_OPTIONS].map(
     ({ name }) => name as string,
   );
@@ -140,7 +140,7 @@ t.test('every option, file and example address that the page names is one', asyn
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
   const ofHalo = await haloOptions([]);
   const ofHelm = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
-  // Of the container engine, `halo-verify` and `halo-shadow`.
+  // Options of the container engine, `halo-verify` and `halo-shadow`.
   const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...ofHelm];
   const known = new Set([...options, ...ofHalo, ...elsewhere]);
   for (const name of inline) t.ok(known.has(name), `--${name}`);
@@ -149,7 +149,7 @@ t.test('every option, file and example address that the page names is one', asyn
   }
 });
 
-t.test('each alert comes when it should, and is silent when nothing is wrong', (t) => {
+t.test('each alert fires when it should, and not otherwise', (t) => {
   const rules = join(ROOT, 'deploy/prometheus/halos-alerts.test.yaml');
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', rules], {
     encoding: 'utf8',

@@ -1,6 +1,6 @@
 /**
- * People with a real browser: Debian's Chromium, before the nginx configuration that is shipped,
- * two replicas on one PostgreSQL, and a real identity provider.
+ * Sign-in with Debian's Chromium, through the shipped nginx configuration, with two replicas on one
+ * PostgreSQL and a real identity provider.
  */
 import type { BrowserContext, Page } from 'playwright-core';
 import t from 'tap';
@@ -14,7 +14,7 @@ import type { HaloServer } from '../fixtures/programs/halo-server.js';
 
 const HOME = `https://${HALOS_HOST}`;
 const APPLICATION = `https://${HOST}`;
-/** Has nothing to do with any of them. */
+/** An unrelated site. */
 const ELSEWHERE = 'https://other.test';
 const USER = 'ann@example.com';
 
@@ -23,7 +23,7 @@ let provider: IdentityProvider;
 let application: Neighbour;
 let chromium: Chromium;
 
-/** Pages of the application: a link, and whom it sees. */
+/** An application whose pages show a link and the authenticated user. */
 async function startApplication(): Promise<Neighbour> {
   return Neighbour.start((response, { headers }) => {
     response.writeHead(200, { 'content-type': 'text/html' });
@@ -49,7 +49,7 @@ async function start(): Promise<void> {
   t.teardown(() => chromium.stop());
 }
 
-/** A page that a person has opened, and was led through the sign-in for. */
+/** Opens a page, following the redirects through the sign-in. */
 async function signedIn(context: BrowserContext, address = `${APPLICATION}/`): Promise<Page> {
   const page = await context.newPage();
   await page.goto(address);
@@ -68,7 +68,7 @@ if (!hasChromium() || !hasNginx()) {
 } else {
   t.before(start);
 
-  t.test('who is deprovisioned on another replica is refused at the next click', async (t) => {
+  t.test('a user deprovisioned on another replica is denied at the next click', async (t) => {
     const context = await chromium.fresh();
     const page = await signedIn(context, `${APPLICATION}/reports?of=may&page=2`);
     const [one, two] = halo.servers as [HaloServer, HaloServer];
@@ -76,7 +76,7 @@ if (!hasChromium() || !hasNginx()) {
     t.equal(await userOn(page), USER);
     await page.click('a');
     t.equal(page.url(), `${APPLICATION}/next`);
-    // The answer of one replica counts on the other, whichever nginx asks next.
+    // A change acknowledged by one replica applies on both, whichever nginx picks next.
     const path = `/api/v1/users/${USER}`;
     const reason = { reason: 'as a test wants it' };
     const { json } = await two.admin('POST', `${path}/deprovision`, reason);
@@ -100,7 +100,7 @@ if (!hasChromium() || !hasNginx()) {
     await context.close();
   });
 
-  t.test('the button on the first page signs out everywhere', async (t) => {
+  t.test('the button on the home page signs out everywhere', async (t) => {
     const context = await chromium.fresh();
     const page = await signedIn(context);
     const held = await sessionsOf(halo.servers[0]);
@@ -123,7 +123,7 @@ if (!hasChromium() || !hasNginx()) {
     await context.close();
   });
 
-  t.test('pages of other sites cannot act for whoever looks at them', async (t) => {
+  t.test('pages of other sites cannot act as their visitor', async (t) => {
     const context = await chromium.fresh();
     await signedIn(context);
     const held = await sessionsOf(halo.servers[0]);
@@ -155,7 +155,7 @@ if (!hasChromium() || !hasNginx()) {
     await context.close();
   });
 
-  t.test('two tabs sign in at once, and a script leads to the sign-in', async (t) => {
+  t.test('two tabs sign in concurrently, and a script can start a sign-in', async (t) => {
     const context = await chromium.fresh();
     const addresses = ['/one', '/two'].map((path) => `${APPLICATION}${path}`);
     const pages = await Promise.all(addresses.map((address) => signedIn(context, address)));
@@ -166,7 +166,7 @@ if (!hasChromium() || !hasNginx()) {
     t.same(await Promise.all(pages.map(userOn)), [USER, USER]);
     await context.clearCookies({ domain: /example/ });
     const [page] = pages as [Page];
-    // A text, since it runs in the browser, whose names are not known here.
+    // A string, because it runs in the browser, whose globals have no types here.
     const status = await page.evaluate(`fetch('/data').then(({ status }) => {
       if (status === 401) location.href = '/auth/login?return=/three';
       return status;

@@ -1,4 +1,4 @@
-/** The configuration of HAProxy that is shipped, run for real before two front servers. */
+/** The shipped configuration on a real HAProxy, in front of two HTTP servers. */
 import t from 'tap';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, DEVICE_ID, GATEWAY_TOKEN, startFront } from '../fixtures/http/http-front.js';
@@ -10,7 +10,7 @@ import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 if (!hasHaproxy()) {
   reportMissing(t, 'HAProxy');
 } else {
-  t.test('only replicas that are ready are asked, whatever a client sends', async (t) => {
+  t.test('only ready replicas get requests, whatever a client sends', async (t) => {
     const options = { trustedProxies: ['127.0.0.1'] };
     const one = await startFront({ options });
     const two = await startFront({ options, readiness: 'untold' });
@@ -23,7 +23,7 @@ if (!hasHaproxy()) {
     const look = (headers = {}) =>
       call(proxy.url, 'GET', `/api/v1/devices/${DEVICE_ID}`, { bearer: ADMIN_TOKEN, headers });
     const asked = () => [one, two].map(({ actor }) => actor.asked.length);
-    // Until the first checks both count as up.
+    // Both count as up until the first health checks.
     await eventually(() => proxy.errors().includes('halos/two is DOWN'), 30_000, 'a failed check');
     const before = asked();
     for (let looks = 0; looks < 10; looks += 1) t.equal((await look()).status, 200);

@@ -1,4 +1,4 @@
-/** The site that is shipped for gateways and operators, before a real front server. */
+/** The shipped nginx site for gateways and operators, in front of a real HTTP server. */
 import { once } from 'node:events';
 import t from 'tap';
 import { WebSocket } from 'ws';
@@ -16,7 +16,7 @@ import { reportMissing } from '../fixtures/installed.js';
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
 } else {
-  t.test('the admin API and the kill list’s stream pass nginx', async (t) => {
+  t.test('the admin API and the kill list WebSocket pass through nginx', async (t) => {
     const front = await startFront({ options: { trustedProxies: ['127.0.0.1'] } });
     const replicas = [front.port];
     const nginx = await startNginx({ replicas, application: 0, operators: true });

@@ -1,4 +1,4 @@
-/** Real servers on PostgreSQL behind the nginx configuration that is shipped. */
+/** Real servers on PostgreSQL behind the shipped nginx configuration. */
 import { Agent } from 'node:https';
 import t, { type Test } from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
@@ -8,10 +8,10 @@ import { reportMissing } from '../fixtures/installed.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
 
-/** nginx asks from this address; its clients in these tests come from others. */
+/** nginx connects from this address; its clients in these tests use others. */
 const BEHIND_NGINX = ['--trusted-proxies', '127.0.0.1/32'];
-/** Between the requests of a client: a load that a busy machine can bear. */
-const ASK_PAUSE_MS = 10;
+/** The pause between a client's requests, which keeps the load low enough for a busy machine. */
+const REQUEST_PAUSE_MS = 10;
 
 interface Site {
   readonly halo: HaloCluster;
@@ -41,7 +41,7 @@ async function replace({ halo, ports }: Site, index: number): Promise<number | s
   return code;
 }
 
-/** What the logs know of requests that failed. */
+/** The log lines about the failed requests. */
 function traces(failed: readonly string[], servers: readonly HaloServer[], nginx: Nginx): string {
   const ids = failed.map((text) => text.split(' ')[1] ?? '').filter((id) => id.length > 8);
   const lines = [nginx.errors(), ...servers.map(({ output }) => output)].join('\n').split('\n');
@@ -54,7 +54,7 @@ function traces(failed: readonly string[], servers: readonly HaloServer[], nginx
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
 } else {
-  t.test('devices are let in and kept out of a page by two replicas', async (t) => {
+  t.test('two replicas allow and deny devices access to a page', async (t) => {
     const { halo, nginx, application } = await startSite(t);
     const [first, second] = halo.servers as [HaloServer, HaloServer];
     const device = await first.enrol('Ünï %');
@@ -84,7 +84,7 @@ if (!hasNginx()) {
     }
   });
 
-  t.test('the logs of Halos name the client and the request as nginx knows them', async (t) => {
+  t.test('Halos logs the client address and request ID from nginx', async (t) => {
     const { halo, nginx } = await startSite(t);
     const answer = await visit(nginx, '/', {
       from: '127.0.0.7',
@@ -98,7 +98,7 @@ if (!hasNginx()) {
     t.match(JSON.parse(lines()[0] ?? ''), { client: '127.0.0.7', code: 'credential_missing' });
   });
 
-  t.test('a device enrols and rotates through nginx; administrators have no way in', async (t) => {
+  t.test('a device enrolls and rotates through nginx; admin routes are not exposed', async (t) => {
     const { halo, nginx } = await startSite(t);
     const [server] = halo.servers as [HaloServer];
     const minted = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
@@ -128,7 +128,7 @@ if (!hasNginx()) {
   });
 
   t.test(
-    'while the store is away clients are told to come back, and then are let in',
+    'clients get 503 during a storage outage, and are allowed afterward',
     async (t) => {
       const { halo, nginx } = await startSite(t);
       const { credential } = await halo.servers[0]!.enrol();
@@ -145,7 +145,7 @@ if (!hasNginx()) {
     },
   );
 
-  t.test('a rolling restart of both replicas under load fails not one request', async (t) => {
+  t.test('a rolling restart of both replicas under load fails no request', async (t) => {
     const site = await startSite(t);
     const { halo, nginx } = site;
     const { credential } = await halo.servers[0]!.enrol();
@@ -161,7 +161,7 @@ if (!hasNginx()) {
         if (typeof answer === 'string') failed.push(answer);
         else if (answer.status === 200) letIn += 1;
         else failed.push(`${answer.status} ${answer.headers['x-request-id']}`);
-        await pause(ASK_PAUSE_MS);
+        await pause(REQUEST_PAUSE_MS);
       }
     };
     const clients = Array.from({ length: 8 }, ask);

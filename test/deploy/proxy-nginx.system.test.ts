@@ -1,4 +1,4 @@
-/** The nginx configuration that is shipped, run for real before a page and a stand-in for Halos. */
+/** The shipped configuration on a real nginx, in front of an application and a mock Halos. */
 import { connect as connectHttp2 } from 'node:http2';
 import t, { type Test } from 'tap';
 import { call } from '../fixtures/http/http-client.js';
@@ -51,7 +51,7 @@ async function until(condition: () => boolean, withinMs: number): Promise<void> 
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
 } else {
-  t.test('Halos is asked with the credential and where it comes from, and no more', async (t) => {
+  t.test('the auth request carries only the credential and request metadata', async (t) => {
     const { nginx, halos, application } = await startSite(t);
     const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
     const answer = await visit(nginx, '/a/page?with=query', {
@@ -89,7 +89,7 @@ if (!hasNginx()) {
     t.match(application.noted, [{ method: 'POST', url: '/a/page?with=query', bodyBytes: 6 }]);
   });
 
-  t.test('a request id or a trace that Halos would not take is not passed on', async (t) => {
+  t.test('an invalid request ID or traceparent is not forwarded', async (t) => {
     const { nginx, halos, application } = await startSite(t);
     for (const bad of ['x'.repeat(129), 'with space', 'a"b']) {
       await visit(nginx, '/', { headers: { 'x-request-id': bad, traceparent: bad } });
@@ -100,7 +100,7 @@ if (!hasNginx()) {
     }
   });
 
-  t.test('the application learns who it is from Halos, whatever the client says', async (t) => {
+  t.test('the application gets the identity from Halos, never from the client', async (t) => {
     const { nginx, halos, application } = await startSite(t);
     const spoofed = {
       'x-halo-user': ['root', 'admin'],
@@ -124,7 +124,7 @@ if (!hasNginx()) {
     t.equal((await visit(nginx, '/', { bearer: 'credential', headers: hiding })).status, 400);
   });
 
-  t.test('with headers-more, whatever begins with x-halo- is deleted', async (t) => {
+  t.test('with headers-more, every x-halo- header is deleted', async (t) => {
     if (!hasHeadersMore()) {
       reportMissing(t, 'the headers-more module of nginx');
       return;
@@ -140,7 +140,7 @@ if (!hasNginx()) {
     t.same(application.last('x-hal'), ['stays']);
   });
 
-  t.test('a client sees what Halos answered, where auth_request would say 500', async (t) => {
+  t.test('a client gets Halos’ status where auth_request would return 500', async (t) => {
     const { nginx, halos, application } = await startSite(t);
     const cases: [number, Record<string, string>, number, string | undefined][] = [
       [401, { 'www-authenticate': 'Bearer' }, 401, undefined],
@@ -172,7 +172,7 @@ if (!hasNginx()) {
     t.same(application.noted, [], 'the application was never asked');
   });
 
-  t.test('answers of the application are its own, whatever their status', async (t) => {
+  t.test('the application’s responses pass unchanged, whatever their status', async (t) => {
     const { nginx, application } = await startSite(t);
     for (const status of [401, 403, 404, 429, 500, 503]) {
       application.behaviour = answering(status, { 'x-from': 'application' });
@@ -182,7 +182,7 @@ if (!hasNginx()) {
     }
   });
 
-  t.test('a replica that fails costs nobody a request while another answers', async (t) => {
+  t.test('a failing replica fails no request while another responds', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
     for (const failing of [closing, answering(503, { 'retry-after': '9' })]) {
       halos[0]!.behaviour = failing;
@@ -197,7 +197,7 @@ if (!hasNginx()) {
     }
   });
 
-  t.test('when all replicas refuse, each is asked once and the client told when', async (t) => {
+  t.test('when all replicas fail, each is tried once and Retry-After is kept', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
     for (const one of halos) one.behaviour = answering(503, { 'retry-after': '9' });
     for (let index = 1; index <= 10; index += 1) {
@@ -217,13 +217,13 @@ if (!hasNginx()) {
     t.equal(after, before + 1, 'a client that is to slow down is not tried elsewhere');
   });
 
-  t.test('a replica that says nothing is given up, and a client told so', async (t) => {
+  t.test('a silent replica times out, and the client gets 503', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
     for (const one of halos) one.behaviour = silent;
     const startedMs = Date.now();
     const answer = await visit(nginx, '/', { bearer: 'credential' });
     t.match(answer, { status: 503, headers: { 'retry-after': '1' } });
-    // Each replica has three seconds (deploy/proxy/nginx); as nginx comes it would be a minute.
+    // Each replica gets three seconds (deploy/proxy/nginx); the nginx default is a minute.
     t.ok(Date.now() - startedMs < 30_000);
     halos[1]!.behaviour = allowing;
     const answers = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
@@ -233,7 +233,7 @@ if (!hasNginx()) {
     );
   });
 
-  t.test('connections to Halos are kept, and given up before Halos closes them', async (t) => {
+  t.test('connections to Halos are reused, and closed before Halos closes them', async (t) => {
     const { nginx, halos } = await startSite(t);
     for (let index = 0; index < 40; index += 1) await visit(nginx, '/', { bearer: 'credential' });
     const [halo] = halos;
@@ -288,7 +288,7 @@ if (!hasNginx()) {
   });
 
   t.test(
-    'a credential that comes twice, or is no credential by its length, is refused',
+    'a duplicate credential is rejected, and an oversized one is not forwarded',
     async (t) => {
       const { nginx, halos } = await startSite(t);
       const twice = { authorization: ['Bearer one', 'Bearer two'] };
@@ -303,7 +303,7 @@ if (!hasNginx()) {
     },
   );
 
-  t.test('nobody can ask the internal location or the shape of Halos from outside', async (t) => {
+  t.test('the internal location and Halos’ other routes are not exposed', async (t) => {
     const { nginx, halos } = await startSite(t);
     halos[0]!.behaviour = answering(401);
     t.equal((await visit(nginx, '/_halos/auth', { bearer: 'one' })).status, 404);

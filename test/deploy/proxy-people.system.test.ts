@@ -1,4 +1,4 @@
-/** The configurations for people that are shipped, run for real before Halos' own front server. */
+/** The shipped sites for users on real proxies, in front of Halos' HTTP server. */
 import t, { type Test } from 'tap';
 import { PAGE_STYLE } from '../../src/http/response/html-page.js';
 import { Browser } from '../fixtures/http/browser.js';
@@ -34,7 +34,7 @@ const NAVIGATING = { accept: 'text/html', 'sec-fetch-mode': 'navigate' };
 const BROWSER = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };
 const GROUPS = Array.from({ length: 300 }, (_, at) => `6f9619ff-8b86-d011-b42d-00c04fc9${at}`);
 
-/** What holds behind every proxy. `origin` is how clients reach it. */
+/** Assertions that hold for every proxy. `origin` is the proxy's public origin. */
 async function checkSite(
   t: Test,
   site: Site,
@@ -99,7 +99,7 @@ async function checkSite(
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
 } else {
-  t.test('nginx lets people in who are signed in, and leads the others there', async (t) => {
+  t.test('nginx allows signed-in users and redirects the others', async (t) => {
     const site = await open(t);
     const ports = { replicas: [site.front.port], application: site.application.port };
     const nginx = await startNginx({ ...ports, people: true });
@@ -111,7 +111,7 @@ if (!hasNginx()) {
     t.equal(signIn.json.code, 'route_unknown', 'also with more headers than Halos reads');
   });
 
-  t.test('a location of nginx may be for members of certain groups', async (t) => {
+  t.test('an nginx location can be restricted to groups', async (t) => {
     const site = await open(t);
     const ports = { replicas: [site.front.port], application: site.application.port };
     const location = ['set $halos_wanted "?group=ops,R%26D";'];
@@ -190,7 +190,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     t.match(page, { status: 503, text: PAGE_STYLE }, 'an error page when no replica responds');
   });
 
-  t.test(`a visitor behind ${name} signs in on the way to a page, and out again`, async (t) => {
+  t.test(`a visitor behind ${name} signs in to reach a page, and signs out`, async (t) => {
     const port = await freePort();
     const origin = `http://127.0.0.1:${port}`;
     const settings = { publicUrl: origin, origin };

@@ -1,4 +1,4 @@
-/** The systemd units, as far as systemd can judge it without running it. */
+/** The systemd units, as far as systemd can validate them without running them. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,15 +17,15 @@ const UNIT = 'halo-server.service';
 const GATEWAY_UNIT = 'halo-gateway.service';
 const SHADOW_UNIT = 'halo-shadow.service';
 const DAEMON_UNIT = 'halod@.service';
-/** systemd's own scale: 0 is safe, 10 is not; a network service without hardening has 9.6. */
+/** On systemd's scale from 0 (safe) to 10. An unhardened network service scores 9.6. */
 const EXPOSURE_MAX = 2;
 
 function shipped(name: string): string {
   return readFileSync(join(SHIPPED, name), 'utf8');
 }
 
-/** The drop-ins that docs/getting-started/installation.md shows, by the names of their files. */
-function ofPage(): Record<string, string> {
+/** The drop-ins shown in docs/getting-started/installation.md, by file name. */
+function documentedDropIns(): Record<string, string> {
   const page = readFileSync(
     new URL('../../../docs/getting-started/installation.md', import.meta.url),
     'utf8',
@@ -34,7 +34,7 @@ function ofPage(): Record<string, string> {
   return Object.fromEntries(blocks.map(([, text = ''], at) => [`${at}.conf`, text]));
 }
 
-/** What a unit says of a key, in order. */
+/** All values of a key in a unit file, in order. */
 function values(text: string, key: string): string[] {
   return text
     .replaceAll(/\\\n\s*/g, '')
@@ -43,7 +43,7 @@ function values(text: string, key: string): string[] {
     .map((line) => line.slice(key.length + 1));
 }
 
-/** The unit as it would lie in /etc/systemd/system, with this machine's Node. */
+/** Writes the unit file as installed in /etc/systemd/system, with this machine's Node. */
 function installUnit(t: Test, dropIns: Readonly<Record<string, string>> = {}, name = UNIT): string {
   const folder = mkdtempSync(join(tmpdir(), 'halo-systemd-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
@@ -68,12 +68,12 @@ function analyze(...args: string[]): { status: number | null; said: string } {
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 if (!hasSystemd) reportMissing(t, 'systemd');
 
-t.test('systemd takes the units, with and without PostgreSQL', async (t) => {
+t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
   if (!hasSystemd) return;
   const dropIn = { 'postgres.conf': shipped('postgres.conf') };
   const units = [installUnit(t), installUnit(t, dropIn), installUnit(t, {}, SHADOW_UNIT)];
   units.push(installUnit(t, {}, DAEMON_UNIT).replace('@', '@ann'));
-  for (const unit of [...units, installUnit(t, {}, GATEWAY_UNIT), installUnit(t, ofPage())]) {
+  for (const unit of [...units, installUnit(t, {}, GATEWAY_UNIT), installUnit(t, documentedDropIns())]) {
     t.same(analyze('verify', unit), { status: 0, said: '' });
     const judged = analyze('security', '--offline=true', unit).said;
     const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(judged)?.[1]);
@@ -90,7 +90,7 @@ t.test('the device daemon runs as its user, and stays stopped once revoked', asy
 });
 
 t.test(
-  'the service has time for its shutdown, and is not restarted for what needs a person',
+  'the service has time to shut down, and is not restarted on exit code 2 or 3',
   async (t) => {
     const units = [
       [shipped(UNIT), shipped(UNIT), SERVE_OPTIONS],
@@ -112,7 +112,7 @@ t.test(
 );
 
 t.test(
-  'every credential that is loaded is used, and every one that is used is loaded',
+  'the units load exactly the credentials that they use',
   async (t) => {
     const files = [
       [shipped('postgres.conf'), 3],

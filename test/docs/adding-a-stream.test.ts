@@ -1,4 +1,4 @@
-/** The stream that the page builds is the one that is compiled here, and it works. */
+/** The example in docs/internals/adding-a-stream.md matches code that compiles and works. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { ROUTES } from '../../src/server/routes.js';
@@ -11,7 +11,7 @@ import { labelRoutes } from '../fixtures/labels/routes.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
-/** A file as it would stand in its folder of `src`. */
+/** A fixture file with its imports rewritten as if it were in `src`. */
 function inPlace(name: string): string {
   const text = readFileSync(`test/fixtures/labels/${name}.ts`, 'utf8');
   return text.replaceAll("'../../../src/", "'../../../");
@@ -27,7 +27,7 @@ t.test('the page shows the code that is run here', async (t) => {
 });
 
 onEachBackend(
-  'a label that one replica has set is seen by the next question to the other',
+  'a label set on one replica is seen by the next read on the other',
   { actors: [labelsActor] },
   async (one, two, t) => {
     const set = { device: 'dev_1', label: 'kiosk', by: adminParty('root') };
@@ -55,7 +55,7 @@ onEachBackend(
 );
 
 onEachBackend(
-  'the route asks the actor, and answers with the problem that it names',
+  'the route calls the actor and returns its documented error',
   { actors: [labelsActor] },
   async (one, _two, t) => {
     const actors = { labels: one.host.localRef('labels') };

@@ -1,7 +1,4 @@
-/**
- * The gateway in docs/guides/budgets.md is a whole one: its lines and commands are taken from
- * there.
- */
+/** Runs the example gateway and the commands from docs/guides/budgets.md. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -33,7 +30,7 @@ const [PROGRAM = '', COST_OF_THREE = ''] = [...PAGE.matchAll(/```js\n([\s\S]*?)`
 const BUDGETS = /```yaml\n([\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
 const run = promisify(execFile);
 
-/** A folder with the page's program, where the library is found. */
+/** A folder with the page's program, in which `halos` can be imported. */
 function gatewayFolder(t: Test, program = PROGRAM): string {
   const folder = t.testdir({ 'gateway.mjs': program });
   mkdirSync(join(folder, 'node_modules'));
@@ -52,7 +49,7 @@ function startServer(t: Test, installation: Installation): Promise<HaloServer> {
   });
 }
 
-/** What a gateway says on its output first: its port. */
+/** Reads the port, which is the gateway's first output. */
 async function portOf(gateway: ChildProcess): Promise<string> {
   let out = '';
   gateway.stdout?.on('data', (chunk: Buffer) => {
@@ -81,7 +78,7 @@ async function startGateway(t: Test, folder: string, url: string, modelUrl: stri
   return { gateway, ask };
 }
 
-/** A model whose answers wait until they are let go. */
+/** A mock model that withholds each response until the test releases it. */
 async function startModel(t: Test) {
   const calls: { readonly prompt: string; readonly response: ServerResponse }[] = [];
   const http = createServer(async (request, response) => {
@@ -92,7 +89,7 @@ async function startModel(t: Test) {
   await listen(0);
   const { port } = http.address() as AddressInfo;
   t.teardown(() => http.close());
-  /** Nobody listens there until it is over. */
+  /** Stops listening while `during` runs. */
   const away = async (during: () => Promise<unknown>): Promise<void> => {
     http.closeAllConnections();
     await new Promise((resolve) => http.close(resolve));
@@ -106,7 +103,7 @@ async function startModel(t: Test) {
   return { url: `http://127.0.0.1:${port}/`, calls, answer, away };
 }
 
-t.test('the gateway of the page is correct while the control plane is away', async (t) => {
+t.test('the documented gateway stays correct during a control plane outage', async (t) => {
   const lines = PROGRAM.trimEnd().split('\n').length;
   t.ok(lines > 10 && lines <= LINES_MAX, `it has ${lines} lines`);
   const installation = newInstallation();
@@ -152,7 +149,7 @@ t.test('the gateway of the page is correct while the control plane is away', asy
   t.equal(await used(again), 6_000, 'what was used while it was away');
 });
 
-t.test('one hold limits a person, a team and a tree, and a refusal says why', async (t) => {
+t.test('one hold limits a user, a team and a tree, and a denial gives the reason', async (t) => {
   const server = await startServer(t, newInstallation());
   const folder = gatewayFolder(t, PROGRAM.replace(/const cost = .*/, COST_OF_THREE));
   const model = await startModel(t);
@@ -182,7 +179,7 @@ t.test('one hold limits a person, a team and a tree, and a refusal says why', as
   }
 });
 
-t.test('the commands of the page make its token, and see what was used', async (t) => {
+t.test('the documented commands create a token and show the usage', async (t) => {
   const installation = newInstallation();
   const server = await startServer(t, installation);
   const folder = gatewayFolder(t);
@@ -197,7 +194,7 @@ t.test('the commands of the page make its token, and see what was used', async (
   const starting = blocks.find((block) => block.includes('node gateway.mjs')) ?? '';
   const asking = blocks.find((block) => block.includes('x-user: ann')) ?? '';
   const model = await startModel(t);
-  // The stand-in of the page has a port of its own; here any that is free.
+  // The page's mock model has a fixed port; use a free one here.
   const script = starting
     .replace('http://127.0.0.1:8080', server.url)
     .replace('9090', '0')

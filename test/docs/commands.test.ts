@@ -1,4 +1,4 @@
-/** Every command that a page shows is one, with options that it has. */
+/** Every documented command and option exists. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ const PAGES = ['README.md', 'CONTRIBUTING.md']
     ),
   )
   .filter((page) => page.endsWith('.md'));
-/** At the beginning of a line, in a pipe's first part, or between back-ticks. */
+/** A command at the start of a line or in backticks, up to the first pipe. */
 const COMMAND =
   /(?:^ *|`)(?:npx )?(halo|halo-server|halo-gateway|halo-shadow|halod) ((?:\\\n|[^`\n|])+)/gm;
 
@@ -29,7 +29,7 @@ const RUN: Readonly<Record<string, typeof runHalo>> = {
   halod: runHalod,
 };
 
-/** What the help of a command says, down to the last word that is one. */
+/** The help of the deepest subcommand that these words name. */
 async function helpOf(program: string, words: readonly string[]): Promise<string> {
   let out = '';
   const console: Console = {
@@ -44,7 +44,7 @@ async function helpOf(program: string, words: readonly string[]): Promise<string
   return exitCode === 0 ? out : '';
 }
 
-t.test('every command of a page is one, with options that its help names', async (t) => {
+t.test('every documented command exists, with options that its help lists', async (t) => {
   let tried = 0;
   for (const page of PAGES) {
     const text = readFileSync(join(ROOT, page), 'utf8');

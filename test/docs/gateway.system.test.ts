@@ -1,7 +1,4 @@
-/**
- * The gateway in docs/reference/gateway-sdk.md is a whole one: it and its commands are taken from
- * there, run.
- */
+/** Runs the example gateway and the commands from docs/reference/gateway-sdk.md. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -23,10 +20,10 @@ const PAGE = readFileSync(join(ROOT, 'docs/reference/gateway-sdk.md'), 'utf8');
 const PROGRAM = /```js\n([\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
 const run = promisify(execFile);
 
-/** A folder with the page's program and a gateway's token, where the library is found. */
+/** A folder with the page's program and a gateway token, in which `halos` can be imported. */
 function gatewayFolder(t: Test): string {
   const folder = t.testdir({ 'gateway.mjs': PROGRAM });
-  // As a shell of Windows writes it.
+  // Encoded as a Windows shell writes it.
   writeFileSync(join(folder, 'token'), Buffer.from('\uFEFFhalo_gateway_x\r\n', 'utf16le'));
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(ROOT, join(folder, 'node_modules/halos'));
@@ -35,7 +32,7 @@ function gatewayFolder(t: Test): string {
 }
 
 t.test(
-  'the gateway of the page refuses what is killed, also when its server is gone',
+  'the documented gateway denies killed agents, even without its server',
   async (t) => {
     const lines = PROGRAM.split('\n').filter((line) => line !== '').length;
     t.ok(lines > 10 && lines <= LINES_MAX, `it has ${lines} lines`);
@@ -82,7 +79,7 @@ t.test(
   },
 );
 
-t.test('the commands of the page make its token, kill, and see it refused', async (t) => {
+t.test('the documented commands create a token, kill an agent and see it denied', async (t) => {
   const installation = newInstallation();
   const data = join(installation.directory, 'data');
   const server = await HaloServer.start(installation, ['--data-dir', data]);

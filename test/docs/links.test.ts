@@ -1,4 +1,4 @@
-/** What the pages point to is there: files, pages and headings. */
+/** The files, pages and headings that the docs refer to exist. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +16,7 @@ const PAGES = [
 
 const textOf = (page: string): string => readFileSync(join(ROOT, page), 'utf8');
 
-/** The names by which a page's headings are linked to, as repository hosts make them. */
+/** The anchors of a page's headings, as repository hosts generate them. */
 function anchorsOf(page: string): string[] {
   const headings = textOf(page).matchAll(/^#{1,6} (.+)$/gm);
   return [...headings].map(([, heading = '']) =>
@@ -27,7 +27,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-t.test('every link of a page leads to a file, and to a heading of it', async (t) => {
+t.test('every link points to an existing file and heading', async (t) => {
   for (const page of PAGES) {
     for (const [, link = ''] of textOf(page).matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(link)) continue;
@@ -39,7 +39,7 @@ t.test('every link of a page leads to a file, and to a heading of it', async (t)
   }
 });
 
-t.test('every file that a page names by its path is there', async (t) => {
+t.test('every path that a page names exists', async (t) => {
   const path = /`((?:src|test|docs|deploy|load|migrations|\.ci)\/[\w./-]*\w\/?)`/g;
   for (const page of PAGES) {
     for (const [, name = ''] of textOf(page).matchAll(path)) {

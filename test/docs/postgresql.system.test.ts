@@ -1,6 +1,6 @@
 /**
- * Two replicas on PostgreSQL as docs/operations/postgresql.md starts them: its SQL and its commands
- * are run in their order. Only addresses, ports and the folder of the secrets are others.
+ * Starts two replicas by running the SQL and commands of docs/operations/postgresql.md in order.
+ * Only addresses, ports and the secrets directory differ.
  */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -31,13 +31,13 @@ function blocks(language: string): string[] {
   return [...(GUIDE.split('\n## ')[0] ?? '').matchAll(pattern)].map(([, text = '']) => text);
 }
 
-/** As what managed databases give an administrator: no superuser. */
+/** Runs as a non-superuser, like the administrator of a managed database. */
 async function runSql(server: PostgresServer, block: string): Promise<void> {
   const database = block.startsWith('-- in the database halos') ? 'halos' : 'postgres';
   const client = new pg.Client(server.url('administrator', 'of-roles', database));
   await client.connect();
   try {
-    // One by one: a database is made outside of any transaction.
+    // One statement at a time, because CREATE DATABASE cannot run in a transaction.
     for (const statement of block.replaceAll(/^--.*$/gm, '').split(';')) {
       if (statement.trim() !== '') await client.query(statement);
     }
@@ -87,7 +87,7 @@ async function startReplica(t: Test, command: string, env: NodeJS.ProcessEnv): P
   };
 }
 
-/** What the serving role may do; the page says: read and write rows. */
+/** Checks that the serving role can only read and write rows, as documented. */
 async function checkRights(t: Test, server: PostgresServer): Promise<void> {
   const rights = await server.sql(
     `SELECT table_name, string_agg(privilege_type, ',' ORDER BY privilege_type) AS rights
@@ -108,7 +108,7 @@ async function checkRights(t: Test, server: PostgresServer): Promise<void> {
 const hasOpenssl = spawnSync('openssl', ['version']).error === undefined;
 const skip = hasOpenssl || process.env['CI'] === 'true' ? {} : { skip: 'openssl: missing' };
 
-t.test('two replicas start as the page says, and are one fleet', skip, async (t) => {
+t.test('two replicas start as documented and share their state', skip, async (t) => {
   const server = await startPostgres({ auth: 'scram' });
   t.teardown(() => server.stop());
   await server.sql("CREATE ROLE administrator LOGIN CREATEROLE CREATEDB PASSWORD 'of-roles'");

@@ -1,7 +1,4 @@
-/**
- * The README and the first steps as a newcomer reads them: their commands are taken from the pages,
- * run, and compared.
- */
+/** Runs the commands from the README and the quickstart, and compares their output. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -36,7 +33,7 @@ const unless = (...programs: string[]): { skip?: string } => {
   return { skip: `${missing.join(' and ')}: missing` };
 };
 
-/** What stands between fences under a heading: commands, and what they print. */
+/** The fenced blocks under a heading: commands and their expected output. */
 function blocksOf(heading: string): { commands: string[]; printed: string[] } {
   const from = PAGES.flatMap((page) => page.split(`\n## ${heading}\n`).slice(1))[0] ?? '';
   const section = from.split('\n## ')[0] ?? '';
@@ -46,8 +43,8 @@ function blocksOf(heading: string): { commands: string[]; printed: string[] } {
   return { commands: of('sh'), printed: of('') };
 }
 
-/** Text in which what differs from run to run is a word; header names as the server has them. */
-function shape(text: string): string {
+/** Replaces values that vary between runs with placeholders, and normalizes header names. */
+function normalized(text: string): string {
   return text
     .replaceAll('\r', '')
     .replaceAll(/\b(dev|gw|ev)_[0-9a-f-]{36}/g, '$1_ID')
@@ -72,7 +69,7 @@ interface Started {
   said: string;
 }
 
-/** Starts a program and waits until it says that. */
+/** Starts a program and waits until it prints the given text. */
 async function start(t: Test, args: string[], cwd: string, says: string): Promise<Started> {
   const [program = '', ...rest] = args;
   const child = spawn(program, rest, { cwd, env: withNpx(), stdio: ['ignore', 'pipe', 'pipe'] });
@@ -95,7 +92,7 @@ async function stop({ child }: Started): Promise<number | null> {
 }
 
 t.test(
-  'the policy of the page is accepted, decides, and its decisions are proved',
+  'the documented policy is accepted, decides, and its audit log verifies',
   unless('openssl'),
   async (t) => {
     const cwd = t.testdir({});
@@ -110,11 +107,11 @@ t.test(
     const server = await start(t, args, cwd, 'Stop with Ctrl-C');
     const url = /address: +(\S+)/.exec(server.said)?.[1] ?? '';
     const asked = await run('sh', ['-ec', asking], { cwd, env: { ...env, HALO_URL: url } });
-    t.equal(shape(asked.stdout), shape(printed[1] ?? ''));
+    t.equal(normalized(asked.stdout), normalized(printed[1] ?? ''));
     const ref = asked.stdout.match(/\bev_\S+/g)?.at(-1) ?? '';
     const settling = ['-ec', approving.replace(/REF=\S+/, `REF=${ref}`)];
     const approved = await run('sh', settling, { cwd, env: { ...env, HALO_URL: url } });
-    t.equal(shape(approved.stdout), shape(printed[2] ?? ''));
+    t.equal(normalized(approved.stdout), normalized(printed[2] ?? ''));
     const proved = await run('sh', ['-ec', proving], { cwd, env: { ...env, HALO_URL: url } });
     t.match(proved.stdout, /decision\.made[\s\S]*verified\nrecords +\d+[\s\S]*\npinned +yes\n$/);
     t.equal(await stop(server), 0);
@@ -136,7 +133,7 @@ t.test(
     const env = { ...withNpx(), HALO_URL: url, TMPDIR: cwd };
     const { stdout, stderr } = await run('sh', ['-c', script], { cwd, env });
     t.match(stderr, /^halo: warning: unknown user ann.*\nhalod: reported, posture unknown\..*\n$/);
-    t.equal(shape(stdout), shape(printed.join('')));
+    t.equal(normalized(stdout), normalized(printed.join('')));
     const [lines = ''] = blocksOf('Use the CLI').commands;
     const asked = await run('sh', ['-ec', lines], { cwd, env });
     t.equal(asked.stderr, '');
@@ -160,7 +157,7 @@ t.test('the commands of the README print what it shows', async (t) => {
   t.same([starting, testing], ['npm ci && npm start\n', 'npm ci && npm test\n']);
   const { stdout, stderr } = await run('sh', ['-ec', killing], { cwd, env });
   t.equal(stderr, '');
-  t.equal(shape(stdout), shape(printed.join('')));
+  t.equal(normalized(stdout), normalized(printed.join('')));
   t.equal(await stop(server), 0);
 });
 
@@ -191,7 +188,7 @@ t.test(
   },
 );
 
-t.test('a kill on one replica of dev:cluster arrives on the other, as the page says', async (t) => {
+t.test('a kill on one replica of dev:cluster reaches the other, as documented', async (t) => {
   const args = ['node', join(COMPILED, 'load/dev-cluster.js')];
   const cluster = await start(t, args, t.testdir({}), 'Press Ctrl-C to stop everything.');
   const files = /\S+halos-dev-cluster-\w+/.exec(cluster.said)?.[0] ?? '';
@@ -199,20 +196,20 @@ t.test('a kill on one replica of dev:cluster arrives on the other, as the page s
   const places = /^ *ONE=.*$/m.exec(cluster.said)?.[0] ?? '';
   const [, watching = '', killing = ''] = commands.map((command) => `${places}\n${command}`);
   const [announced = '', killed = '', heard = ''] = printed;
-  t.match(shape(cluster.said), shape(announced));
+  t.match(normalized(cluster.said), normalized(announced));
   const exec = watching.replace(/^npx/m, 'exec npx');
   const watch = await start(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
   const { stdout, stderr } = await run('sh', ['-ec', killing], { env: withNpx() });
   t.equal(stderr, '');
-  t.equal(shape(stdout), shape(killed));
+  t.equal(normalized(stdout), normalized(killed));
   const events = (text: string): string[] =>
-    shape(text)
+    normalized(text)
       .split('\n')
       .filter((line) => /connected|full list|kill|lift/.test(line));
   await until(() => watch.said.includes('lift agent'), READY_WITHIN_MS);
   t.same(events(watch.said), events(heard));
   await stop(watch);
-  // Below npm a Ctrl-C comes more than once.
+  // Under npm, one Ctrl-C delivers several signals.
   const again = setInterval(() => cluster.child.kill('SIGINT'), 1);
   await once(cluster.child, 'exit');
   clearInterval(again);
@@ -238,7 +235,7 @@ t.test('npx in a checkout runs its commands as they are, and does not build firs
   t.equal(await prepare('install'), 'built\nlinked\n');
 });
 
-t.test('a build leaves the programs executable, for npx does that only once', async (t) => {
+t.test('a build leaves the programs executable, because npx sets that only once', async (t) => {
   const { bin, scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const cwd = t.testdir({});
   const programs = Object.values<string>(bin).map((program) => join(cwd, program));

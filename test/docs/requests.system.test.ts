@@ -1,7 +1,4 @@
-/**
- * What docs/identity/access-requests.md says to try works as it stands there, and so does the
- * policy beside it.
- */
+/** Runs the commands of docs/identity/access-requests.md and the accompanying policy. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +21,7 @@ function blocksOf(page: string, language: string): string[] {
   return [...blocks].map(([, block = '']) => block);
 }
 
-t.test('the commands of the page give a role and take it back', async (t) => {
+t.test('the documented commands grant a role and revoke it', async (t) => {
   const { directory } = newInstallation();
   const policies = join(directory, 'policy');
   mkdirSync(policies);
@@ -54,7 +51,7 @@ t.test('the commands of the page give a role and take it back', async (t) => {
   }
 });
 
-t.test('the policy of the page lets in whom its grant was given to', (t) => {
+t.test('the documented policy allows a user with the matching grant', (t) => {
   const [schema = ''] = blocksOf('guides/policies.md', 'cedarschema');
   const [permit = ''] = blocksOf('guides/policies.md', 'cedar');
   const files = [

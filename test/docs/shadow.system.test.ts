@@ -14,14 +14,14 @@ const PROGRAM = join(ROOT, 'dist/src/cli/halo-shadow.js');
 const PAGE = readFileSync(join(ROOT, 'docs/guides/shadow-traffic.md'), 'utf8');
 const BLOCKS = [...PAGE.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, text = '']) => text);
 
-/** The one block that has that text. */
+/** The only block that contains this text. */
 function block(text: string): string {
   const found = BLOCKS.filter((one) => one.includes(text));
   if (found.length !== 1) throw new Error(`${found.length} blocks have ${text}`);
   return found[0]!.replaceAll('npx halo-shadow', `${process.execPath} ${PROGRAM}`);
 }
 
-t.test('a newcomer gets from nothing to a comparison with the commands of the page', async (t) => {
+t.test('the documented commands lead from an empty folder to a comparison', async (t) => {
   const provider = await openProvider(t, { 'gpt-4o-mini': answering('A lock.', [12, 3]) });
   const folder = t.testdir({});
   const environment: Record<string, string> = { OPENAI_API_KEY: 'sk-of-a-newcomer' };
@@ -59,7 +59,7 @@ t.test('a newcomer gets from nothing to a comparison with the commands of the pa
   );
 });
 
-t.test('the reasons of the page are those that there are', async (t) => {
+t.test('the page lists exactly the existing reasons', async (t) => {
   const table = PAGE.split('| `reason` |')[1]?.split('\n\n')[0] ?? '';
   t.same(
     [...table.matchAll(/^\| `(\w+)`/gm)].map(([, name]) => name).sort(),

@@ -1,13 +1,13 @@
-/** What `docs/internals/testing.md` says of the rounds that tests run is what they run. */
+/** The round counts in `docs/internals/testing.md` match the tests. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
 import { MORE_ROUNDS } from '../runner/more-rounds.js';
 
 const ROW = /^\| `([\w./-]+)` \|.*\| `([A-Z_]+)` \| (\d+) \| (\d+) \|$/gm;
-/** A number of rounds that the environment may change, and what it is otherwise. */
+/** Matches a round count: its environment variable and its default. */
 const ROUNDS = /process\.env(?:\['|\.)([A-Z_]*ROUNDS)(?:'\])? \?\? (\d+)\)/;
 
-t.test('the page names each test with random rounds, and how many it plays', async (t) => {
+t.test('the page lists each randomized test with its number of rounds', async (t) => {
   const page = [...readFileSync('docs/internals/testing.md', 'utf8').matchAll(ROW)].map(
     ([, name, variable, rounds, long]) => `${name}: ${variable} ${rounds} ${long}`,
   );

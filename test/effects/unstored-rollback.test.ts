@@ -31,7 +31,7 @@ const RELEASES = `releases:
 const ROLLOUT = { kind: 'rollout', name: 'r' } as const;
 
 onEachBackend(
-  'a rollback that cannot be stored',
+  'a rollback takes effect even if it cannot be stored',
   { actors: ['releases', 'reports', 'kill-list'] },
   async (one, _two, t) => {
     const [github, receiver] = await Promise.all([MockGitHub.start(), WebhookReceiver.start()]);

@@ -1,6 +1,6 @@
 /**
- * A body whose length came twice: whoever is in front may take the other length, and would take
- * the answer to what is hidden in the body for that to somebody else's request.
+ * Request smuggling with two Content-Length headers. A proxy may use the other length, and then
+ * take the response to a request hidden in the body for another client's response.
  */
 import { connect } from 'node:net';
 import t from 'tap';
@@ -11,7 +11,7 @@ const HIDDEN = 'GET /healthz HTTP/1.1\r\nHost: x\r\nX-Request-Id: hidden\r\n\r\n
 const JSON_TYPE = 'Content-Type: application/json\r\n';
 const BEARER = `Authorization: Bearer ${CREDENTIAL}\r\n`;
 
-/** Sends the first piece, the second once the first was answered, and reads to the end. */
+/** Sends the first piece, then the second after a response, and reads to the end. */
 function inTwoPieces(
   port: number,
   first: string,
@@ -46,7 +46,7 @@ const REQUESTS: readonly (readonly [string, string])[] = [
 ];
 
 for (const [line, headers] of REQUESTS) {
-  t.test(`${line} closes the connection when its length comes twice`, async (t) => {
+  t.test(`${line} closes the connection on a duplicate Content-Length`, async (t) => {
     const front = await startFront();
     t.teardown(() => front.close());
     for (const [first, second] of [
@@ -69,7 +69,7 @@ for (const [line, headers] of REQUESTS) {
   });
 }
 
-t.test('a length that comes once keeps the connection', async (t) => {
+t.test('a single Content-Length keeps the connection open', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const line = 'POST /api/v1/auth/device HTTP/1.1\r\nHost: x\r\n';

@@ -19,7 +19,7 @@ import {
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 
 const needsToken = (route: Route): boolean => needsCredential(route.callers);
-/** Node's parser answers a method that it does not know with 400 itself. */
+/** Node's parser itself responds to an unknown method with 400. */
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE'].concat(
   IS_PORTABLE ? [] : ['FOO'],
 );
@@ -33,8 +33,8 @@ function send(front: Front, route: Route, sent: Sent = {}): Promise<Received> {
   return call(front.url, route.method, pathOf(route), { ...credential, ...sent, headers });
 }
 
-/** A problem that the route documents, with nothing of a secret in it. */
-function isDocumented(t: Test, route: Route, answer: Received, code: string): void {
+/** Asserts that the response is an error that the route documents, and contains no secret. */
+function assertDocumented(t: Test, route: Route, answer: Received, code: string): void {
   const documented = problemsOf(route).find((problem) => problem.code === code);
   const { status, headers, json, text } = answer;
   t.strictSame(
@@ -44,7 +44,7 @@ function isDocumented(t: Test, route: Route, answer: Received, code: string): vo
   );
 }
 
-t.test('a method that a path does not have is 405 and names those it has', async (t) => {
+t.test('an unsupported method gets 405 with the allowed methods', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const path of new Set(ROUTES.map(({ path }) => path))) {
@@ -61,7 +61,7 @@ t.test('a method that a path does not have is 405 and names those it has', async
   }
 });
 
-t.test('a path that no route has is 404, with or without a credential', async (t) => {
+t.test('an unknown path gets 404, with or without a credential', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const paths = [
@@ -88,7 +88,7 @@ t.test('a path that no route has is 404, with or without a credential', async (t
   }
 });
 
-t.test('routes that need a credential say when it is missing and when it is wrong', async (t) => {
+t.test('authenticated routes distinguish missing from wrong credentials', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const admin = ADMIN_TOKEN;
@@ -99,8 +99,8 @@ t.test('routes that need a credential say when it is missing and when it is wron
     const withHeader = (authorization: string): Promise<Received> =>
       call(front.url, route.method, pathOf(route), { body, headers: { authorization } });
     const none = await call(front.url, route.method, pathOf(route), { body });
-    isDocumented(t, route, none, 'credential_missing');
-    isDocumented(t, route, await withHeader('Bearer'), 'credential_missing');
+    assertDocumented(t, route, none, 'credential_missing');
+    assertDocumented(t, route, await withHeader('Bearer'), 'credential_missing');
     t.equal(none.headers['www-authenticate'], 'Bearer');
     const wrong = [
       freshSecret('admin'),
@@ -112,15 +112,15 @@ t.test('routes that need a credential say when it is missing and when it is wron
       ...(route.callers.includes('device') ? [] : [CREDENTIAL]),
     ];
     for (const token of wrong) {
-      isDocumented(t, route, await withHeader(`Bearer ${token}`), 'token_unknown');
+      assertDocumented(t, route, await withHeader(`Bearer ${token}`), 'token_unknown');
     }
-    isDocumented(t, route, await withHeader(`Basic ${admin}`), 'token_unknown');
-    isDocumented(t, route, await withHeader(`Bearer ${admin} ${admin}`), 'token_unknown');
+    assertDocumented(t, route, await withHeader(`Basic ${admin}`), 'token_unknown');
+    assertDocumented(t, route, await withHeader(`Bearer ${admin} ${admin}`), 'token_unknown');
   }
   t.equal(front.actor.asked.length, 0, 'no actor was asked');
 });
 
-t.test('a header that must come once and comes twice is refused', async (t) => {
+t.test('a duplicate of a single-valued header is rejected', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of ROUTES) {
@@ -158,9 +158,9 @@ t.test('a body of another media type is 415', async (t) => {
       '',
     ]) {
       const answer = await send(front, route, { body, headers: { 'content-type': type } });
-      isDocumented(t, route, answer, 'media_type_unsupported');
+      assertDocumented(t, route, answer, 'media_type_unsupported');
     }
-    isDocumented(t, route, await send(front, route, { body }), 'media_type_unsupported');
+    assertDocumented(t, route, await send(front, route, { body }), 'media_type_unsupported');
     for (const type of ['application/json;charset=UTF-8', 'Application/JSON; charset="utf-8"']) {
       const answer = await send(front, route, { body, headers: { 'content-type': type } });
       t.ok(answer.status < 300, `${route.operationId} takes ${type}`);
@@ -192,15 +192,15 @@ t.test('a body that is not unambiguous JSON in UTF-8 is 400', async (t) => {
   for (const route of withBody) {
     for (const body of NOT_JSON) {
       const answer = await send(front, route, { body, ...JSON_TYPE });
-      isDocumented(t, route, answer, 'body_invalid_json');
+      assertDocumented(t, route, answer, 'body_invalid_json');
     }
     if (route.body?.optional === true) continue;
-    isDocumented(t, route, await send(front, route), 'body_invalid_json');
-    isDocumented(t, route, await send(front, route, { body: '' }), 'body_invalid_json');
+    assertDocumented(t, route, await send(front, route), 'body_invalid_json');
+    assertDocumented(t, route, await send(front, route, { body: '' }), 'body_invalid_json');
   }
 });
 
-t.test('JSON of another shape is 422 and names the field, not the value', async (t) => {
+t.test('JSON of the wrong shape gets 422, naming the field but not the value', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of withBody) {
@@ -208,15 +208,15 @@ t.test('JSON of another shape is 422 and names the field, not the value', async 
     const deep = '['.repeat(depth) + ']'.repeat(depth);
     for (const body of ['null', 'true', '7', '"halo"', '[]', '[{}]', deep]) {
       const answer = await send(front, route, { body, ...JSON_TYPE });
-      isDocumented(t, route, answer, 'validation_failed');
+      assertDocumented(t, route, answer, 'validation_failed');
       t.match(answer.json.errors, [{ in: 'body', pointer: '' }]);
     }
     const good = goodBody(route) as Record<string, unknown>;
     const unknown = await send(front, route, { body: { ...good, evil: CREDENTIAL } });
-    isDocumented(t, route, unknown, 'validation_failed');
+    assertDocumented(t, route, unknown, 'validation_failed');
     t.match(unknown.json.errors, [{ in: 'body', pointer: '/evil' }]);
     const odd = await send(front, route, { body: { ...good, [CREDENTIAL]: 1 } });
-    isDocumented(t, route, odd, 'validation_failed');
+    assertDocumented(t, route, odd, 'validation_failed');
     const shape = route.body?.struct.schema as Readonly<Record<string, Struct<unknown, unknown>>>;
     for (const key of Object.keys(good)) {
       // The context of a decision and the facts of a report may have any names.
@@ -225,13 +225,13 @@ t.test('JSON of another shape is 422 and names the field, not the value', async 
         if (value === -1 && route.operationId === 'adjustBudget') continue;
         if (value === true && route.operationId === 'requireDirectory') continue;
         const answer = await send(front, route, { body: { ...good, [key]: value } });
-        isDocumented(t, route, answer, 'validation_failed');
+        assertDocumented(t, route, answer, 'validation_failed');
         t.match(answer.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
       }
       const { [key]: _, ...rest } = good;
       if (isOptional(shape[key] as Struct<unknown, unknown>)) continue;
       const missing = await send(front, route, { body: rest });
-      isDocumented(t, route, missing, 'validation_failed');
+      assertDocumented(t, route, missing, 'validation_failed');
       t.match(missing.json.errors, [{ pointer: `/${key}`, detail: /^is missing/ }]);
     }
   }
@@ -273,7 +273,7 @@ t.test('names are 1 to 256 characters without control characters or surrogates',
   }
 });
 
-t.test('a body over the limit is 413, however its length is told', async (t) => {
+t.test('a body over the limit gets 413, however its length is declared', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of withBody) {
@@ -300,7 +300,7 @@ t.test('a body over the limit is 413, however its length is told', async (t) => 
   }
 });
 
-t.test('paths and queries that are not well encoded are 400', async (t) => {
+t.test('badly encoded paths and queries get 400', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of STANDARD.filter(({ pathParameters }) => pathParameters !== undefined)) {
@@ -308,7 +308,7 @@ t.test('paths and queries that are not well encoded are 400', async (t) => {
       const path = pathOf(route, id);
       const body = goodBody(route);
       const answer = await call(front.url, route.method, path, { ...credentialFor(route), body });
-      isDocumented(t, route, answer, 'url_invalid');
+      assertDocumented(t, route, answer, 'url_invalid');
     }
     // The console's routes take any path: it names a screen or an asset, never a stored record.
     if (route.path.startsWith('/console/')) continue;
@@ -316,7 +316,7 @@ t.test('paths and queries that are not well encoded are 400', async (t) => {
       const path = pathOf(route, id);
       const body = goodBody(route);
       const answer = await call(front.url, route.method, path, { ...credentialFor(route), body });
-      isDocumented(t, route, answer, 'validation_failed');
+      assertDocumented(t, route, answer, 'validation_failed');
       const [, parameter = 'id'] =
         /\{(jti|key|ref|lease|digest|name|user|run)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
@@ -327,7 +327,7 @@ t.test('paths and queries that are not well encoded are 400', async (t) => {
   const query = (text: string): Promise<Received> =>
     call(front.url, 'GET', `/api/v1/devices?${text}`, { bearer: ADMIN_TOKEN });
   for (const text of ['user=%ff', 'user=%', '%=1', 'limit=1&limit=2']) {
-    isDocumented(t, list, await query(text), 'url_invalid');
+    assertDocumented(t, list, await query(text), 'url_invalid');
   }
   for (const text of [
     'limit=0',
@@ -345,7 +345,7 @@ t.test('paths and queries that are not well encoded are 400', async (t) => {
     'toString=1',
   ]) {
     const answer = await query(text);
-    isDocumented(t, list, answer, 'validation_failed');
+    assertDocumented(t, list, answer, 'validation_failed');
     t.match(answer.json.errors, [{ in: 'query' }], text);
   }
 });

@@ -1,4 +1,4 @@
-/** What browsers send and get: cookies, forms, pages for problems, several headers of one name. */
+/** Browser support: cookies, forms, HTML error pages and repeated headers. */
 import { optional } from 'superstruct';
 import t from 'tap';
 import { prefersPage, problemPage } from '../../src/http/problems/problem-page.js';
@@ -20,7 +20,7 @@ t.test('cookies are read as browsers and proxies send them', (t) => {
   t.end();
 });
 
-t.test('a page is for whoever would rather have one than JSON', (t) => {
+t.test('HTML is served only if Accept prefers it to JSON', (t) => {
   for (const [accept, isPage] of [
     ['text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8', true],
     ['TEXT/HTML ; q=0.5, */*', true],
@@ -41,7 +41,7 @@ t.test('a page is for whoever would rather have one than JSON', (t) => {
   t.end();
 });
 
-t.test('an address in a query is read encoded, or as it stands', (t) => {
+t.test('a URL in a query is read with or without encoding', (t) => {
   const read = (query: string): object => Object.fromEntries(decodedQuery(query, 'to'));
   t.same(read('to=%2Fa%3Fb%3Dc%26d&e=f'), { to: '/a?b=c&d', e: 'f' });
   t.same(read('to=/a&e=f'), { to: '/a', e: 'f' });
@@ -71,7 +71,7 @@ const form = defineRoute({
 });
 
 t.test(
-  'a form is read where a route takes one, and is answered with several cookies',
+  'a form route parses its body and can set several cookies',
   async (t) => {
     const front = await startFront({ routes: [form] });
     t.teardown(() => front.close());

@@ -1,4 +1,4 @@
-/** More clients than a front thread has places for: who is there goes on, and room is made. */
+/** The connection limit of an HTTP thread: existing clients continue, and capacity is freed. */
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { proveFreePort } from '../../src/runtime/threads/exclusive-port.js';
@@ -7,7 +7,7 @@ import { connectionShare } from '../../src/server/connection-share.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { CapturedLog, type Front, startFront, until } from '../fixtures/http/http-front.js';
 
-const PLACES = 20;
+const CONNECTIONS_MAX = 20;
 const HEALTH = 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n';
 
 async function start(t: Test): Promise<{ front: Front; pass: (ms: number) => void }> {
@@ -18,9 +18,9 @@ async function start(t: Test): Promise<{ front: Front; pass: (ms: number) => voi
     schedule: (callback, delayMs) => systemClock.schedule(callback, delayMs),
     afterTurn: (callback) => systemClock.afterTurn(callback),
   };
-  // As a server does, whose threads share it: only then can it be had again at once.
+  // Like a server whose threads share the port. Only then can it be rebound immediately.
   const port = await proveFreePort('127.0.0.1', 0);
-  const front = await startFront({ clock, options: { port, connectionsMax: PLACES } });
+  const front = await startFront({ clock, options: { port, connectionsMax: CONNECTIONS_MAX } });
   t.teardown(() => front.close());
   const pass = (ms: number): void => {
     aheadMs += ms;
@@ -28,7 +28,7 @@ async function start(t: Test): Promise<{ front: Front; pass: (ms: number) => voi
   return { front, pass };
 }
 
-/** Connections that say nothing; resolves when the server has them, or has refused them. */
+/** Opens idle connections, and waits until the server has accepted or refused them. */
 async function idle(t: Test, { port }: Front, count: number): Promise<Socket[]> {
   const sockets = Array.from({ length: count }, () => connect(port, '127.0.0.1'));
   t.teardown(() => {
@@ -46,14 +46,14 @@ async function idle(t: Test, { port }: Front, count: number): Promise<Socket[]> 
 
 const connections = ({ server }: Front) => server.snapshot().connections;
 
-t.test('near the limit each answer closes its connection, and probes are served', async (t) => {
+t.test('near the limit, each response closes its connection and probes are served', async (t) => {
   const { front } = await start(t);
   const isKept = async (): Promise<boolean> => !/connection: close/i.test((await ask()).text);
   const ask = () => rawRequest(front.port, HEALTH);
   t.ok(await isKept());
   await until(() => connections(front).open === 0);
-  const sockets = await idle(t, front, PLACES - 3);
-  await until(() => connections(front).open === PLACES - 3);
+  const sockets = await idle(t, front, CONNECTIONS_MAX - 3);
+  await until(() => connections(front).open === CONNECTIONS_MAX - 3);
   t.notOk(await isKept());
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
   for (const socket of sockets.slice(3)) socket.destroy();
@@ -62,12 +62,12 @@ t.test('near the limit each answer closes its connection, and probes are served'
   t.equal(connections(front).pauses, 0);
 });
 
-t.test('at the limit it accepts nobody until there is room, and says so once', async (t) => {
+t.test('at the limit it stops accepting until there is capacity, and logs once', async (t) => {
   const { front, pass } = await start(t);
   for (const pauses of [1, 2]) {
-    const sockets = await idle(t, front, PLACES + 10);
+    const sockets = await idle(t, front, CONNECTIONS_MAX + 10);
     await until(() => connections(front).pauses === pauses);
-    t.ok(connections(front).open <= PLACES, 'no place beyond the limit is taken');
+    t.ok(connections(front).open <= CONNECTIONS_MAX, 'no place beyond the limit is taken');
     await t.rejects(call(front.url, 'GET', '/healthz'), 'others may have room');
     const first = sockets[0] as Socket;
     const answer = new Promise((resolve) => first.once('data', resolve));
@@ -81,7 +81,7 @@ t.test('at the limit it accepts nobody until there is room, and says so once', a
       );
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 20));
   }
-  const lines = () => front.log.lines.filter(({ connectionsMax }) => connectionsMax === PLACES);
+  const lines = () => front.log.lines.filter(({ connectionsMax }) => connectionsMax === CONNECTIONS_MAX);
   const told = () => lines().filter(({ level }) => level !== 'debug');
   t.match(told(), [{ level: 'warn', message: /Open-file limit reached/ }]);
   pass(11_000);
@@ -89,9 +89,9 @@ t.test('at the limit it accepts nobody until there is room, and says so once', a
   t.match(told(), [{}, { level: 'info', failures: 2 }]);
 });
 
-t.test('a server that ends during a pause does not listen again', async (t) => {
+t.test('a server that stops during a pause does not listen again', async (t) => {
   const { front } = await start(t);
-  const sockets = await idle(t, front, PLACES + 1);
+  const sockets = await idle(t, front, CONNECTIONS_MAX + 1);
   await until(() => connections(front).pauses === 1);
   front.server.stopAccepting();
   for (const socket of sockets) socket.destroy();
@@ -99,7 +99,7 @@ t.test('a server that ends during a pause does not listen again', async (t) => {
   await t.rejects(call(front.url, 'GET', '/healthz'));
 });
 
-t.test('the limit is divided, and named where it is low', async (t) => {
+t.test('the limit is divided among threads, and logged if it is low', async (t) => {
   const log = new CapturedLog();
   const threads = { front: 2, actors: 2 };
   const file = { backend: { kind: 'file', dataDir: '' } } as const;

@@ -1,6 +1,6 @@
 /**
- * Answers that are known before the request's body has come. Most clients send first and read then:
- * a connection that is closed with a body on its way takes the answer with it.
+ * Responses that are ready before the request body has arrived. Most clients send everything before
+ * they read, so closing the connection during the upload would discard the response.
  */
 
 import type { HttpResponse } from 'uWebSockets.js';
@@ -20,7 +20,7 @@ import {
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 const PIECES = 8;
-/** Longer than what counts as a body that flows. */
+/** Long enough for the server to consider the body stalled. */
 const PAUSE_MS = 70;
 
 /** Sends all of a body, piece by piece, and only then reads. */
@@ -51,7 +51,7 @@ function sendThenRead(port: number, head: string, piece: string, end: string): P
   });
 }
 
-t.test('an answer reaches whoever sends its whole body before it reads', async (t) => {
+t.test('a response reaches a client that sends its whole body before reading', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const nobody = freshSecret('admin');
@@ -86,7 +86,7 @@ t.test('an answer reaches whoever sends its whole body before it reads', async (
   t.equal(front.server.snapshot().inFlight, 0);
 });
 
-t.test('the port of the metrics refuses as audibly', async (t) => {
+t.test('the metrics port also delivers its early errors', async (t) => {
   const listener = await MetricsListener.open(
     { host: '127.0.0.1', port: 0 },
     () => Promise.reject(new Error('nobody asks')),
@@ -104,7 +104,7 @@ t.test('the port of the metrics refuses as audibly', async (t) => {
   }
 });
 
-t.test('whoever waits to be told to go on is told, however it spells that', async (t) => {
+t.test('Expect: 100-continue is honored in any letter case', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const expect of ['100-continue', '100-Continue']) {
@@ -133,7 +133,7 @@ t.test('whoever waits to be told to go on is told, however it spells that', asyn
   }
 });
 
-/** A body whose client answers to the test, on a clock that does so, too. */
+/** An incoming body whose data and clock the test controls. */
 class Incoming {
   readonly clock = new SimulatedClock();
   readonly events: string[] = [];
@@ -168,7 +168,7 @@ class Incoming {
   }
 }
 
-t.test('an answer waits for two seconds while the body flows, and drops the rest', async (t) => {
+t.test('a response waits up to two seconds for a flowing body, then drops the rest', async (t) => {
   const kept = new Incoming();
   kept.receive(1, true);
   await kept.clock.advance(0);

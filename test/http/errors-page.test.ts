@@ -1,10 +1,10 @@
-/** Where the `type` of a problem leads to. */
+/** The page that the `type` of an error response links to. */
 import t from 'tap';
 import { allProblems } from '../../src/server/routes.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
 
-t.test('the type of each problem leads to its place on a page', async (t) => {
+t.test('the type of each problem links to its anchor on the errors page', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const refused = await call(front.url, 'GET', '/nowhere');

@@ -30,7 +30,7 @@ const CHECKED = {
   rollingMs: 3_600_000,
 };
 
-/** A front that has let the gateway check this budget before, unless it is to be new. */
+/** Starts a server that has already cached the gateway's token, unless `isNew` is set. */
 async function start(
   t: Test,
   respond: Respond = () => ({ answer: CHECKED }),
@@ -91,7 +91,7 @@ t.test('a slow first call is not stale, since its actor verifies the token', asy
 const fails =
   (code: string): Respond =>
   () => ({ answer: failure(code, undefined, 2) });
-/** What is unusual about a request, and what the actor says. */
+/** Unusual requests, each with an optional actor response. */
 const UNUSUAL: Readonly<Record<string, readonly [sent: Sent, respond?: Respond]>> = {
   'no JSON': [{ body: '{"subject":', headers: { 'content-type': 'application/json' } }],
   'a key twice': [
@@ -131,14 +131,14 @@ for (const [name, [sent, respond]] of Object.entries(UNUSUAL)) {
   });
 }
 
-/** Without what takes its time, and the place in the code that an error names. */
+/** The log lines without durations and stack traces. */
 function lines({ log }: Front): unknown[] {
   return log.lines.map(({ durationMs: _, error, ...line }: LogLine) => {
     return { ...line, failed: error !== undefined };
   });
 }
 
-t.test('a token that was replaced is known no more', async (t) => {
+t.test('a replaced token is evicted from the cache', async (t) => {
   const front = await start(t, fails('token_unknown'));
   t.match(await check(front), { status: 401, json: { code: 'token_unknown' } });
   t.match(front.limiter.asked, [{ payload: { class: 'gateway' } }]);
@@ -147,7 +147,7 @@ t.test('a token that was replaced is known no more', async (t) => {
   t.equal(front.gateways.asked.length, 2, 'the token is looked up again');
 });
 
-t.test('two lengths, two hosts and control characters are refused as ever', async (t) => {
+t.test('duplicate lengths or hosts and control characters are still rejected', async (t) => {
   const front = await start(t);
   const head = `POST ${CHECK} HTTP/1.1\r\nhost: a\r\nauthorization: Bearer ${GATEWAY_TOKEN}\r\n`;
   const rest = 'content-type: application/json\r\ncontent-length: 17\r\n\r\n{"subject":"ann"}';
@@ -157,7 +157,7 @@ t.test('two lengths, two hosts and control characters are refused as ever', asyn
   }
 });
 
-t.test('a body may come in pieces, and its client may leave', async (t) => {
+t.test('a body may arrive in pieces, and its client may disconnect', async (t) => {
   const front = await start(t, () => undefined);
   const socket = connect(front.port, '127.0.0.1');
   t.teardown(() => socket.destroy());
@@ -175,7 +175,7 @@ t.test('a body may come in pieces, and its client may leave', async (t) => {
   t.equal(front.server.snapshot().aborted, 1);
 });
 
-t.test('an answer during a drain closes its connection', async (t) => {
+t.test('a response during a drain closes its connection', async (t) => {
   const front = await start(t, () => undefined);
   const answer = check(front, { headers: { connection: 'keep-alive' } });
   await until(() => front.budgets.asked.length === 2);

@@ -1,4 +1,4 @@
-/** A body that is refused is refused alike with an `Idempotency-Key`, whose HMAC is made of it. */
+/** An invalid body gets the same error with an `Idempotency-Key`, which adds a body HMAC. */
 import t from 'tap';
 import { problemsOf } from '../../src/http/routes/route.js';
 import { ROUTES } from '../../src/server/routes.js';
@@ -10,7 +10,7 @@ import { goodBody, pathOf } from './fixtures/http-bodies.js';
 
 keepAlive(t);
 
-/** What `JSON.parse` takes and `JSON.stringify` does not write, or not so. */
+/** Values that `JSON.parse` accepts but `JSON.stringify` does not reproduce. */
 const ODD = [
   '"\\ud800"',
   '"a\\udc00b"',
@@ -23,7 +23,7 @@ const ODD = [
 ];
 const HERE = '"(here)"';
 
-/** The body as text, once with each of its values replaced, also within objects. */
+/** Yields the body as text once per value, including nested ones, with that value replaced. */
 function* bodiesWith(value: unknown, odd: string): Generator<string> {
   if (typeof value !== 'object' || value === null) return;
   for (const name of Object.keys(value)) {
@@ -35,7 +35,7 @@ function* bodiesWith(value: unknown, odd: string): Generator<string> {
   }
 }
 
-/** Fields that only some bodies have: what the caller may fill as it likes. */
+/** Optional free-form fields, by operation. */
 const OPEN: Readonly<Record<string, object>> = {
   makeDecision: {
     resource: { type: 'Tool', id: 't', attrs: { list: ['x'] } },
@@ -46,7 +46,7 @@ const OPEN: Readonly<Record<string, object>> = {
 for (const route of ROUTES) {
   const good = { ...(goodBody(route) as object), ...OPEN[route.operationId] };
   if (Object.keys(good).length === 0) continue;
-  t.test(`${route.operationId} refuses odd values with a key as without`, async (t) => {
+  t.test(`${route.operationId} rejects odd values with or without a key`, async (t) => {
     const { one } = await openDecidingReplicas(t);
     const front = await startFront({ actors: { decisions: one.host.localRef('decisions') } });
     t.teardown(() => front.close());

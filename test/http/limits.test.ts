@@ -12,11 +12,11 @@ import {
 } from '../fixtures/http/http-front.js';
 import { PushFront } from '../fixtures/http/push-front.js';
 
-/** Request line and headers may have so much (docs/operations/reverse-proxy.md). */
+/** The limit for request line and headers (docs/operations/reverse-proxy.md). */
 const HEAD_BYTES_MAX = 16 * 1024;
-/** Node's parser counts the address and the headers, not what stands between them. */
+/** Node's parser counts the URL and the headers, but not their delimiters. */
 const NOT_COUNTED = IS_PORTABLE ? 'GET  HTTP/1.1\r\n: \r\n: \r\n: \r\n\r\n'.length : 0;
-/** What the library takes; from one more on it does not answer (test/http/raw-sockets.test.ts). */
+/** The library's limit. Beyond it, it does not respond (test/http/raw-sockets.test.ts). */
 const HEADERS_MAX = 98;
 const BODY_BYTES_MAX = 64 * 1024;
 const CHUNK_BYTES = 16 * 1024;
@@ -30,16 +30,16 @@ async function start(t: Test): Promise<number> {
   return front.port;
 }
 
-/** The head of a request that has so many bytes, the empty line included. */
+/** A request head of exactly this size, including the empty line. */
 function headOf(bytes: number): string {
   const beginning = `${ASKING}X-Padding: `;
   return `${beginning}${'p'.repeat(bytes - beginning.length - 4)}\r\n\r\n`;
 }
 
-/** As a rule the server reads what comes so far apart piece by piece. */
+/** A gap that usually makes the server read the pieces separately. */
 const APART_MS = 20;
 
-/** Sends the pieces one after the other; resolves with the answer's first line. */
+/** Sends the pieces in sequence and returns the response's status line. */
 function inPieces(port: number, pieces: readonly string[], apartMs = APART_MS): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1').setNoDelay(true);
@@ -62,8 +62,8 @@ function inPieces(port: number, pieces: readonly string[], apartMs = APART_MS): 
 }
 
 /**
- * The first line of the answer to a head whose halves the server reads apart. A busy machine may
- * give it both at once, and then they may fit: they are sent again, further and further apart.
+ * The status line for a head whose halves the server reads separately. A busy machine may deliver
+ * both in one read, in which case they may fit, so this resends them with growing gaps.
  */
 async function readApart(port: number, halves: readonly string[]): Promise<string> {
   let line = '';
@@ -74,7 +74,7 @@ async function readApart(port: number, halves: readonly string[]): Promise<strin
   return line;
 }
 
-t.test('a head of 16 KB is read, however it arrives; one byte more only by luck', async (t) => {
+t.test('a 16 KB head is always accepted, and a larger one only in a single read', async (t) => {
   const port = await start(t);
   const halves = (bytes: number): string[] => [
     headOf(bytes).slice(0, bytes / 2),
@@ -88,7 +88,7 @@ t.test('a head of 16 KB is read, however it arrives; one byte more only by luck'
   }
 });
 
-t.test('as many headers as the library takes are read', async (t) => {
+t.test('the library’s maximum number of headers is accepted', async (t) => {
   const port = await start(t);
   const head = `${ASKING}${'X: y\r\n'.repeat(HEADERS_MAX - 2)}\r\n`;
   t.match((await rawRequest(port, head)).text, / 200 /);
@@ -120,7 +120,7 @@ t.test('a body of 64 KB is read, by length and in chunks; one byte more is 413',
 });
 
 t.test(
-  'an idempotency key has 255 characters at most, a request id that is kept 128',
+  'idempotency keys are limited to 255 characters, and request IDs to 128',
   async (t) => {
     const front = await startFront();
     t.teardown(() => front.close());
@@ -141,7 +141,7 @@ t.test(
   },
 );
 
-t.test('a frame of a stream’s client has 256 bytes at most', async (t) => {
+t.test('a WebSocket client’s frames are limited to 256 bytes', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   await until(() => push.front.server.snapshot().push?.version === 0);

@@ -1,4 +1,4 @@
-/** What a front thread does with more than it can serve: one turn of its loop, held open here. */
+/** Load shedding in an HTTP thread, tested by holding one event-loop iteration open. */
 import t, { type Test } from 'tap';
 import { packAllowed } from '../../src/actors/identity/devices/contract.js';
 import { SESSION_COOKIE } from '../../src/http/callers/user-callers.js';
@@ -32,7 +32,7 @@ import {
 const AUTH = '/api/v1/auth/device';
 const DEVICE = `/api/v1/devices/${DEVICE_ID}`;
 
-/** A clock whose turns end only when the test says so, and that can be made to have moved on. */
+/** A clock that the test can advance, and whose event-loop iterations end only on request. */
 class HeldClock implements Clock {
   private readonly held: (() => void)[] = [];
   private aheadMs = 0;
@@ -110,7 +110,7 @@ async function take(front: Front, count: number): Promise<Received[]> {
   return answers;
 }
 
-/** Takes requests until the turn refuses one. */
+/** Sends requests until the current iteration rejects one. */
 async function spend(front: Front, clock: HeldClock): Promise<Received> {
   await take(front, TURN_TAKES_MIN);
   clock.pass(TURN_TAKES_MS + 1);
@@ -121,7 +121,7 @@ async function spend(front: Front, clock: HeldClock): Promise<Received> {
   throw new Error('no request was refused');
 }
 
-t.test('a turn that lasts too long with many requests refuses the rest at once', async (t) => {
+t.test('a long iteration with many requests rejects the rest immediately', async (t) => {
   const { front, clock } = await start(t);
   const asked = front.actor.asked.length;
   const refused = await spend(front, clock);
@@ -142,7 +142,7 @@ t.test('a turn that lasts too long with many requests refuses the rest at once',
   t.equal((await authenticate(front)).status, 200, 'the next turn takes requests again');
 });
 
-t.test('what was taken goes to its actors before the rest is refused, once a turn', async (t) => {
+t.test('accepted requests are flushed to actors before shedding, once per iteration', async (t) => {
   const clock = new HeldClock();
   let sent = 0;
   const sendAsks = (): void => {
@@ -161,24 +161,24 @@ t.test('what was taken goes to its actors before the rest is refused, once a tur
   t.equal(sent, 2);
 });
 
-t.test('few requests are never refused, however long the turn lasts', async (t) => {
+t.test('a few requests are never rejected, however long the iteration', async (t) => {
   const { front, clock } = await start(t);
   await take(front, 1);
-  // Less than would make what is known too old to let anybody in.
+  // Short enough that the actor's responses do not become stale.
   clock.pass(500);
   t.ok(TURN_TAKES_MIN >= 256, 'a client with many connections is never refused');
   const answers = await take(front, TURN_TAKES_MIN - 1);
   t.ok(answers.every(({ status }) => status === 200));
 });
 
-t.test('many requests in a short turn are all taken', async (t) => {
+t.test('many requests in a short iteration are all accepted', async (t) => {
   const { front, clock } = await start(t);
   clock.stand();
   const answers = await take(front, TURN_TAKES_MIN * 2);
   t.ok(answers.every(({ status }) => status === 200));
 });
 
-t.test('who may end an overload, and who asks for health, is served all the same', async (t) => {
+t.test('requests that can end an overload, and health checks, are not shed', async (t) => {
   const { front, clock } = await start(t);
   await spend(front, clock);
   const body = { reason: 'lost' };
@@ -202,7 +202,7 @@ t.test('who may end an overload, and who asks for health, is served all the same
   t.match(head, { status: 200, text: '' }, 'a HEAD has no short way');
 });
 
-t.test('refusals are counted one by one and logged together', async (t) => {
+t.test('shed requests are counted individually and logged in aggregate', async (t) => {
   const { front, clock } = await start(t);
   await spend(front, clock);
   clock.stand();
@@ -230,7 +230,7 @@ t.test('refusals are counted one by one and logged together', async (t) => {
   t.equal(front.log.lines.filter(({ status }) => status === 503).length, 0, 'no line for each');
 });
 
-t.test('what is dearer than an authentication counts for several', async (t) => {
+t.test('a request costlier than an authentication has a higher weight', async (t) => {
   const { front, clock } = await start(t);
   clock.stand();
   const look = (): Promise<Received> => call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
@@ -242,7 +242,7 @@ t.test('what is dearer than an authentication counts for several', async (t) => 
   t.same(statuses.at(-1), 503, 'and no more than that');
 });
 
-/** A turn of `requests`, of which serving takes `servingMs` and each refusal `refusalMs`. */
+/** Simulates one iteration of `requests`. Serving takes `servingMs`, each rejection `refusalMs`. */
 function turn(
   clock: HeldClock,
   isOverloaded = true,
@@ -268,10 +268,10 @@ const BURST = BURST_REQUESTS * ROUTE_WEIGHT;
 t.test('a burst is served however long it takes', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  const takenOf = turn(clock, false);
-  const taken = Array.from({ length: 10 }, () => takenOf(BURST / 10, BURST_MS));
+  const runIteration = turn(clock, false);
+  const taken = Array.from({ length: 10 }, () => runIteration(BURST / 10, BURST_MS));
   t.strictSame(taken, Array(10).fill(BURST / 10));
-  t.ok(takenOf(BURST / 10, BURST_MS) < BURST / 10, 'but not the load that follows without a pause');
+  t.ok(runIteration(BURST / 10, BURST_MS) < BURST / 10, 'but not the load that follows without a pause');
 });
 
 t.test('a short burst is served however large it is', async (t) => {
@@ -287,10 +287,10 @@ t.test('repeated bursts with idle time between them are not an overload', async 
   ] as const) {
     const clock = new HeldClock();
     clock.stand();
-    const takenOf = turn(clock, false);
+    const runIteration = turn(clock, false);
     const taken = Array.from({ length: 50 }, () => {
       clock.idle(idleMs);
-      return takenOf(BURST / 2, busyMs);
+      return runIteration(BURST / 2, busyMs);
     });
     t.strictSame(taken, Array(50).fill(BURST / 2), `busy ${busyMs} ms, idle ${idleMs} ms`);
   }
@@ -299,9 +299,9 @@ t.test('repeated bursts with idle time between them are not an overload', async 
 t.test('a pause between two slow bursts keeps them from adding up', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  const takenOf = turn(clock, false);
+  const runIteration = turn(clock, false);
   for (const burst of ['first', 'second']) {
-    const taken = Array.from({ length: 8 }, () => takenOf(BURST / 10, BURST_MS));
+    const taken = Array.from({ length: 8 }, () => runIteration(BURST / 10, BURST_MS));
     t.strictSame(taken, Array(8).fill(BURST / 10), burst);
     clock.idle(BURST_MS + 1);
   }
@@ -310,44 +310,44 @@ t.test('a pause between two slow bursts keeps them from adding up', async (t) =>
 t.test('idle time ends an overload, and does not count as serving time', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  const takenOf = turn(clock);
-  for (let turns = 0; turns < 30; turns += 1) takenOf(BURST, 10 * TURN_SERVES_MS);
-  t.ok(takenOf(BURST, 10 * TURN_SERVES_MS) < 2 * TURN_TAKES_LEAST);
+  const runIteration = turn(clock);
+  for (let turns = 0; turns < 30; turns += 1) runIteration(BURST, 10 * TURN_SERVES_MS);
+  t.ok(runIteration(BURST, 10 * TURN_SERVES_MS) < 2 * TURN_TAKES_LEAST);
   const taken = Array.from({ length: 5 }, () => {
     clock.idle(4 * TURN_SERVES_MS);
-    return takenOf(BURST, TURN_TAKES_MS + 1);
+    return runIteration(BURST, TURN_TAKES_MS + 1);
   });
   t.ok(taken[4]! > taken[0]! && taken[4]! < BURST, `the allowance grows: ${taken}`);
   clock.idle(CALM_MS);
-  t.equal(takenOf(BURST, BURST_MS), BURST);
+  t.equal(runIteration(BURST, BURST_MS), BURST);
 });
 
-t.test('while turns that refuse serve for long, each takes less than the one before', async (t) => {
+t.test('the allowance shrinks while shedding iterations stay slow', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  const takenOf = turn(clock);
+  const runIteration = turn(clock);
   const many = 2 * TURN_TAKES_MIN;
   const longMs = 1.5 * TURN_SERVES_MS;
-  const taken = Array.from({ length: 12 }, () => takenOf(many, longMs));
+  const taken = Array.from({ length: 12 }, () => runIteration(many, longMs));
   t.ok(taken[0]! >= TURN_TAKES_MIN && taken[0]! > taken[1]! && taken[1]! > taken[2]!, `${taken}`);
-  const least = takenOf(many, longMs);
+  const least = runIteration(many, longMs);
   t.ok(least >= TURN_TAKES_LEAST && least < TURN_TAKES_LEAST + 20, `at the least ${least}`);
-  for (let turns = 0; turns < 30; turns += 1) takenOf(1, 0);
-  t.ok(takenOf(many, longMs) >= TURN_TAKES_MIN, 'and as many as ever once it is over');
-  for (let turns = 0; turns < 12; turns += 1) takenOf(many, longMs);
-  t.equal(takenOf(TURN_TAKES_LEAST, longMs), TURN_TAKES_LEAST, 'few are taken all the same');
+  for (let turns = 0; turns < 30; turns += 1) runIteration(1, 0);
+  t.ok(runIteration(many, longMs) >= TURN_TAKES_MIN, 'and as many as ever once it is over');
+  for (let turns = 0; turns < 12; turns += 1) runIteration(many, longMs);
+  t.equal(runIteration(TURN_TAKES_LEAST, longMs), TURN_TAKES_LEAST, 'few are taken all the same');
 });
 
-t.test('what refusing takes makes a turn serve no less', async (t) => {
+t.test('time spent rejecting does not reduce the allowance', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  const takenOf = turn(clock);
+  const runIteration = turn(clock);
   const many = 10 * TURN_TAKES_MIN;
-  const taken = Array.from({ length: 5 }, () => takenOf(many, TURN_TAKES_MS + 1, 0.01));
+  const taken = Array.from({ length: 5 }, () => runIteration(many, TURN_TAKES_MS + 1, 0.01));
   t.ok(Math.min(...taken) >= TURN_TAKES_MIN, `${taken}`);
 });
 
-t.test('a device that was let in a moment ago is served also by a turn that refuses', async (t) => {
+t.test('a device with a cached authentication is served even while shedding', async (t) => {
   const clock = new HeldClock();
   const respond = ({ kind }: { kind: string }): { answer: unknown } => ({
     answer: kind === 'stillAllowed' ? { view: 'v' } : packAllowed(DEVICE_ID, 'ann', 'lasting'),
@@ -363,7 +363,7 @@ t.test('a device that was let in a moment ago is served also by a turn that refu
   t.equal((await authenticate(front)).status, 200);
 });
 
-t.test('small holds of a known gateway are all served, and crowd out nobody', async (t) => {
+t.test('small holds of a known gateway are all served and displace no other request', async (t) => {
   const clock = new HeldClock();
   const budgets = new FakeActor(() => ({ answer: { allowed: true, expiresAtMs: 1 } }));
   const front = await startOverloaded({ clock, actors: { budgets } });

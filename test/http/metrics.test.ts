@@ -1,4 +1,4 @@
-/** What the front threads count, and how it is shown to Prometheus. */
+/** The HTTP threads' metrics and their Prometheus output. */
 import t from 'tap';
 import { MetricsListener } from '../../src/http/metrics/exposition.js';
 import { FrontMetrics, type FrontSnapshot } from '../../src/http/metrics/front-metrics.js';
@@ -13,7 +13,7 @@ interface Metric {
   readonly values: Map<string, number>;
 }
 
-/** Reads the text format back; fails on a line that is none of it. */
+/** Parses the Prometheus text format, and fails on an invalid line. */
 function parsed(text: string): Map<string, Metric> {
   const metrics = new Map<string, Metric>();
   let current: Metric = { type: '', values: new Map() };
@@ -97,7 +97,7 @@ t.test('requests are counted by template, method and status, never by path', asy
   t.same(structuredClone(snapshot), snapshot, 'it is plain data');
 });
 
-t.test('a scrape adds the front threads up and shows actors under their names', async (t) => {
+t.test('a scrape sums the HTTP threads and labels actors by name', async (t) => {
   const one = new FrontMetrics();
   one.counter('/a', 'GET', 200).count = 2;
   one.duration('/a').observe(3);
@@ -150,7 +150,7 @@ t.test('a scrape adds the front threads up and shows actors under their names', 
   t.ok(metrics.has('nodejs_eventloop_lag_seconds'));
 });
 
-t.test('the listener knows one path, and a failed scrape is 503', async (t) => {
+t.test('the listener serves one path, and a failed scrape gets 503', async (t) => {
   const lines: unknown[] = [];
   const log: Log = { ...silentLog, error: (fields, message) => lines.push({ fields, message }) };
   const where = { host: '127.0.0.1', port: 0 };

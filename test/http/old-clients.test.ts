@@ -1,13 +1,13 @@
-/** What only Node's own parser serves: the native library refuses it, or cuts the client off. */
+/** Requests that only Node's parser serves. The native library rejects them or disconnects. */
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, type Front, IS_PORTABLE, startFront } from '../fixtures/http/http-front.js';
 
-const ASK = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
+const REQUEST_HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
 
-/** All that comes until the server closes, of a client that says no more after its request. */
-function answerOf({ port }: Front, request: string): Promise<string> {
+/** Sends a request, half-closes, and reads until the server closes. */
+function responseTo({ port }: Front, request: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
     let text = '';
@@ -27,7 +27,7 @@ async function start(t: Test): Promise<Front> {
   return front;
 }
 
-t.test('a client that has said all and closes its half gets its answer', async (t) => {
+t.test('a half-closed client gets a delayed response only on the portable server', async (t) => {
   const front = await start(t);
   const { respond } = front.actor;
   front.actor.respond = (asked) => {
@@ -35,23 +35,23 @@ t.test('a client that has said all and closes its half gets its answer', async (
     setTimeout(() => asked.sink.answered(answer, 0), 100);
     return undefined;
   };
-  const answer = await answerOf(front, `${ASK}\r\n`);
+  const answer = await responseTo(front, `${REQUEST_HEAD}\r\n`);
   if (IS_PORTABLE) t.match(answer, /^HTTP\/1\.1 200 /);
   else t.equal(answer, '', 'of what takes a moment it hears nothing');
-  t.match(await answerOf(front, 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n'), /^HTTP\/1\.1 200 /);
+  t.match(await responseTo(front, 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n'), /^HTTP\/1\.1 200 /);
 });
 
-t.test('an empty line before a request does not matter', async (t) => {
-  const answer = await answerOf(await start(t), `\r\n${ASK}\r\n`);
+t.test('an empty line before a request is accepted only by the portable server', async (t) => {
+  const answer = await responseTo(await start(t), `\r\n${REQUEST_HEAD}\r\n`);
   t.match(answer, IS_PORTABLE ? /^HTTP\/1\.1 200 / : /^HTTP\/1\.1 505 /);
 });
 
-t.test('a request in HTTP/1.0 is answered, and its connection closed', async (t) => {
-  const answer = await answerOf(await start(t), 'GET /healthz HTTP/1.0\r\n\r\n');
+t.test('HTTP/1.0 is served only by the portable server, which then closes', async (t) => {
+  const answer = await responseTo(await start(t), 'GET /healthz HTTP/1.0\r\n\r\n');
   t.match(answer, IS_PORTABLE ? /^HTTP\/1\.1 200 .*connection: close/is : /^HTTP\/1\.1 505 /);
 });
 
-t.test('whoever expects to be told to continue is, however it is spelt', async (t) => {
+t.test('100 Continue is sent for Expect in any letter case', async (t) => {
   const front = await start(t);
   for (const expect of ['100-continue', '100-Continue']) {
     const head = `POST /api/v1/enroll HTTP/1.1\r\nHost: a\r\nExpect: ${expect}\r\n`;

@@ -1,4 +1,4 @@
-/** The OpenAPI document is whole, true to the routes, and the answers are as it says. */
+/** The OpenAPI document is complete and matches the routes and their responses. */
 
 import { Struct } from 'superstruct';
 import t, { type Test } from 'tap';
@@ -17,7 +17,7 @@ import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 
-/** A document is walked by names that the tests know. */
+/** Untyped, because the tests navigate the document by known keys. */
 type Json = any;
 
 const SCHEMA_KEYWORDS = new Set([
@@ -40,7 +40,7 @@ const SCHEMA_KEYWORDS = new Set([
 
 const SCHEMA_TYPES = /^(null|object|array|string|integer|number|boolean)$/;
 
-/** Where a value is not a JSON Schema of the kinds that this document uses. */
+/** Lists violations of the JSON Schema subset that this document uses. */
 function schemaFaults(schema: Json, where: string): string[] {
   const faults = Object.keys(schema)
     .filter((keyword) => !SCHEMA_KEYWORDS.has(keyword))
@@ -149,7 +149,7 @@ t.test('the document has the structure of OpenAPI 3.1', (t) => {
   t.end();
 });
 
-t.test('every route and every code of it is there', (t) => {
+t.test('every route and each of its error codes is documented', (t) => {
   for (const route of ROUTES) {
     const operation = document.paths[route.path]?.[route.method.toLowerCase()];
     t.equal(operation?.operationId, route.operationId);
@@ -195,23 +195,23 @@ t.test('every route and every code of it is there', (t) => {
   t.end();
 });
 
-t.test('every code of the catalogue is one that some route can answer', (t) => {
+t.test('every code in the catalog can be returned by some route', (t) => {
   const answered = new Set<Problem>([
     ...ROUTES.flatMap(problemsOf),
     ...AUTHENTICATIONS.flatMap(({ problems }) => problems),
-    // No route has them: they are what is answered where no route is.
+    // These are returned when no route matches.
     httpProblems.route_unknown,
     httpProblems.method_not_allowed,
   ]);
   const codes = [...answered].map(({ code }) => code).sort();
   t.same(document.components.schemas.Problem.properties.code.enum, codes);
-  // Directory services are answered in SCIM's own form, which the document leaves to SCIM.
-  const ofServices = scimRoutes.flatMap(problemsOf).map(({ code }) => code);
-  t.same([...new Set([...codes, ...ofServices])].sort(), [...allProblems().keys()].sort());
+  // SCIM routes use SCIM's own error format, which the document does not describe.
+  const scimCodes = scimRoutes.flatMap(problemsOf).map(({ code }) => code);
+  t.same([...new Set([...codes, ...scimCodes])].sort(), [...allProblems().keys()].sort());
   t.end();
 });
 
-t.test('the example of each body is a good one, and the document has it', async (t) => {
+t.test('each body’s example is valid and appears in the document', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of ROUTES) {
@@ -234,7 +234,7 @@ t.test('the example of each body is a good one, and the document has it', async 
 
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
 
-t.test('what is answered has the declared shape, as struct and as JSON Schema', async (t) => {
+t.test('responses match their declared struct and JSON Schema', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const served = await call(front.url, 'GET', '/openapi.json');
@@ -269,7 +269,7 @@ t.test('what is answered has the declared shape, as struct and as JSON Schema', 
   t.ok(fits(document.components.schemas.Problem, problem.json), 'a problem fits its schema');
 });
 
-t.test('a struct kind without a schema is an error and not a guess', (t) => {
+t.test('a struct type without a JSON Schema mapping throws', (t) => {
   const odd = new Struct<unknown, unknown>({ type: 'odd', schema: null });
   t.throws(() => jsonSchemaOf(odd), /odd/);
   t.end();

@@ -1,4 +1,4 @@
-/** The parts of the front end that are plain functions: names, addresses, traces, tags, JSON. */
+/** The pure parts of the HTTP layer: names, addresses, traces, ETags and JSON. */
 import fc from 'fast-check';
 import t from 'tap';
 import { digestOf } from '../../src/credentials/secrets.js';
@@ -19,7 +19,7 @@ import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ROUTES } from '../../src/server/routes.js';
 
-t.test('a user name has one form, which making canonical again does not change', (t) => {
+t.test('canonicalizing a user name is idempotent', (t) => {
   for (const [given, canonical] of [
     ['Alice', 'alice'],
     ['  Alice\t', 'alice'],
@@ -42,7 +42,7 @@ t.test('a user name has one form, which making canonical again does not change',
   t.end();
 });
 
-t.test('what travels in a header is visible ASCII and decodes to what was meant', (t) => {
+t.test('header encoding yields visible ASCII and round-trips', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const encoded = headerEncoded(text);
@@ -60,7 +60,7 @@ const MAPPED = bytes(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10, 0, 0, 1);
 const PROXY = bytes(10, 0, 0, 1);
 const none = { forwarded: '', xForwardedFor: '' };
 
-t.test('without trusted proxies the client is the socket, whatever headers say', (t) => {
+t.test('without trusted proxies, the client address is the socket’s', (t) => {
   const addresses = new ClientAddresses([]);
   const forged = { forwarded: 'for=1.2.3.4', xForwardedFor: '1.2.3.4' };
   t.equal(addresses.trustsHeaders, false);
@@ -71,7 +71,7 @@ t.test('without trusted proxies the client is the socket, whatever headers say',
   t.end();
 });
 
-t.test('behind trusted proxies the client is the right-most hop that is none of them', (t) => {
+t.test('behind trusted proxies, the client is the rightmost untrusted hop', (t) => {
   const addresses = new ClientAddresses(['10.0.0.0/8', '2001:db8::/32', '192.0.2.7']);
   for (const [xForwardedFor, client] of [
     ['203.0.113.7', '203.0.113.7'],
@@ -114,7 +114,7 @@ t.test('behind trusted proxies the client is the right-most hop that is none of 
   t.end();
 });
 
-t.test('only a valid traceparent is believed', (t) => {
+t.test('only a valid traceparent is accepted', (t) => {
   const trace = '0af7651916cd43dd8448eb211c80319c';
   const parent = 'b7ad6b7169203331';
   t.equal(traceIdOf(`00-${trace}-${parent}-01`), trace);
@@ -135,7 +135,7 @@ t.test('only a valid traceparent is believed', (t) => {
   t.end();
 });
 
-t.test('request ids are ours unless the caller’s is sane', (t) => {
+t.test('a request ID is generated unless the caller’s is valid', (t) => {
   const ids = new RequestIds(seededRandom(1));
   t.equal(ids.for('edge-1'), 'edge-1');
   for (const odd of ['', 'a b', 'a\r\nb', '"', '<x>', 'é', 'x'.repeat(129)]) {
@@ -157,7 +157,7 @@ t.test('a credential is what follows the bearer scheme, and nothing else', (t) =
   t.end();
 });
 
-t.test('an administrator is known by the token alone, the first name winning', (t) => {
+t.test('an admin is identified by token, and a duplicate token gets the first name', (t) => {
   const tokens = new AdminTokens([
     { name: 'a', digest: digestOf('one') },
     { name: 'b', digest: digestOf('two') },
@@ -237,7 +237,7 @@ t.test('a header value with a line break is never written', (t) => {
   t.end();
 });
 
-t.test('a long answer is written in pieces, and goes on where the socket stopped', (t) => {
+t.test('a long response is written in pieces and resumes after backpressure', (t) => {
   const written: number[] = [];
   let accepted = 0;
   let resume = (_offset: number): boolean => false;
@@ -271,7 +271,7 @@ t.test('a long answer is written in pieces, and goes on where the socket stopped
   t.end();
 });
 
-t.test('two routes for one method and path are a mistake that shows at start', (t) => {
+t.test('two routes for one method and path fail at startup', (t) => {
   t.throws(() => new Router([...ROUTES, ...ROUTES.slice(0, 1)]), /two routes/);
   const router = new Router(ROUTES);
   t.equal(
@@ -284,7 +284,7 @@ t.test('two routes for one method and path are a mistake that shows at start', (
   t.end();
 });
 
-t.test('the clock of a turn is read once in a turn, and again when it matters', async (t) => {
+t.test('the cached clock is read once per iteration, or on demand', async (t) => {
   let reads = 0;
   const clock = new CachedClock({
     ...systemClock,

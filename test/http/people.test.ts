@@ -1,4 +1,4 @@
-/** People who are signed in do what their roles say, and only from pages of this server. */
+/** Signed-in users are limited by their roles, and to same-origin requests. */
 import t from 'tap';
 import { packPerson } from '../../src/actors/identity/sessions/contract.js';
 import { ROLES, type Role } from '../../src/credentials/roles.js';
@@ -35,14 +35,14 @@ const SATISFYING: Readonly<Record<string, readonly Role[]>> = {
   approver: ['approver', 'admin'],
   admin: ['admin'],
 };
-const admittedBy = (callers: Route['callers']): readonly Role[] | undefined =>
+const allowedRoles = (callers: Route['callers']): readonly Role[] | undefined =>
   callers.map((kind) => SATISFYING[kind]).find((roles) => roles !== undefined);
-const OF_PEOPLE = ROUTES.filter(({ callers }) => admittedBy(callers) !== undefined);
+const OF_PEOPLE = ROUTES.filter(({ callers }) => allowedRoles(callers) !== undefined);
 const CHANGING = OF_PEOPLE.filter(({ method }) => method !== 'GET');
 const REVOKE = `/api/v1/devices/${DEVICE_ID}/revoke`;
 const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };
 
-/** A front that browsers know under this address. */
+/** Options for a server with this public URL. */
 function at(publicUrl: string): Partial<FrontOptions> {
   return { signIn: { ...SIGN_IN, publicUrl } };
 }
@@ -57,13 +57,13 @@ function send({ url }: Front, route: Route, headers: Record<string, string>): Pr
   return call(url, route.method, pathOf(route), sent);
 }
 
-/** Somebody with all rights revokes a device. */
+/** Revokes a device as a signed-in administrator. */
 function revoke({ url }: Front, headers: Record<string, string>): Promise<Received> {
   const sent = { cookie: cookieOf('admin'), ...headers };
   return call(url, 'POST', REVOKE, { headers: sent, body: { reason: 'lost' } });
 }
 
-t.test('each route admits whom it says, signed in or with a token of that role', async (t) => {
+t.test('each route allows exactly its roles, by session or by token', async (t) => {
   const tokens = new Map(ROLES.map((role) => [role, freshSecret('admin')]));
   const adminTokens = [...tokens].map(([role, token]) => {
     return { name: role, role, digest: digestOf(token) };
@@ -71,7 +71,7 @@ t.test('each route admits whom it says, signed in or with a token of that role',
   const front = await startFront({ options: { adminTokens } });
   t.teardown(() => front.close());
   for (const route of OF_PEOPLE) {
-    const admitted = admittedBy(route.callers) ?? [];
+    const admitted = allowedRoles(route.callers) ?? [];
     for (const role of [...ROLES, 'none'] as const) {
       const ways: Record<string, string>[] = [{ ...OWN_PAGE, cookie: cookieOf(role) }];
       if (role !== 'none') ways.push({ authorization: `Bearer ${tokens.get(role)}` });
@@ -96,13 +96,13 @@ t.test('each route admits whom it says, signed in or with a token of that role',
   }
 });
 
-t.test('the interface’s description names the role that each route needs', (t) => {
+t.test('the OpenAPI document names the role that each route needs', (t) => {
   const served = { routes: ROUTES, authentications: [] };
   const { paths } = openApiDocument(served, '0') as Readonly<Record<string, any>>;
   for (const { path, method, callers, operationId } of ROUTES) {
-    // The last one of a kind is the one with the role.
+    // The last entry of each scheme carries the role.
     const schemes: object = Object.assign({}, ...paths[path][method.toLowerCase()].security);
-    const needed = admittedBy(callers)?.slice(0, 1);
+    const needed = allowedRoles(callers)?.slice(0, 1);
     t.match(
       { admin: undefined, session: undefined, ...schemes },
       { admin: needed, session: needed ?? (callers.includes('session') ? [] : undefined) },
@@ -124,7 +124,7 @@ t.test('no route changes anything for a page of another site', async (t) => {
   t.equal(front.actor.asked.length + front.gateways.asked.length, 0);
 });
 
-t.test('what browsers say of a request decides whether its cookie may change things', async (t) => {
+t.test('Sec-Fetch-Site and Origin decide whether a cookie authorizes a change', async (t) => {
   const known = await startFront({ options: at('https://halos.example') });
   const unknown = await startFront();
   t.teardown(() => known.close());
@@ -168,7 +168,7 @@ t.test('what browsers say of a request decides whether its cookie may change thi
 });
 
 t.test(
-  'with TLS only the cookie counts that no neighbour can set; a token wins over it',
+  'with TLS only the __Host- cookie counts, and a token takes precedence',
   async (t) => {
     const loopback = at('http://127.0.0.1:8080');
     const fronts: ReadonlyArray<[Front, readonly string[]]> = [
@@ -193,7 +193,7 @@ t.test(
   },
 );
 
-t.test('a session that is no good is refused for what it is, and is no guess', async (t) => {
+t.test('an invalid session gets its own error and is not rate limited', async (t) => {
   let answer: { answer: unknown; freshSinceMs?: number } | undefined;
   const front = await startFront({ sessions: (asked) => answer ?? respondAsSessions(asked) });
   t.teardown(() => front.close());
@@ -227,7 +227,7 @@ t.test('a session that is no good is refused for what it is, and is no guess', a
   t.equal(front.limiter.asked.length, 0, 'nothing of this counts as a failed attempt');
 });
 
-t.test('what was done is answered as done, however long it took', async (t) => {
+t.test('a completed write is reported as successful, however long it took', async (t) => {
   let lateMs = 0;
   const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + lateMs };
   const respond = (asked: Asked) => {
@@ -239,7 +239,7 @@ t.test('what was done is answered as done, however long it took', async (t) => {
   t.equal((await revoke(front, OWN_PAGE)).status, 200);
 });
 
-t.test('an actor hears who it was, a person apart from a token of that name', async (t) => {
+t.test('an actor can distinguish a user from an admin token of the same name', async (t) => {
   const token = freshSecret('admin');
   const adminTokens = [{ name: USER, digest: digestOf(token) }];
   const front = await startFront({ options: { adminTokens } });

@@ -1,4 +1,4 @@
-/** Every refusal is declared once, named by a route, documented, and answered as it is declared. */
+/** Every error is declared once, listed by a route, documented, and returned as declared. */
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
 import { catalogOf, problemFor } from '../../src/http/problems/catalog.js';
@@ -26,7 +26,7 @@ t.test('docs/reference/errors.md has every problem; `npm run errors-page` writes
   for (const { code } of all) t.match(page, `\n### ${code}\n`);
 });
 
-t.test('whatever a stream declares is named by a route', async (t) => {
+t.test('every problem that a module declares is listed by a route', async (t) => {
   const files = actorFiles.filter((file) => file.endsWith('problems.ts'));
   t.ok(files.length > 5);
   for (const file of files) {
@@ -38,8 +38,8 @@ t.test('whatever a stream declares is named by a route', async (t) => {
   }
 });
 
-/** Codes that end within the server: no caller is answered with them. */
-const WITHIN = [
+/** Internal codes that are never returned to a caller. */
+const NEVER_RETURNED = [
   'audit_sinks_invalid',
   'client_secret_unreadable',
   'cursor_moved',
@@ -54,18 +54,18 @@ const WITHIN = [
   ...['wrong_channel', 'bad_signature', 'malformed', 'too_large'],
 ];
 
-t.test('an actor refuses callers with declared problems only', (t) => {
+t.test('actors reject callers only with declared problems', (t) => {
   const refusing = /(?:new CodedError|failure)\(\s*'(\w+)'/g;
   for (const file of actorFiles.filter((name) => name.endsWith('.ts'))) {
     for (const [, code = ''] of readFileSync(`src/actors/${file}`, 'utf8').matchAll(refusing)) {
-      const isWithin = code in INTERNAL_CODES || WITHIN.includes(code);
-      t.ok(isWithin, `${file}: ${code} is no declared problem`);
+      const isInternal = code in INTERNAL_CODES || NEVER_RETURNED.includes(code);
+      t.ok(isInternal, `${file}: ${code} is no declared problem`);
     }
   }
   t.end();
 });
 
-t.test('every code of the layers below leads to a problem', (t) => {
+t.test('every runtime and storage code maps to a problem', (t) => {
   for (const code of [...RUNTIME_CODES, ...STORE_CODES]) {
     const answered = problemFor(code, catalogue).code;
     t.equal(answered !== code, code in INTERNAL_CODES, `${code} is answered as itself or mapped`);
@@ -75,7 +75,7 @@ t.test('every code of the layers below leads to a problem', (t) => {
   t.end();
 });
 
-t.test('a code that is declared twice is found at the start', (t) => {
+t.test('a code that is declared twice fails at startup', (t) => {
   const [first] = ROUTES;
   const { device_unknown: again } = problems({
     device_unknown: { status: 404, title: '', meaning: '', usualCause: '' },
@@ -85,7 +85,7 @@ t.test('a code that is declared twice is found at the start', (t) => {
   t.end();
 });
 
-t.test('a refusal says what its problem does, unless the occasion has its own words', (t) => {
+t.test('an error uses its problem’s detail unless it is given its own', (t) => {
   const { full } = problems({
     full: {
       status: 409,
@@ -105,7 +105,7 @@ t.test('a refusal says what its problem does, unless the occasion has its own wo
   t.end();
 });
 
-t.test('every 503 and whatever can be retried says when', (t) => {
+t.test('every 503 and every retryable error has Retry-After', (t) => {
   const { overloaded } = httpProblems;
   for (const problem of all) {
     const { code, status, retryAfterSeconds } = problem;
@@ -121,7 +121,7 @@ t.test('every 503 and whatever can be retried says when', (t) => {
   t.end();
 });
 
-t.test('a 401 says that a bearer credential is wanted, and nothing is ever cached', (t) => {
+t.test('a 401 has a Bearer challenge, and no error is cacheable', (t) => {
   for (const problem of all) {
     const headers = problemHeaders(problem);
     t.equal(headers['www-authenticate'], problem.status === 401 ? 'Bearer' : undefined);
@@ -130,7 +130,7 @@ t.test('a 401 says that a bearer credential is wanted, and nothing is ever cache
   t.end();
 });
 
-t.test('a problem on the wire has the members of RFC 9457 and ours', (t) => {
+t.test('an error response has the RFC 9457 members and Halos’ extensions', (t) => {
   for (const problem of all) {
     const { code, title, status, retryAfterSeconds } = problem;
     t.match(problemDetails(problem, 'r-1'), {
@@ -146,7 +146,7 @@ t.test('a problem on the wire has the members of RFC 9457 and ours', (t) => {
   t.end();
 });
 
-t.test('the statuses that others rely on are as agreed', (t) => {
+t.test('the statuses that clients rely on are stable', (t) => {
   const agreed: Readonly<Record<string, number>> = {
     credential_missing: 401,
     device_unknown: 401,

@@ -1,4 +1,4 @@
-/** What is let through at a look is what superstruct lets through, as it stands. */
+/** The fast validator accepts only values that superstruct accepts unchanged. */
 import fc from 'fast-check';
 import { type Struct, validate } from 'superstruct';
 import t from 'tap';
@@ -13,7 +13,7 @@ const values = fc.oneof(
   fc.constantFrom('x'.repeat(256), 'x'.repeat(257), ' Ann ', '\u0000', '', null, {}, []),
 );
 
-t.test('a quick yes is superstruct’s yes, and changes nothing', (t) => {
+t.test('superstruct accepts unchanged every value that the quick check accepts', (t) => {
   t.comment(`seed ${seed}`);
   let quick = 0;
   for (const route of ROUTES) {

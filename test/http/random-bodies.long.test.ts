@@ -1,4 +1,4 @@
-/** Whatever a body is, the answer is a success or a problem that the route documents. */
+/** Any request body gets a success or an error that the route documents. */
 import fc from 'fast-check';
 import t from 'tap';
 import { problemsOf, type Route } from '../../src/http/routes/route.js';
@@ -40,7 +40,7 @@ const values = fc.oneof(
 const plausible = fc
   .array(fc.tuple(fieldNames, values), { maxLength: 6 })
   .map((pairs) => `{${pairs.map(([k, v]) => `${JSON.stringify(k)}:${JSON.stringify(v)}`)}}`);
-/** The route's own fields, each good or not, so that successes are reached too. */
+/** The route's own fields, each valid or random, so that some requests succeed. */
 function nearlyGood(route: Route): fc.Arbitrary<Buffer> {
   const fields = Object.entries(goodBody(route) ?? {}).map(([key, value]) =>
     fc

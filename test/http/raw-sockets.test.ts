@@ -1,6 +1,6 @@
 /**
- * What the library itself does with malformed HTTP: it may refuse, close or hang, but the process
- * lives, a hanging connection is closed within its idle time, and nothing reaches an actor.
+ * The library's own handling of malformed HTTP. It may reject, close or hang, but the process
+ * survives, a hanging connection closes within the idle timeout, and nothing reaches an actor.
  */
 import { connect } from 'node:net';
 import t from 'tap';
@@ -17,7 +17,7 @@ import {
 
 const AUTH = `Authorization: Bearer ${CREDENTIAL}`;
 const PATH = '/api/v1/auth/device';
-/** The library's idle time is about 12 s, in steps of 4. */
+/** The library's idle timeout is about 12 s, with a granularity of 4 s. */
 const IDLE_MAX_MS = 20_000;
 
 const MALFORMED: Readonly<Record<string, string>> = {
@@ -42,7 +42,7 @@ const MALFORMED: Readonly<Record<string, string>> = {
 /** Valid HTTP that only Node's own parser reads. */
 const SERVED = IS_PORTABLE ? ['HTTP/1.0', 'an absolute target'] : [];
 
-/** What this build of the library answers with silence. */
+/** Requests to which this build of the library never responds. */
 const HANGING: Readonly<Record<string, string>> = {
   'a header name with an underscore': `GET ${PATH} HTTP/1.1\r\nHost: a\r\nfoo_bar: 1\r\n\r\n`,
   'a header name with a space': `GET ${PATH} HTTP/1.1\r\nHost: a\r\nfoo bar: 1\r\n\r\n`,
@@ -63,7 +63,7 @@ const HANGING: Readonly<Record<string, string>> = {
 };
 
 t.test(
-  'malformed requests are refused, or cut off within the idle time, and the server lives',
+  'malformed requests are rejected or time out, and the server survives',
   async (t) => {
     const front = await startFront();
     t.teardown(() => front.close());
@@ -81,7 +81,7 @@ t.test(
   },
 );
 
-t.test('a request in many pieces is answered or refused, and never twice', async (t) => {
+t.test('a request in many pieces gets exactly one response', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const request = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
@@ -130,7 +130,7 @@ t.test('a body in many pieces arrives whole', async (t) => {
   t.same(front.actor.last('mintToken')?.payload, { user: 'ann', ttlSeconds: 60, by: ROOT });
 });
 
-t.test('pipelined requests never get each other’s answers', async (t) => {
+t.test('pipelined requests never get each other’s responses', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const admitted = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
@@ -156,20 +156,20 @@ t.test('pipelined requests never get each other’s answers', async (t) => {
   t.equal(front.server.snapshot().inFlight, 0);
 });
 
-/** All that comes within a moment: a longer one for a machine too busy to answer at all. */
-async function allAnswers(port: number, bytes: string): Promise<string> {
+/** Collects output for a short time, and retries for longer if a busy machine produced none. */
+async function allResponses(port: number, bytes: string): Promise<string> {
   for (let withinMs = 200; ; withinMs *= 4) {
     const { text } = await rawRequest(port, bytes, () => false, withinMs);
     if (text !== '' || withinMs > IDLE_MAX_MS) return text;
   }
 }
 
-t.test('a body that a route does not take does not become the next request', async (t) => {
+t.test('an ignored body is not parsed as the next request', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const smuggled = `POST /api/v1/devices/${DEVICE_ID}/revoke HTTP/1.1\r\nHost: a\r\n\r\n`;
   for (const path of [PATH, '/healthz', '/nowhere', '/api/v1/devices']) {
-    const text = await allAnswers(
+    const text = await allResponses(
       front.port,
       `GET ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${smuggled.length}\r\n\r\n${smuggled}`,
     );

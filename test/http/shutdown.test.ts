@@ -1,4 +1,4 @@
-/** Readiness, draining and closing: nobody who was let in is cut off, and nothing is left over. */
+/** Readiness, draining and closing: no accepted request is cut off, and nothing leaks. */
 import { connect, type Socket } from 'node:net';
 import t from 'tap';
 import { packAllowed } from '../../src/actors/identity/devices/contract.js';
@@ -37,7 +37,7 @@ function open(port: number): Connection {
   return { socket, text: () => text, isClosed: () => closed };
 }
 
-t.test('readiness is said with its reasons, and health never depends on it', async (t) => {
+t.test('readiness is reported with its reasons, and health never depends on it', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   t.match(await call(front.url, 'GET', '/readyz'), { status: 200, json: { status: 'ready' } });
@@ -54,7 +54,7 @@ t.test('readiness is said with its reasons, and health never depends on it', asy
   t.equal((await call(front.url, 'GET', '/readyz')).status, 200);
 });
 
-t.test('a server that was told nothing yet is not ready', async (t) => {
+t.test('a server is not ready until its readiness is set', async (t) => {
   const front = await startFront({ readiness: 'untold' });
   t.teardown(() => front.close());
   t.match(await call(front.url, 'GET', '/readyz'), {
@@ -63,10 +63,10 @@ t.test('a server that was told nothing yet is not ready', async (t) => {
   });
 });
 
-t.test('an answer that its client does not hang up on holds the drain no longer', async (t) => {
+t.test('a client that stays connected after its response does not delay the drain', async (t) => {
   const front = await startFront({ respond: () => undefined });
   t.teardown(() => front.close());
-  // It hears the end of the answer, and keeps its own side of the connection open.
+  // This client reads the whole response but keeps its side of the connection open.
   const socket = connect({ port: front.port, host: '127.0.0.1', allowHalfOpen: true });
   t.teardown(() => socket.destroy());
   socket.write(AUTHENTICATE);
@@ -80,7 +80,7 @@ t.test('an answer that its client does not hang up on holds the drain no longer'
   t.ok(Date.now() - answeredMs < 10_000, 'only as long as a request may be on its way');
 });
 
-t.test('what is in flight is answered before the connection is closed', async (t) => {
+t.test('requests in flight complete before their connections close', async (t) => {
   const pausesMs: number[] = [];
   const schedule = (callback: () => void, delayMs: number): Timer => {
     pausesMs.push(delayMs);
@@ -119,7 +119,7 @@ t.test('what is in flight is answered before the connection is closed', async (t
   await until(() => waiting.every((connection) => connection.isClosed()));
 });
 
-t.test('while draining, a kept connection is answered once more and then closed', async (t) => {
+t.test('while draining, a keep-alive connection gets one more response and closes', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const kept = open(front.port);
@@ -133,7 +133,7 @@ t.test('while draining, a kept connection is answered once more and then closed'
   t.match(kept.text(), /HTTP\/1\.1 200 OK.*HTTP\/1\.1 200 OK/s);
 });
 
-t.test('what was sent before anybody could know is answered, and then closed', async (t) => {
+t.test('a request that races the start of a drain is served before closing', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const kept = [open(front.port), open(front.port), open(front.port)];
@@ -141,7 +141,7 @@ t.test('what was sent before anybody could know is answered, and then closed', a
   await until(() => kept.every(({ text }) => text().includes('"user":"ann"')));
   front.server.stopAccepting();
   const drained = front.server.drain(5000).then(() => front.server.close());
-  // In the same turn: nothing of it can have been read when draining looks the first time.
+  // In the same event-loop iteration, so the drain's first check cannot have seen them.
   for (const { socket } of kept.slice(0, 2)) socket.write(LIST);
   await drained;
   await until(() => kept.every((connection) => connection.isClosed()));
@@ -172,7 +172,7 @@ t.test('draining ends at its deadline, whatever is still in flight', async (t) =
   front.actor.asked[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
 });
 
-t.test('after accepting stopped, nobody new gets in', async (t) => {
+t.test('new connections are refused after stopAccepting', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   front.server.stopAccepting();
@@ -180,7 +180,7 @@ t.test('after accepting stopped, nobody new gets in', async (t) => {
   await t.rejects(call(front.url, 'GET', '/healthz'), { code: 'ECONNREFUSED' });
 });
 
-t.test('close may come at any time and more than once; listen comes once', async (t) => {
+t.test('close is idempotent, and listen can be called only once', async (t) => {
   const front = await startFront();
   await t.rejects(front.server.listen(), /before/);
   front.close();
@@ -191,7 +191,7 @@ t.test('close may come at any time and more than once; listen comes once', async
   t.equal(front.server.snapshot().inFlight, 0);
 });
 
-t.test('an address that is taken is an error that names it', async (t) => {
+t.test('an address in use causes an error that names it', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   await t.rejects(startFront({ options: { port: front.port } }), {
@@ -200,7 +200,7 @@ t.test('an address that is taken is an error that names it', async (t) => {
   await t.rejects(startFront({ options: { trustedProxies: ['10.0.0.0/33'] } }), /10\.0\.0\.0\/33/);
 });
 
-t.test('a mutation whose client went away is carried out and answered to nobody', async (t) => {
+t.test('a mutation is carried out even if its client disconnects', async (t) => {
   const front = await startFront({ respond: () => undefined });
   t.teardown(() => front.close());
   const gone = open(front.port);
@@ -211,7 +211,7 @@ t.test('a mutation whose client went away is carried out and answered to nobody'
       `Content-Length: ${body.length}\r\n\r\n${body}`,
   );
   await until(() => front.actor.asked.length === 1);
-  // A plain close may also mean that it has said all, and waits: see old-clients.test.ts.
+  // A plain close could also be a half-close by a waiting client: see old-clients.test.ts.
   gone.socket.resetAndDestroy();
   await until(() => front.server.snapshot().inFlight === 0);
   front.actor.asked[0]?.sink.answered({ failure: 'overloaded' }, 0);

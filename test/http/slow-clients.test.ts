@@ -1,4 +1,4 @@
-/** Clients that take for ever: they are closed in time, and nobody waits for them. */
+/** Slow clients are disconnected in time and delay no other. */
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import t, { type Test } from 'tap';
@@ -12,16 +12,15 @@ import {
   until,
 } from '../fixtures/http/http-front.js';
 
-/** Documented as about 12 s (docs/operations/reverse-proxy.md); the library looks every four. */
+/** Documented as about 12 s (docs/operations/reverse-proxy.md). The library checks every 4 s. */
 const CLOSED_WITHIN_MS = 20_000;
-/** No slow client is closed before: who had to wait for one would wait for so long. */
+/** No slow client is closed sooner, so a request blocked by one would wait at least this long. */
 const OPEN_FOR_MS = 5_000;
-/** What others wait at most meanwhile: a busy machine holds up some of thousands for a second. */
+/** The maximum latency for other clients. A busy machine delays a few of thousands by a second. */
 const SERVED_WITHIN_MS = 0.8 * OPEN_FOR_MS;
-/** What half of them wait at most. */
 const MEDIAN_MAX_MS = 100;
 const CLIENTS_OF_EACH = 20;
-/** More than the kernel takes for a client that does not read. */
+/** Makes the response larger than the kernel buffers of a client that does not read. */
 const LIST_ENTRIES = 50_000;
 
 /** A connection, and whether the server has closed it. */
@@ -46,7 +45,7 @@ class SlowClient {
     });
   }
 
-  /** Sends a beginning at once and one byte of the rest each second. */
+  /** Sends `beginning` immediately, then one byte of `rest` each second. */
   drip(beginning: string, rest: string): this {
     this.socket.write(beginning);
     let at = 0;
@@ -57,7 +56,7 @@ class SlowClient {
     return this;
   }
 
-  /** Asks and reads nothing of the answer. */
+  /** Sends a request and never reads the response. */
   deaf(request: string): this {
     this.socket.pause();
     this.socket.write(request);
@@ -90,7 +89,7 @@ t.test('clients that send or read slowly are closed, and others are served', asy
     'Content-Type: application/json\r\n';
   const deaf = new SlowClient(front, 'reading').deaf(`${get('/api/v1/kill-list')}${admin}\r\n`);
   t.teardown(() => deaf.end());
-  // Serializing the list occupies this thread, so it must be over before waits are measured.
+  // Serializing the list blocks this thread, so it must finish before latencies are measured.
   await until(() => front.kills.last('list') !== undefined, CLOSED_WITHIN_MS);
   await call(front.url, 'GET', '/healthz');
   t.equal(front.server.snapshot().inFlight, 1, 'the unread response holds up no other');

@@ -1,4 +1,4 @@
-/** One struct describes what crosses threads and what is answered. */
+/** One struct describes both the message between threads and the HTTP response. */
 import { array, nullable, optional } from 'superstruct';
 import t from 'tap';
 import { fields, instant, name, time } from '../../src/http/schema/schema.js';
@@ -12,7 +12,7 @@ const grant = fields({
   uses: array(fields({ at: time('When.') })),
 });
 
-t.test('times are numbers between threads and text in answers', (t) => {
+t.test('times are numbers between threads and text in responses', (t) => {
   const view: View<typeof grant> = { id: 'g', atMs: 0, usedAtMs: null, uses: [{ atMs: 1 }] };
   const body = {
     id: 'g',
@@ -26,14 +26,14 @@ t.test('times are numbers between threads and text in answers', (t) => {
   t.end();
 });
 
-t.test('nothing is answered that the struct does not name, nor null where it has none', (t) => {
+t.test('a response omits undeclared fields, and nulls in non-nullable ones', (t) => {
   const view = { id: 'g', atMs: 0, untilMs: null, usedAtMs: null, uses: [], digest: 'd' };
   const body = { id: 'g', at: '1970-01-01T00:00:00.000Z', usedAt: null, uses: [] };
   t.strictSame(bodyOf(grant)(view as unknown as View<typeof grant>), body);
   t.end();
 });
 
-t.test('what clients send may have any offset', (t) => {
+t.test('times in requests may have any UTC offset', (t) => {
   const asked = fields({ expiresAt: optional(instant('Its end.')) });
   t.strictSame(viewOf(asked)({ expiresAt: '1970-01-01t01:00:00+01:00' }), { expiresAtMs: 0 });
   t.strictSame(viewOf(asked)({}), {});

@@ -1,6 +1,6 @@
 /**
- * Requests that are of one class get the answer that each of them would get alone. `SEED` plays a
- * run again, `ROUNDS` is how many random policies it has.
+ * Requests in one equivalence class get the decision that each would get alone. `SEED` replays a
+ * run, and `ROUNDS` is the number of random policies.
  */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
@@ -53,7 +53,7 @@ const atom: fc.Arbitrary<string> = fc
     fc.tuple(text, equality, text).map((parts) => parts.join(' ')),
     text.map((one) => `${one} like "a*"`),
     text.map((one) => `["a", "c"].contains(${one})`),
-    // It cannot be evaluated for some.
+    // Overflows for some values.
     number.map((one) => `${one} + 9223372036854775805 > 2`),
     fc.constantFrom(
       'context has n',
@@ -90,7 +90,7 @@ const atom: fc.Arbitrary<string> = fc
   )
   .map(guarded);
 
-/** The schema demands that what may be missing is asked for first. */
+/** Adds the `has` guards that validation requires for optional attributes. */
 function guarded(expression: string): string {
   const guards = new Set<string>();
   for (const [path] of expression.matchAll(
@@ -169,7 +169,7 @@ const asked = fc.record({
     fc.constantFrom({ n: 'a' }, { n: 1.5 }, { none: 1 }, { s: null }),
   ),
 });
-/** Requests that differ from one of a few in a value or two, as those of a class do. */
+/** Requests that differ from a few base requests in a value or two, like those of one class. */
 const alike = fc
   .tuple(
     fc.array(asked, { minLength: 4, maxLength: 4 }),
@@ -190,7 +190,7 @@ const caller = fc.record({
   id: fc.constantFrom('g1', 'g2'),
 });
 
-/** How often the engine was asked, and the policy that asks it. */
+/** Opens the policy with a counter of engine calls. */
 function opened(checked: CheckedPolicy): { readonly policy: Policy; readonly asked: () => number } {
   const engine = newEngine();
   let count = 0;
@@ -205,19 +205,19 @@ function opened(checked: CheckedPolicy): { readonly policy: Policy; readonly ask
   return { policy, asked: () => count };
 }
 
-/** The same policy for which no request has a class. */
+/** The same policy with request classes disabled. */
 function withoutClasses(checked: CheckedPolicy): CheckedPolicy {
   if (checked.ready === undefined) throw new Error(JSON.stringify(checked.issues));
   const actions = { ...checked.ready.actions, plainContexts: new Set<string>() };
   return { ...checked, ready: { ...checked.ready, actions } };
 }
 
-/** Of several faults of a request the engine names any. */
+/** Drops error details, because the engine reports an arbitrary one of several errors. */
 function plain({ decision, reasons }: PolicyVerdict): PolicyVerdict {
   return { decision, reasons: reasons.map((reason) => reason.replace(/: .*/s, ':')) };
 }
 
-t.test('a class decides as each of its requests alone, whatever is asked', async (t) => {
+t.test('a class gives each request the decision that it would get alone', async (t) => {
   const worlds = fc.record({
     policies: fc.array(policy, { minLength: 1, maxLength: 5 }),
     halos,
@@ -261,7 +261,7 @@ t.test('a class decides as each of its requests alone, whatever is asked', async
   t.ok(all < alone * 0.9, `the engine was asked ${all} instead of ${alone} times`);
 });
 
-t.test('what is said of one request is said of no other', async (t) => {
+t.test('one request’s error is not reused for another', async (t) => {
   const { policy } = opened(
     checkPolicy([
       { name: 'schema.cedarschema', text: SCHEMA },
@@ -286,7 +286,7 @@ t.test('what is said of one request is said of no other', async (t) => {
   }
 });
 
-t.test('requests that look alike, and are not', async (t) => {
+t.test('similar requests that a policy distinguishes get different decisions', async (t) => {
   const agent = { type: 'Agent', id: 'a' };
   const tool = { type: 'Tool', id: 't', attrs: { s: 'a' } };
   const of = { action: 'one', context: {} };
@@ -371,7 +371,7 @@ t.test('an action is not taken for one of another namespace', async (t) => {
   );
 });
 
-t.test('what is kept of kinds of requests does not grow with what callers think of', async (t) => {
+t.test('the cache of request kinds does not grow with undeclared IDs', async (t) => {
   const { ready } = checkPolicy([
     { name: 'schema.cedarschema', text: SCHEMA },
     { name: 'p.cedar', text: 'permit (principal is Agent, action, resource is Tool);' },
@@ -401,9 +401,9 @@ t.test('what is kept of kinds of requests does not grow with what callers think 
   t.equal(looked, 2, 'and one who is named is another');
 });
 
-t.test('policies that look at very much are asked about each request', async (t) => {
+t.test('policies with too many comparisons are evaluated for each request', async (t) => {
   const by = { type: 'gateway', id: 'g1' };
-  const parseListQuery = (literals: number): number => {
+  const engineCalls = (literals: number): number => {
     const all = Array.from({ length: literals }, (_, literal) => literal);
     const scope = 'permit (principal is Agent, action, resource is Tool)';
     const { policy, asked } = opened(
@@ -422,17 +422,17 @@ t.test('policies that look at very much are asked about each request', async (t)
     }
     return asked();
   };
-  t.equal(parseListQuery(99), 1);
-  t.equal(parseListQuery(100), 3);
+  t.equal(engineCalls(99), 1);
+  t.equal(engineCalls(100), 3);
 });
 
-t.test('the time tells requests apart only where a policy looks at it', async (t) => {
+t.test('the time distinguishes requests only if a policy reads it', async (t) => {
   const schema = `entity Agent; entity Tool;
 type When = { now: datetime, hour: Long };
 action plain appliesTo { principal: Agent, resource: Tool, context: When };
 action entity appliesTo { principal: Agent, resource: Tool,
   context: { now: datetime, hour: Long, by: Agent } };`;
-  const parseListQuery = (action: string, condition: string): number[] => {
+  const engineCalls = (action: string, condition: string): number[] => {
     const text = `permit (principal is Agent, action, resource) when { ${condition} };`;
     const files = { 'schema.cedarschema': schema, 'p.cedar': text };
     const { policy, asked } = opened(
@@ -450,12 +450,12 @@ action entity appliesTo { principal: Agent, resource: Tool,
     });
   };
   for (const action of ['plain', 'entity']) {
-    t.strictSame(parseListQuery(action, 'principal != Agent::"z"').slice(0, 3), [1, 1, 1], action);
+    t.strictSame(engineCalls(action, 'principal != Agent::"z"').slice(0, 3), [1, 1, 1], action);
     t.strictSame(
-      parseListQuery(action, 'context.now < datetime("2026-01-01")'),
+      engineCalls(action, 'context.now < datetime("2026-01-01")'),
       [1, 1, 2, 3],
       action,
     );
   }
-  t.strictSame(parseListQuery('plain', 'context.hour < 20'), [1, 1, 1, 1]);
+  t.strictSame(engineCalls('plain', 'context.hour < 20'), [1, 1, 1, 1]);
 });

@@ -1,4 +1,4 @@
-/** Where a policy is read from: plain files in one directory, within bounds. */
+/** Reading a policy directory: regular files only, within size limits. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,7 +15,7 @@ function directory(t: Test): string {
 }
 
 t.test(
-  'only files that are plain are read, and whatever else has their names is refused',
+  'only regular files are read, and others with policy names are rejected',
   async (t) => {
     const base = directory(t);
     const policy = join(base, 'policy');
@@ -41,7 +41,7 @@ t.test(
   },
 );
 
-t.test('files are read as their writer saw them, or have a fault', async (t) => {
+t.test('files are decoded as their editor saved them, or reported as invalid', async (t) => {
   const policy = join(directory(t), 'policy');
   const forbid = 'forbid (principal, action, resource == Tool::"wipe");';
   writeFileSync(join(policy, 'agents.cedar'), `// nobody wipes\r${forbid}\r`);
@@ -55,7 +55,7 @@ t.test('files are read as their writer saw them, or have a fault', async (t) => 
   t.equal(issues.length, 1, 'nothing that only follows from it');
 });
 
-t.test('a file that is nearly called as a part of a policy is told its right name', async (t) => {
+t.test('a misnamed policy file is reported with the right name', async (t) => {
   const meant: Readonly<Record<string, string>> = {
     'halos.yml': 'halos.yaml',
     'Halos.yaml': 'halos.yaml',
@@ -94,7 +94,7 @@ t.test('a file that is nearly called as a part of a policy is told its right nam
   t.strictSame(Object.fromEntries(faults), meant);
 });
 
-t.test('a directory may have files of streams alone, and decides nothing then', async (t) => {
+t.test('a directory may contain only settings files, and then allows nothing', async (t) => {
   const text = 'budgets:\n  - {name: spend, unit: tokens, period: 1d, limit: 3}\n';
   const files = await readPolicyDirectory(t.testdir({ 'budgets.yaml': text }));
   const { policy, issues } = acceptPolicy(files, SETTINGS_FILES);
@@ -115,7 +115,7 @@ t.test('a directory may have files of streams alone, and decides nothing then', 
   }
 });
 
-t.test('files are bounded one by one, in number and together', async (t) => {
+t.test('file size, file count and total size are limited', async (t) => {
   const policy = join(directory(t), 'policy');
   const large = join(policy, 'large.cedar');
   writeFileSync(large, '/'.repeat(1_048_577));
@@ -128,7 +128,7 @@ t.test('files are bounded one by one, in number and together', async (t) => {
 });
 
 t.test(
-  'a link to the directory may be swapped while it is read: all of it is old or new',
+  'a symlink swap during a read yields all old or all new files',
   async (t) => {
     const base = directory(t);
     const link = join(base, 'current');
@@ -152,7 +152,7 @@ t.test(
   },
 );
 
-t.test('a volume of Kubernetes is read where its files are', async (t) => {
+t.test('a Kubernetes volume is read through its symlinks', async (t) => {
   const path = join(directory(t), 'policy');
   const volume = join(path, '..', 'volume');
   mkdirSync(join(volume, '..2026_01_01'), { recursive: true });
@@ -162,7 +162,7 @@ t.test('a volume of Kubernetes is read where its files are', async (t) => {
   t.strictSame(await readPolicyDirectory(volume), [{ name: 'agents.cedar', text: 'one' }]);
 });
 
-t.test('what is wrong in a file of a stream is said in its words, at its place', async (t) => {
+t.test('an error in a settings file has a specific message and position', async (t) => {
   const budget = '{name: a, unit: tokens, period: 1h, limit: 5}';
   const cases: Array<[text: string, place: string, said: RegExp]> = [
     ['# none yet\n', '1:1', /^the file has no content/],

@@ -1,4 +1,4 @@
-/** What the policy engine dies of is refused; should it die all the same, the next one decides. */
+/** Policies that crash the engine are rejected. If it crashes anyway, a new engine takes over. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
@@ -18,7 +18,7 @@ function around(before: string, inner: string, after: string, count: number): st
   return `${before.repeat(count)}${inner}${after.repeat(count)}`;
 }
 
-/** Conditions by the count of their operators, and how deep each is beside those. */
+/** For each kind of nesting: its fixed depth, and a condition with `count` operators. */
 const NESTINGS: Readonly<Record<string, readonly [number, (count: number) => string]>> = {
   or: [2, (count) => around('', IS_X, ` || ${IS_X}`, count)],
   and: [2, (count) => around('', IS_NOT_X, ` && ${IS_NOT_X}`, count)],
@@ -40,7 +40,7 @@ function checked(condition: string, tool = 'deep'): CheckedPolicy {
   return checkPolicy(policyFiles({ 'x.cedar': `\n  permit (${scope})\nwhen { ${condition} };` }));
 }
 
-/** Conditions of so many levels, each of which has the engine evaluate the one within it twice. */
+/** Nested conditions in which each level makes the engine evaluate the inner one twice. */
 const REPEATING: Readonly<Record<string, (levels: number) => string>> = {
   'is … in': (levels) => {
     const after = ' is Agent in Team::"sre" then principal else principal)';
@@ -49,14 +49,14 @@ const REPEATING: Readonly<Record<string, (levels: number) => string>> = {
   'has a.b': (levels) => `${around('(if {a: {b: ', '1', '}} has a.b then 1 else 2)', levels)} == 1`,
 };
 
-t.test('what the engine would evaluate a thousand times is refused', async (t) => {
+t.test('a condition with exponential evaluation cost is rejected', async (t) => {
   for (const [name, condition] of Object.entries(REPEATING)) {
     t.not(checked(condition(5)).ready, undefined, name);
     t.match(checked(condition(12)).issues, [{ code: 'too_deep', file: 'x.cedar' }], name);
   }
 });
 
-t.test('what is as deep as allowed is decided; what is deeper is refused', async (t) => {
+t.test('a condition at the depth limit is evaluated, and a deeper one is rejected', async (t) => {
   for (const [name, [beside, condition]] of Object.entries(NESTINGS)) {
     const { policy, issues } = openPolicy(checked(condition(CONDITION_DEPTH_MAX - beside)));
     t.not(policy, undefined, `${name}: ${issues[0]?.message}`);
@@ -73,13 +73,13 @@ t.test('what is as deep as allowed is decided; what is deeper is refused', async
   }
 });
 
-t.test('a long chain in brackets of some parts each is accepted', async (t) => {
+t.test('a long chain is accepted if it is grouped in parentheses', async (t) => {
   const part = `(${around('', IS_X, ` || ${IS_X}`, 40)})`;
   t.not(checked(around('', part, ` || ${part}`, 20)).ready, undefined);
 });
 
-/** On a thread as a server decides on: the main one throws before the engine is beyond use. */
-async function answersTo(asks: readonly Ask[]): Promise<Answers> {
+/** Uses a worker thread, as a server does. The main thread throws before the engine breaks. */
+async function decideOnThread(asks: readonly Ask[]): Promise<Answers> {
   const checkedWith = checked(IS_X, 'deadly');
   const policies = checkedWith.ready?.policies.map((one) => ({
     ...one,
@@ -89,7 +89,7 @@ async function answersTo(asks: readonly Ask[]): Promise<Answers> {
   const thread = new Worker(new URL('./fixtures/deciding-thread.js', import.meta.url), {
     workerData: { checked: unchecked, asks },
   });
-  // A thread's last message and its exit can come in one turn.
+  // A thread's last message and its exit can arrive in one event-loop iteration.
   const [[answers]] = await Promise.all([once(thread, 'message'), once(thread, 'exit')]);
   return answers as Answers;
 }
@@ -102,8 +102,8 @@ const MISSING = {
   reasons: ['evaluation_failed: there is no policy engine at the moment'],
 };
 
-t.test('a request that the engine dies of is denied, and the next is decided', async (t) => {
-  const { verdicts, deaths } = await answersTo([
+t.test('a request that crashes the engine is denied, and the next is decided', async (t) => {
+  const { verdicts, deaths } = await decideOnThread([
     { principal: 'a', tool: 'search' },
     { principal: 'a', tool: 'deadly' },
     { principal: 'b', tool: 'search' },
@@ -115,8 +115,8 @@ t.test('a request that the engine dies of is denied, and the next is decided', a
   t.equal(deaths, 1, 'the same request ends no other engine');
 });
 
-t.test('engines that die at once are replaced now and then', async (t) => {
-  const { verdicts, deaths } = await answersTo([
+t.test('replacing a crashed engine is rate limited', async (t) => {
+  const { verdicts, deaths } = await decideOnThread([
     { principal: 'a', tool: 'deadly' },
     { principal: 'b', tool: 'deadly' },
     { principal: 'c', tool: 'search', afterMs: ENGINE_PERIOD_MS - 1 },

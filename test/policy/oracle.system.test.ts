@@ -1,7 +1,7 @@
 /**
- * What Halos answers, in batches, is what the policy engine answers when it is asked directly about
- * everything that is declared. `SEED` plays a run again, `WORLDS` is how many random policies it
- * has; each is asked `QUESTIONS`.
+ * Halos' batched decisions match those of the policy engine called directly with all declared
+ * entities. `SEED` replays a run, `WORLDS` is the number of random policies, and each gets
+ * `QUESTIONS` requests.
  */
 import { createRequire } from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
@@ -47,12 +47,12 @@ interface Question {
   readonly context: JsonObject;
 }
 
-/** A world whose policies are accepted: those that do not fit the schema are left out. */
+/** A random world without the policies that fail schema validation. */
 function randomWorld(dice: Dice): World {
   const schema = new RandomSchema(dice);
   const declared = schema.declared();
   const principals = declared.map(({ uid, attrs, parents }) => {
-    return { ...spelt(uid, dice), attrs: spoken(attrs, dice), parents };
+    return { ...randomSpelling(uid, dice), attrs: inCallerForm(attrs, dice), parents };
   });
   const others = [
     { name: 'schema.cedarschema', text: schema.text },
@@ -82,28 +82,28 @@ function randomQuestion({ schema }: World, dice: Dice): Question {
   return { principal, action: kind.action, resource, attrs, context };
 }
 
-/** Users as people write them. */
-function spelt({ type, id }: EntityUid, dice: Dice): EntityUid {
+/** Randomly gives a user a non-canonical spelling. */
+function randomSpelling({ type, id }: EntityUid, dice: Dice): EntityUid {
   const isUser = type === 'User' && dice.chance(0.5);
   return { type, id: isUser ? dice.pick([` ${id}`, id.toUpperCase()]) : id };
 }
 
-/** Entities in both forms that callers may use. */
-function spoken<Value extends Json>(value: Value, dice: Dice): Value;
-function spoken(value: Json, dice: Dice): Json {
+/** Writes entities in either of the two forms that callers may use. */
+function inCallerForm<Value extends Json>(value: Value, dice: Dice): Value;
+function inCallerForm(value: Json, dice: Dice): Json {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((one) => spoken(one, dice));
+  if (Array.isArray(value)) return value.map((one) => inCallerForm(one, dice));
   const { __entity: uid } = value as { readonly __entity?: EntityUid };
   if (uid === undefined) {
     return Object.fromEntries(
-      Object.entries(value).map(([name, one]) => [name, spoken(one, dice)]),
+      Object.entries(value).map(([name, one]) => [name, inCallerForm(one, dice)]),
     );
   }
-  const said = { ...spelt(uid, dice) };
+  const said = { ...randomSpelling(uid, dice) };
   return dice.chance(0.5) ? said : { __entity: said };
 }
 
-/** The engine, asked directly. It is told nothing of the schema: values say what they are. */
+/** Calls the engine directly, without a schema, so values carry their own types. */
 class Direct {
   private readonly actions: readonly Entity[];
 
@@ -117,7 +117,7 @@ class Direct {
     });
   }
 
-  /** `knows`: whether it is given an entity, beside principal and resource. */
+  /** `knows` selects the entities that the engine gets in addition to principal and resource. */
   verdict(question: Question, atMs: number, knows: (entity: Entity) => boolean): PolicyVerdict {
     const { principal, action, resource, attrs, context } = question;
     const { declared, schema, policies } = this.world;
@@ -166,9 +166,9 @@ async function answers(
   dice: Dice,
 ): Promise<PolicyVerdict[]> {
   const decided = questions.map(({ principal, action, resource, attrs, context }) => {
-    const of = { ...spelt(resource, dice), attrs: spoken(attrs, dice) };
-    const request = { principal: spelt(principal, dice), action, resource: of };
-    return one.decisions.decide(asking({ ...request, context: spoken(context, dice) }));
+    const of = { ...randomSpelling(resource, dice), attrs: inCallerForm(attrs, dice) };
+    const request = { principal: randomSpelling(principal, dice), action, resource: of };
+    return one.decisions.decide(asking({ ...request, context: inCallerForm(context, dice) }));
   });
   return (await Promise.all(decided)).map(({ decision, reasons }) => {
     return {
@@ -178,7 +178,7 @@ async function answers(
   });
 }
 
-t.test('Halos answers as the engine does that knows everything', async (t) => {
+t.test('Halos decides like an engine that is given every entity', async (t) => {
   const dice = new Dice(SEED);
   const replicas = await openDecidingReplicas(t);
   const kinds = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** What a policy is, when it is refused, and what it decides. */
+/** Policy loading, validation and evaluation. */
 import t from 'tap';
 import { acceptPolicy, type Policy } from '../../src/policy/policy.js';
 import type { PolicyRequest } from '../../src/policy/request/request.js';
@@ -22,14 +22,14 @@ function request(changes: Partial<PolicyRequest> = {}): PolicyRequest {
   };
 }
 
-/** Codes of the errors, each with its place. */
+/** The error codes, each with its position. */
 function errors(changes: Readonly<Record<string, string | undefined>>): string[] {
   return acceptPolicy(policyFiles(changes))
     .issues.filter(({ severity }) => severity === 'error')
     .map(({ code, file, line, column }) => `${code} ${file}:${line}:${column}`);
 }
 
-t.test('permits, forbids, approvals and what nobody permits', async (t) => {
+t.test('permits, forbids, approvals and the default deny decide requests', async (t) => {
   const policy = accepted();
   t.equal(policy.approvalTtlMs, 1_800_000);
   t.strictSame(policy.decide(request(), gateway), {
@@ -47,7 +47,7 @@ t.test('permits, forbids, approvals and what nobody permits', async (t) => {
 });
 
 t.test(
-  'an approval that any permit asks for is needed, whatever another one permits',
+  'approval is needed if any matching permit requires it',
   async (t) => {
     const broad = `${POLICIES}\n@id("all") permit (principal is Agent, action, resource is Tool);`;
     const policy = accepted({ 'agents.cedar': broad });
@@ -80,7 +80,7 @@ when { context.caller.type == "gateway" };`;
   }
 });
 
-t.test('who asks is the server’s to say', async (t) => {
+t.test('the server sets context.caller, not the request', async (t) => {
   const policy = accepted();
   const context = { env: 'prod', caller: { type: 'gateway', id: 'mine' } };
   t.equal(policy.decide(request({ context }), gateway).decision, 'allow');
@@ -90,7 +90,7 @@ t.test('who asks is the server’s to say', async (t) => {
   });
 });
 
-t.test('the caller is seen through the names that a schema gives to types', async (t) => {
+t.test('context.caller works through a schema’s type aliases', async (t) => {
   const context = '{ caller: { type: String, id: String }, amount?: Long, env?: String }';
   t.ok(SCHEMA.includes(context));
   const schemas = [
@@ -107,7 +107,7 @@ t.test('the caller is seen through the names that a schema gives to types', asyn
   }
 });
 
-t.test('what halos.yaml says of a resource wins over what the caller says', async (t) => {
+t.test('resource attributes in halos.yaml override the caller’s', async (t) => {
   const policy = accepted();
   const resource = { type: 'Tool', id: 'wipe', attrs: { tier: 'open' } };
   t.strictSame(policy.decide(request({ resource }), gateway).reasons, ['restricted-tools']);
@@ -138,7 +138,7 @@ t.test('a request that does not fit the schema is denied', async (t) => {
   }
 });
 
-t.test('an entity of which nothing is said has no attributes and is in itself', async (t) => {
+t.test('an undeclared entity has no attributes and is in only itself', async (t) => {
   const forbids = (condition: string): string =>
     accepted({
       'agents.cedar': POLICIES,
@@ -149,7 +149,7 @@ t.test('an entity of which nothing is said has no attributes and is in itself', 
   t.equal(forbids('principal in Agent::"a" && resource == Tool::"search"'), 'no');
 });
 
-t.test('an entity without what its type demands is denied', async (t) => {
+t.test('an entity without a required attribute is denied', async (t) => {
   const demands = (type: string): string =>
     accepted({
       'schema.cedarschema': SCHEMA.replace('entity Tool { owner?: String, tier?: String };', type),
@@ -158,7 +158,7 @@ t.test('an entity without what its type demands is denied', async (t) => {
   t.match(demands('entity Tool { owner: String, tier?: String };'), /^request_invalid: /);
 });
 
-t.test('what was decided before is decided again only for the very same request', async (t) => {
+t.test('a cached decision is reused only for an identical request', async (t) => {
   const policy = accepted({
     'agents.cedar': `@id("one") permit (
       principal == Agent::"a", action == Action::"tool:call", resource == Tool::"search"
@@ -182,7 +182,7 @@ t.test('what was decided before is decided again only for the very same request'
   }
 });
 
-t.test('a policy that cannot be evaluated denies, a forbid most of all', async (t) => {
+t.test('an evaluation error denies the request, even in a forbid', async (t) => {
   const overflow = `@id("sum") forbid (principal is Agent, action == Action::"tool:call", resource)
 when { context has amount && context.amount + 9223372036854775807 > 0 };`;
   const policy = accepted({ 'more.cedar': overflow });
@@ -191,7 +191,7 @@ when { context has amount && context.amount + 9223372036854775807 > 0 };`;
   t.strictSame(reasons, ['evaluation_failed:sum']);
 });
 
-t.test('whom a policy only asks about is there too', async (t) => {
+t.test('entities that a policy reaches only through attributes are loaded', async (t) => {
   const policy = accepted({
     'schema.cedarschema': `entity User { suspended?: Bool }; entity Tool;
 entity Agent { owner?: User };
@@ -211,7 +211,7 @@ action call appliesTo { principal: [Agent], resource: [Tool],
   t.strictSame(policy.decide(named, gateway).reasons, ['from']);
 });
 
-t.test('groups of an action that a policy names are there for each request', async (t) => {
+t.test('action groups that a policy names are loaded for each request', async (t) => {
   const policy = accepted({
     'schema.cedarschema': `entity Agent; entity Tool; action all; action other in [all];
 action call appliesTo { principal: [Agent], resource: [Tool], context: { n: Long } };`,
@@ -224,7 +224,7 @@ when { Action::"other" in Action::"all" && context.n + 1 < 9 };`,
   }
 });
 
-t.test('annotations are for people, but for what is nearly @approval', async (t) => {
+t.test('annotations are ignored, except for near misses of @approval', async (t) => {
   const outcomeWith = (annotation: string) =>
     acceptPolicy(
       policyFiles({ 'x.cedar': `${annotation} permit (principal is Agent, action, resource);` }),
@@ -252,7 +252,7 @@ t.test('annotations are for people, but for what is nearly @approval', async (t)
   }
 });
 
-t.test('a device asks for its own principals only', async (t) => {
+t.test('a device may request decisions only for its own principals', async (t) => {
   const policy = accepted();
   const device = { id: 'dev_1', user: 'alice' };
   const own = (type: string, id: string): boolean => policy.isOwn({ type, id }, device);
@@ -416,7 +416,7 @@ const FAULTS: ReadonlyArray<[string, Readonly<Record<string, string | undefined>
     'halos_invalid halos.yaml:3:5',
   ],
 ];
-t.test('each fault is named with file, line and column', async (t) => {
+t.test('each error has its file, line and column', async (t) => {
   for (const [what, changes, expected] of FAULTS) {
     const found = errors(changes);
     t.ok(found.includes(expected), `${what}: ${found.join(', ')}`);
@@ -424,14 +424,14 @@ t.test('each fault is named with file, line and column', async (t) => {
   }
 });
 
-t.test('a file that nests without end is refused in a few words', async (t) => {
+t.test('an extremely nested file is rejected with a short list of errors', async (t) => {
   const found = errors({ 'halos.yaml': '['.repeat(100_000) });
   t.ok(found.length > 0 && found.length <= 20);
   t.match(found[0], /^halos_invalid halos\.yaml:1:/);
 });
 
 t.test(
-  'policies are known by their places, however many there are and whatever stands between',
+  'policy positions are correct despite comments, strings and many policies',
   async (t) => {
     const one = (id: number): string => `// "permit" ${id};
 permit (principal == Agent::"a${id}", action, // ;
@@ -455,7 +455,7 @@ permit (principal == Agent::"a${id}", action, // ;
   },
 );
 
-t.test('a condition that always holds is none', async (t) => {
+t.test('a condition that always holds counts as no condition', async (t) => {
   const codes = (effect: string, conditions: string): string[] =>
     errors({ 'x.cedar': `${effect} (principal, action, resource) ${conditions};` }).map(
       (found) => found.split(' ')[0] ?? '',
@@ -499,7 +499,7 @@ t.test('a condition that always holds is none', async (t) => {
   }
 });
 
-t.test('what nothing here can have is doubted, with its place', async (t) => {
+t.test('a reference that no entity can match is a warning with its position', async (t) => {
   const schema = `entity Org; entity Team in [Org]; entity User in [Team];
 entity Agent in [User, Team] { owner?: User, team?: Team };
 entity Tool in [Team] { owner?: User, teams?: Set<Team> } tags String;
@@ -507,7 +507,7 @@ action use appliesTo { principal: [Agent, User], resource: [Tool],
   context: { by?: User, from?: { team?: Team } } };`;
   const halos = `resources: [{ type: Tool, id: t, parents: [{ type: Team, id: sre }] }]
 principals: [{ type: Agent, id: a, attrs: { team: { type: Team, id: lead } } }]`;
-  const doubts = (forbid: string): string[] =>
+  const warningsFor = (forbid: string): string[] =>
     acceptPolicy([
       { name: 'schema.cedarschema', text: schema },
       { name: 'halos.yaml', text: halos },
@@ -526,10 +526,10 @@ principals: [{ type: Agent, id: a, attrs: { team: { type: Team, id: lead } } }]`
     when('principal has team && principal.team == Team::"ops"'),
     when('User::"ann" in Team::"sre"'),
   ]) {
-    t.strictSame(doubts(forbid), ['warning entity_unnamed p.cedar:2'], forbid);
+    t.strictSame(warningsFor(forbid), ['warning entity_unnamed p.cedar:2'], forbid);
   }
   for (const tag of ['hasTag("x")', 'hasTag("x") && resource.getTag("x") == "y"']) {
-    t.strictSame(doubts(when(`resource.${tag}`)), ['warning tags_unknown p.cedar:2'], tag);
+    t.strictSame(warningsFor(when(`resource.${tag}`)), ['warning tags_unknown p.cedar:2'], tag);
   }
   for (const forbid of [
     'forbid (principal in Team::"sre", action, resource)',
@@ -539,11 +539,11 @@ principals: [{ type: Agent, id: a, attrs: { team: { type: Team, id: lead } } }]`
     when('resource has teams && resource.teams.contains(Team::"ops")'),
     when('principal has team && principal.team == Team::"lead"'),
   ]) {
-    t.strictSame(doubts(forbid), [], forbid);
+    t.strictSame(warningsFor(forbid), [], forbid);
   }
 });
 
-t.test('the digest is of all files, by name and text', async (t) => {
+t.test('the digest covers the name and text of every file', async (t) => {
   const digest = policyDigest(policyFiles());
   t.equal(digest, policyDigest(policyFiles().reverse()));
   t.match(digest, /^[0-9a-f]{64}$/);
@@ -554,7 +554,7 @@ t.test('the digest is of all files, by name and text', async (t) => {
   );
 });
 
-t.test('a policy in force decides by its own rules, however many are read after it', async (t) => {
+t.test('an active policy is unaffected by policies loaded after it', async (t) => {
   const one = accepted();
   const dear = request({ context: { amount: 500 } });
   for (let count = 0; count < 5; count += 1) {
@@ -566,7 +566,7 @@ t.test('a policy in force decides by its own rules, however many are read after 
   t.equal(one.decide(dear, gateway).decision, 'needs_approval', 'its approvals too');
 });
 
-t.test('a text that the engine dies of is refused, and nobody else notices', async (t) => {
+t.test('a policy that would crash the engine is rejected without affecting others', async (t) => {
   const one = accepted();
   const permit = (condition: string): string =>
     `permit (principal is Agent, action, resource is Tool) when { ${condition} };`;
@@ -587,7 +587,7 @@ t.test('a text that the engine dies of is refused, and nobody else notices', asy
   t.equal(accepted({ 'x.cedar': permit(`principal in [${list}]`) }).policies, 5, 'a long list');
 });
 
-t.test('an older policy goes on deciding while a newer one is refused or accepted', async (t) => {
+t.test('an older policy keeps deciding while a newer one is rejected or accepted', async (t) => {
   const one = accepted();
   acceptPolicy(policyFiles({ 'agents.cedar': 'nonsense' }));
   const two = accepted({ 'agents.cedar': POLICIES.replace('> 100', '> 1') });

@@ -1,4 +1,6 @@
-/** The reason of a request that does not fit the schema names the attribute and what to send. */
+/**
+ * When a request does not match the schema, the reason names the attribute and the expected value.
+ */
 import t from 'tap';
 import type { JsonObject } from '../../src/audit-format/canonical-json.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
@@ -22,7 +24,7 @@ function reason(context: JsonObject, attrs: JsonObject = {}, action = 'call'): s
   return policy?.decide(request, { type: 'gateway', id: 'g' }).reasons.join() ?? 'no policy';
 }
 
-t.test('the attribute is named, and what it must be', async (t) => {
+t.test('the reason names the attribute and its expected type', async (t) => {
   const day = 'context.day must be a datetime such as "2026-12-21" or "2026-12-21T10:00:00Z"';
   const price = 'context.price must be a decimal as text, such as "1.50", with up to four places';
   const ip = 'context.ip must be an IP address such as "192.0.2.1" or "192.0.2.0/24"';
@@ -65,12 +67,12 @@ t.test('the attribute is named, and what it must be', async (t) => {
   t.equal(reason({ cost: 1 }, {}, 'look'), 'request_invalid: the schema has no context.cost');
 });
 
-t.test('what is no fault of an attribute is told in the words of the engine', async (t) => {
+t.test('other errors use the engine’s message', async (t) => {
   t.match(reason({}, {}, 'nope'), /^request_invalid: action `Action::"nope"` does not exist/);
   t.match(reason({ ip: ':::' }), /^request_invalid: error while evaluating/);
 });
 
-t.test('what the reason names as an example is accepted', async (t) => {
+t.test('the examples in the reasons are accepted', async (t) => {
   for (const context of [
     { day: '2026-12-21' },
     { day: '2026-12-21T10:00:00Z' },

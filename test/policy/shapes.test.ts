@@ -1,4 +1,4 @@
-/** Requests whose types were checked before are decided as if each were checked. */
+/** Caching the type check of a request shape does not change any decision. */
 import fc from 'fast-check';
 import t from 'tap';
 import type { JsonObject } from '../../src/audit-format/canonical-json.js';
@@ -71,7 +71,7 @@ const readBySchema = fc.record(
   },
   { requiredKeys: [] },
 );
-/** One value of a context that fits is another, which may fit or not. */
+/** A valid context with one value replaced by a random one, which may be invalid. */
 const contexts = fc
   .tuple(fitting, fc.constantFrom('', '', 'n', 's', 'b', 'l', 'r', 'at', 'who', 'ip'), values)
   .map(([context, name, value]) => (name === '' ? context : { ...context, [name]: value }));
@@ -101,14 +101,14 @@ function verdict(policy: Policy, { action, resource, context }: Asked): PolicyVe
   return policy.decide({ principal, action, resource, context }, CALLER);
 }
 
-t.test('whatever was asked before, types are checked', (t) => {
+t.test('types are checked regardless of earlier requests', (t) => {
   t.comment(`seed ${seed}`);
   const requests = fc.sample(asked, { seed, numRuns: 2_000 });
-  const experienced = opened();
-  const answers = requests.map((request) => verdict(experienced, request));
+  const warmed = opened();
+  const answers = requests.map((request) => verdict(warmed, request));
   const decided = new Set(answers.map(({ decision, reasons }) => `${decision} ${reasons[0]}`));
   t.ok(decided.has('allow plain') && decided.has('deny record'), 'policies decide');
-  // Each of these sees few requests, and those in another order.
+  // Each fresh policy sees only a few requests, in reverse order.
   const FEW = 40;
   for (let from = 0; from < requests.length; from += FEW) {
     const fresh = opened();
@@ -123,7 +123,7 @@ t.test('whatever was asked before, types are checked', (t) => {
   t.end();
 });
 
-t.test('a value of another type is refused however often the right one came', (t) => {
+t.test('a value of the wrong type is denied even after many valid ones', (t) => {
   const policy = opened();
   const ask = (context: JsonObject): string =>
     verdict(policy, { action: 'plain', resource: { type: 'Tool', id: 't' }, context }).decision;

@@ -1,6 +1,6 @@
 /**
- * Slices of a policy: they decide as all of it does, and how many the engine holds is bounded.
- * `SEED` plays a run again, `ROUNDS` is how many random policies it has.
+ * Policy slices decide like the full policy set, and the engine caches a bounded number. `SEED`
+ * replays a run, and `ROUNDS` is the number of random policies.
  */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
@@ -52,7 +52,7 @@ function party(name: 'principal' | 'resource'): fc.Arbitrary<string> {
 
 const action = fc.oneof(
   fc.constant('action'),
-  // Nobody can ask for the others themselves, and such a forbid is refused.
+  // The other actions cannot be requested directly, so a forbid on them would be rejected.
   fc.constantFrom('reads', 'read', 'edit', 'free').map((one) => `action == Action::"${one}"`),
   fc.constantFrom(...ALL_ACTIONS).map((one) => `action in ${one}`),
   fc.subarray(ACTIONS, { minLength: 1 }).map((some) => `action in [${some.join(', ')}]`),
@@ -61,7 +61,7 @@ const conditions = fc.constantFrom(
   '',
   'when { context has n && context.n > 1 }',
   'unless { context has n && context.n == 2 }',
-  // It cannot be evaluated where `n` is above 0.
+  // Overflows if `n` is above 0.
   'when { context has n && context.n + 9223372036854775807 > 0 }',
 );
 const policy = fc
@@ -72,7 +72,7 @@ const policy = fc
     return `${effect} (${principal}, ${on}, ${resource}) ${when};`;
   });
 
-/** `halos.yaml`: a group is in groups after it, everything else in any. */
+/** `halos.yaml`: a group's parents are later groups, and other entities may be in any group. */
 const declared = fc
   .uniqueArray(fc.tuple(uid, fc.uniqueArray(fc.nat(3), { maxLength: 2 })), {
     selector: ([one]) => `${one.type} ${one.id}`,
@@ -106,7 +106,7 @@ const request: fc.Arbitrary<PolicyRequest> = fc.record({
   ),
 });
 
-/** The same policy for which every policy can apply to every request. */
+/** The same policy set with slicing disabled. */
 function unsliced(checked: CheckedPolicy): CheckedPolicy {
   if (checked.ready === undefined) throw new Error(JSON.stringify(checked.issues));
   const policies = checked.ready.policies.map((one) => ({ ...one, scope: [['any']] }));
@@ -120,7 +120,7 @@ function opened(checked: CheckedPolicy): Policy {
   return policy;
 }
 
-t.test('a slice decides as all policies do, whatever is asked', async (t) => {
+t.test('a slice decides like the full policy set for any request', async (t) => {
   const caller = { type: 'gateway', id: 'gw_1' };
   const kinds = new Map<string, number>();
   const worlds = fc.record({
@@ -156,8 +156,8 @@ t.test('a slice decides as all policies do, whatever is asked', async (t) => {
 const COMMON = 4;
 
 /**
- * Policies for all agents, one for each, and one for each about what nobody asks for; and what the
- * engine holds of them.
+ * Builds policies shared by all agents, one per agent, and another per agent that no request
+ * matches. Also exposes the engine's cache.
  */
 function fleet(agents: number, common: number) {
   const each = (mark: string): Scope[] =>
@@ -189,7 +189,7 @@ function fleet(agents: number, common: number) {
   return {
     held,
     made: () => made,
-    /** The numbers of the policies that the engine would try for that agent. */
+    /** The indexes of the policies that the engine would evaluate for that agent. */
     ask: (agent: number): number[] | undefined => {
       const principal = { type: 'Agent', id: `a${agent}` };
       const other = { type: 'Tool', id: 't' };
@@ -201,7 +201,7 @@ function fleet(agents: number, common: number) {
 }
 
 t.test(
-  'a policy for each of 10,000 agents: few are tried, and as few held as allowed',
+  'with 10,000 per-agent policies, few are evaluated and the cache is bounded',
   async (t) => {
     const { ask, held, made, size } = fleet(10_000, COMMON);
     const isRight = (agent: number): boolean =>
@@ -220,7 +220,7 @@ t.test(
   },
 );
 
-t.test('where slices are many and large, all policies are tried instead', async (t) => {
+t.test('with many large slices, the full policy set is evaluated instead', async (t) => {
   const { ask, made, size } = fleet(3_000, 1_000);
   const slicesMax = Math.floor(CACHED_POLICIES_MAX / 1_002);
   for (let agent = 0; agent < 100; agent += 1) {
@@ -231,7 +231,7 @@ t.test('where slices are many and large, all policies are tried instead', async 
   t.ok(size() <= CACHED_POLICIES_MAX + 7_000);
 });
 
-t.test('a policy is looked for where the fewest others are', async (t) => {
+t.test('a policy is indexed under its most selective key', async (t) => {
   const scopes = ['a', 'b'].map((agent) => [
     ['action in Action::"call"'],
     [`principal in ${agent}`],

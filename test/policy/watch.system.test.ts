@@ -1,4 +1,4 @@
-/** A policy directory that changes while decisions are made: when it counts, and who is held up. */
+/** Watching a policy directory: when a change applies, and that validation blocks no decision. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -22,7 +22,7 @@ const LATER_MS = 60_000;
 interface Watched {
   readonly path: string;
   readonly watch: PolicyWatch;
-  /** Looks again so much later; by the wall clock the files are always new. */
+  /** Advances the monotonic clock and polls. By the wall clock, the files are always new. */
   lookAfter(ms: number): Promise<PolicyOutcome | undefined>;
   write(files: readonly PolicyFile[]): void;
 }
@@ -55,15 +55,15 @@ function manyEntities(): PolicyFile[] {
   return policyFiles({ 'halos.yaml': `version: 1\nprincipals:\n${lines.join('\n')}\n` });
 }
 
-t.test('ten thousand entities are checked while the thread that decides goes on', async (t) => {
+t.test('validating 10,000 entities does not block the deciding thread', async (t) => {
   const files = manyEntities();
   const startedMs = performance.now();
   checkPolicy(files);
   const checkMs = performance.now() - startedMs;
   await quickEnough(t, checkMs / 4, 'the longest that the thread was held up', async () => {
-    const { lookAfter, write } = watched(t, policyPool());
+    const { lookAfter: pollAfter, write } = watched(t, policyPool());
     write(files);
-    t.equal(await lookAfter(0), undefined);
+    t.equal(await pollAfter(0), undefined);
     let isLooking = true;
     let longestMs = 0;
     const turns = (async () => {
@@ -74,7 +74,7 @@ t.test('ten thousand entities are checked while the thread that decides goes on'
         lastMs = nowMs;
       }
     })();
-    const outcome = await lookAfter(REST_MS);
+    const outcome = await pollAfter(REST_MS);
     await new Promise((resolve) => setImmediate(resolve));
     isLooking = false;
     await turns;
@@ -84,33 +84,33 @@ t.test('ten thousand entities are checked while the thread that decides goes on'
   });
 });
 
-t.test('files count when none of them, nor a copy beside them, is written any more', async (t) => {
-  const { path, lookAfter, write } = watched(t, policyPool());
+t.test('files are loaded only after they and any temporary copies stop changing', async (t) => {
+  const { path, lookAfter: pollAfter, write } = watched(t, policyPool());
   write(policyFiles({ 'halos.yaml': undefined }));
-  t.equal(await lookAfter(0), undefined, 'they were not there before');
-  t.equal(await lookAfter(REST_MS - 1), undefined, 'too early');
+  t.equal(await pollAfter(0), undefined, 'they were not there before');
+  t.equal(await pollAfter(REST_MS - 1), undefined, 'too early');
   const copy = join(path, '.halos.yaml.x7Yz');
   writeFileSync(copy, 'version: 1\n');
-  t.equal(await lookAfter(1), undefined, 'rsync has begun another one');
+  t.equal(await pollAfter(1), undefined, 'rsync has begun another one');
   writeFileSync(copy, 'version: 1\nresources: []\n');
-  t.equal(await lookAfter(REST_MS), undefined, 'and goes on');
+  t.equal(await pollAfter(REST_MS), undefined, 'and goes on');
   rmSync(copy);
   write(policyFiles());
-  t.equal(await lookAfter(REST_MS), undefined, 'and has given it its name');
-  t.equal((await lookAfter(REST_MS))?.policy?.approvalTtlMs, 1_800_000, 'all of it is there');
-  t.equal(await lookAfter(REST_MS), undefined, 'it is told once');
+  t.equal(await pollAfter(REST_MS), undefined, 'and has given it its name');
+  t.equal((await pollAfter(REST_MS))?.policy?.approvalTtlMs, 1_800_000, 'all of it is there');
+  t.equal(await pollAfter(REST_MS), undefined, 'it is told once');
   writeFileSync(join(path, 'agents.cedar'), '');
-  t.equal(await lookAfter(0), undefined);
-  t.match(await lookAfter(REST_MS), {
+  t.equal(await pollAfter(0), undefined);
+  t.match(await pollAfter(REST_MS), {
     policy: undefined,
     issues: [{ code: 'file_invalid', file: 'agents.cedar', message: /empty/ }],
   });
   write(policyFiles());
-  t.equal(await lookAfter(0), undefined);
-  t.ok((await lookAfter(REST_MS))?.policy, 'the same as before is accepted again');
+  t.equal(await pollAfter(0), undefined);
+  t.ok((await pollAfter(REST_MS))?.policy, 'the same as before is accepted again');
   write([{ name: 'forbids.CEDAR', text: 'forbid (principal, action, resource);' }]);
-  t.equal(await lookAfter(0), undefined);
-  t.match(await lookAfter(REST_MS), {
+  t.equal(await pollAfter(0), undefined);
+  t.match(await pollAfter(REST_MS), {
     policy: undefined,
     issues: [{ file: 'forbids.CEDAR', message: /move it to forbids\.cedar$/ }],
   });
@@ -118,12 +118,12 @@ t.test('files count when none of them, nor a copy beside them, is written any mo
 
 t.test('old files are accepted at the first poll after start-up', async (t) => {
   const wallMs = (): number => Date.now() + REST_MS;
-  const { lookAfter, write } = watched(t, policyPool(), { wallMs });
+  const { lookAfter: pollAfter, write } = watched(t, policyPool(), { wallMs });
   write(policyFiles());
-  t.ok((await lookAfter(0))?.policy);
+  t.ok((await pollAfter(0))?.policy);
 });
 
-t.test('what changes while it is read is no policy', async (t) => {
+t.test('a directory that changes while it is read is not loaded', async (t) => {
   const { path, write } = watched(t, policyPool());
   write(policyFiles());
   const { stamp } = await lookAtPolicyDirectory(path);
@@ -132,7 +132,7 @@ t.test('what changes while it is read is no policy', async (t) => {
   t.equal(await checkDirectory({ path, stamp }), undefined);
 });
 
-t.test('a pool that is stopped is told as a reason, and asked again later', async (t) => {
+t.test('a stopped worker pool is reported as the reason, and retried later', async (t) => {
   const stopped = policyPool();
   await stopped.close();
   const working = policyPool();
@@ -142,26 +142,26 @@ t.test('a pool that is stopped is told as a reason, and asked again later', asyn
     run: (...task) => pool.run(...task),
     close: async () => undefined,
   };
-  const { lookAfter, write } = watched(t, changing);
+  const { lookAfter: pollAfter, write } = watched(t, changing);
   write(policyFiles());
-  await lookAfter(0);
+  await pollAfter(0);
   const message = /^the policy could not be validated: ./;
-  t.match(await lookAfter(REST_MS), { policy: undefined, issues: [{ file: '.', message }] });
+  t.match(await pollAfter(REST_MS), { policy: undefined, issues: [{ file: '.', message }] });
   pool = working;
-  t.equal(await lookAfter(LATER_MS - 1), undefined, 'not twice a second');
-  t.ok((await lookAfter(1))?.policy);
+  t.equal(await pollAfter(LATER_MS - 1), undefined, 'not twice a second');
+  t.ok((await pollAfter(1))?.policy);
 });
 
-t.test('a check that takes too long is ended, and the next policy is checked', async (t) => {
+t.test('a validation that times out is aborted, and the next policy is validated', async (t) => {
   let deadlineMs = 1;
   const schedule: Clock['schedule'] = (run) => systemClock.schedule(run, deadlineMs);
-  const { lookAfter, write } = watched(t, policyPool(), { schedule });
+  const { lookAfter: pollAfter, write } = watched(t, policyPool(), { schedule });
   write(manyEntities());
-  await lookAfter(0);
+  await pollAfter(0);
   const message = 'the policy could not be validated: validation timed out';
-  t.match(await lookAfter(REST_MS), { policy: undefined, issues: [{ message }] });
+  t.match(await pollAfter(REST_MS), { policy: undefined, issues: [{ message }] });
   deadlineMs = LATER_MS;
   write(policyFiles());
-  await lookAfter(0);
-  t.ok((await lookAfter(REST_MS))?.policy);
+  await pollAfter(0);
+  t.ok((await pollAfter(REST_MS))?.policy);
 });

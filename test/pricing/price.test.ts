@@ -105,7 +105,7 @@ t.test('published prices give the same cost as the package that lists them', asy
   t.equal(publishedPrice('openai', 'whisper-1'), undefined, 'priced per minute, so not free');
 });
 
-t.test('a price file is read as people save it, and errors name the line', async (t) => {
+t.test('a price file is read as editors save it, and errors name the line', async (t) => {
   const path = join(t.testdir(), 'prices.yaml');
   const read = (entry: string) => {
     writeFileSync(path, `\ufeffprices:\r\n\r\n  mini: {${entry}}\r\n`, 'utf16le');

@@ -16,7 +16,7 @@ function streamed(dialect: Dialect, ...events: unknown[]): UsageReader {
   return reader;
 }
 
-t.test('OpenAI counts cached tokens in the input, and Anthropic beside it', async (t) => {
+t.test('OpenAI counts cached tokens in the input, and Anthropic separately', async (t) => {
   const expected = { ...none, input: 10, cacheRead: 80, cacheWrite: 10, output: 5 };
   const details = { cached_tokens: 80, cache_write_tokens: 10 };
   t.same(
@@ -85,7 +85,7 @@ t.test('zeros, nulls and invalid counts mean that usage is missing', async (t) =
   );
 });
 
-t.test('running counts in a chat stream are final only after the last choice', async (t) => {
+t.test('running counts in a streamed chat are final only after the last choice', async (t) => {
   const running = chunk({ prompt_tokens: 20, completion_tokens: 1 });
   t.match(streamed('openai', running), { isFinal: false, usage: { output: 1 } });
   const last = { choices: [], usage: { prompt_tokens: 20, completion_tokens: 9 } };
@@ -94,7 +94,7 @@ t.test('running counts in a chat stream are final only after the last choice', a
   t.same([reader.isFinal, reader.usage], [true, { ...none, input: 20, output: 9 }]);
 });
 
-t.test('a responses stream reports its usage, tier and tool calls at the end', async (t) => {
+t.test('a streamed Responses call reports usage, tier and tool calls at the end', async (t) => {
   const output = ['web_search_call', 'function_call', 'web_search_call'].map((type) => ({ type }));
   const response = { service_tier: 'flex', output, usage: { input_tokens: 7, output_tokens: 3 } };
   t.equal(streamed('openai', { type: 'response.created', response }).usage, undefined);

@@ -14,7 +14,7 @@ import {
 import { candidateOf, jobOf, KEY, openWorker, pairIn } from '../fixtures/mocks/shadow-worker.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
-/** Tokens of an answer: 10 in, 5 out, which is 20 microusd. */
+/** 10 input and 5 output tokens, which cost 20 microusd. */
 const USAGE = { prompt_tokens: 10, completion_tokens: 5 };
 const word = (content: string) => ({ choices: [{ delta: { content } }] });
 const finished = { choices: [{ delta: {}, finish_reason: 'stop' }] };
@@ -26,7 +26,7 @@ const completing = (content: unknown, finish_reason: string): Script =>
     JSON.stringify({ choices: [{ message: { content }, finish_reason }], usage: USAGE }),
   );
 
-/** What a provider may do, what the pair then says, and what is counted. */
+/** Provider behaviors, each with the pair's expected text, failure and charge. */
 const CASES: Readonly<
   Record<
     string,
@@ -114,7 +114,7 @@ const CASES: Readonly<
   ],
 };
 
-t.test('whatever a provider answers is a pair with its text or its reason', async (t) => {
+t.test('every provider response becomes a pair with its text or failure reason', async (t) => {
   const scripts = Object.fromEntries(
     Object.entries(CASES).map(([name, [script]]) => [name, script]),
   );
@@ -138,7 +138,7 @@ t.test('whatever a provider answers is a pair with its text or its reason', asyn
   }
 });
 
-t.test('what was never sent costs nothing, and the log has one line with the cause', async (t) => {
+t.test('a request that was never sent costs nothing, and its cause is logged once', async (t) => {
   const provider = await openProvider(t, { small: sending(401, 'application/json', '{}') });
   const told: object[] = [];
   const log = { ...silentLog, warn: (fields: object) => void told.push(fields) };
@@ -161,7 +161,7 @@ t.test('what was never sent costs nothing, and the log has one line with the cau
   t.equal(told.length, 2, 'the second failure of a kind is not told at once');
 });
 
-t.test('a comparison says why there are no answers', (t) => {
+t.test('a comparison reports why calls failed', (t) => {
   const comparison = new Comparison();
   const side = { cost: 0, latencyMs: 1, characters: null };
   for (const failure of ['refused', 'refused', 'timeout']) {
@@ -173,7 +173,7 @@ t.test('a comparison says why there are no answers', (t) => {
   t.end();
 });
 
-t.test('a candidate is asked for what was booked, and not told who asks', async (t) => {
+t.test('a candidate’s request matches the reservation and omits caller metadata', async (t) => {
   const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
   const { worker, reserved, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   const wanted = { n: 5, max_tokens: 40, metadata: { order: 1 }, temperature: 0.5, stream: true };
@@ -194,7 +194,7 @@ t.test('a candidate is asked for what was booked, and not told who asks', async 
   t.match(reserved[0]?.calls, [{ candidate: 'small', amount: bytes + 80 }]);
 });
 
-t.test('without a booking no provider is called', async (t) => {
+t.test('no provider is called without a reservation', async (t) => {
   const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   budget.isAway = true;
@@ -202,7 +202,7 @@ t.test('without a booking no provider is called', async (t) => {
   t.equal(worker.inFlight, 0);
   budget.isAway = false;
   await worker.take(jobOf('later'));
-  // What was called while the store was there is settled once it is back.
+  // A call made before the storage outage is settled after it.
   budget.isAway = true;
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   budget.isAway = false;
@@ -211,7 +211,7 @@ t.test('without a booking no provider is called', async (t) => {
   t.equal(settled.length, 1);
 });
 
-t.test('a job that comes again is not called again, and a lost answer loses no call', async (t) => {
+t.test('a repeated job is not called again, and a lost response loses no call', async (t) => {
   const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   const first = await worker.take(jobOf('job'));
@@ -231,7 +231,7 @@ t.test('a job that comes again is not called again, and a lost answer loses no c
   t.equal(worker.inFlight, 0);
 });
 
-t.test('a call ends when its time is over, its model is killed or its worker stops', async (t) => {
+t.test('a call is aborted on timeout, when its model is killed, or on shutdown', async (t) => {
   const provider = await openProvider(t, { slow: silent, killed: silent, last: silent });
   const dead = new Set<string>();
   let told = (): void => undefined;
@@ -265,7 +265,7 @@ t.test('a call ends when its time is over, its model is killed or its worker sto
   t.equal(provider.calls.length, 3);
 });
 
-t.test('what a candidate cannot take is not sent to it', async (t) => {
+t.test('a candidate is not sent requests that it does not support', async (t) => {
   const provider = await openProvider(t, {
     text: answering('a', [1, 1]),
     all: answering('a', [1, 1]),
@@ -297,7 +297,7 @@ t.test('what a candidate cannot take is not sent to it', async (t) => {
   t.equal(reserved.length, 2, 'and nothing is booked for it');
 });
 
-t.test('a sample has its share of all jobs, the same ones on every worker', async (t) => {
+t.test('sampling selects its share of jobs, the same ones on every worker', async (t) => {
   const provider = await openProvider(t, { small: answering('a', [1, 1]) });
   const candidates = [candidateOf(provider, 'small', { sample: 0.25 })];
   const taken = async (): Promise<string[]> => {

@@ -1,4 +1,4 @@
-/** The file with candidates: what it may say, and how a mistake in it is told. */
+/** Parsing and validation of the shadow configuration file. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -15,7 +15,7 @@ const CANDIDATE = `
 `;
 const CONFIG = `limit: 5000000\ncandidates:${CANDIDATE}`;
 
-t.test('a configuration is complete, with keys however their files were saved', async (t) => {
+t.test('defaults are applied, and key files are read as editors save them', async (t) => {
   const folder = t.testdir({ 'shadow.yaml': CONFIG });
   const path = join(folder, 'shadow.yaml');
   for (const saved of ['sk-1', 'sk-1\n', 'sk-1\r\n', '\uFEFFsk-1\r\n', '# mine\nsk-1\n']) {
@@ -54,7 +54,7 @@ t.test('prices come from the candidate or else from the price file', async (t) =
   );
 });
 
-t.test('a key that others can read is warned of', async (t) => {
+t.test('a key that others can read causes a warning', async (t) => {
   const folder = t.testdir({ 'shadow.yaml': CONFIG });
   writeFileSync(join(folder, 'small.key'), 'sk-1\n', { mode: 0o644 });
   const warned: string[] = [];
@@ -62,7 +62,7 @@ t.test('a key that others can read is warned of', async (t) => {
   t.same(warned, [join(folder, 'small.key')]);
 });
 
-t.test('a number with a point between its thousands is taken, and warned of', async (t) => {
+t.test('a number with a dot as thousands separator is accepted with a warning', async (t) => {
   const folder = t.testdir({ 'shadow.yaml': CONFIG.replace('Tokens: 1000', 'Tokens: 4.000') });
   writeFileSync(join(folder, 'small.key'), 'sk-1\n', { mode: 0o600 });
   const warned: string[] = [];
@@ -71,7 +71,7 @@ t.test('a number with a point between its thousands is taken, and warned of', as
   t.match(warned, [/^Line 9: 4.000 is parsed as 4/]);
 });
 
-t.test('a mistake is told with its line, and nothing of a secret is repeated', async (t) => {
+t.test('an error names its line and contains no secret', async (t) => {
   const wrong: Readonly<Record<string, readonly [text: string, message: RegExp]>> = {
     empty: ['', /has no content/],
     'no-candidates': ['limit: 1000\ncandidates: []\n', /no candidate/],

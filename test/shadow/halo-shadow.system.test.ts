@@ -1,4 +1,4 @@
-/** The program on files: what a worker keeps, what its log says, and its commands. */
+/** `halo-shadow` with the file backend: persistence, logging and commands. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -18,7 +18,7 @@ import {
 const LIMIT = 1_000;
 const VIEWER_TOKEN = 'a-token-that-may-only-look-000000000000000';
 
-/** One command line in this process, which takes a part of the time. */
+/** Runs a command in this process, which is faster than spawning one. */
 async function command(...args: readonly string[]): Promise<Ran> {
   const [out, err]: [string[], string[]] = [[], []];
   const console = {
@@ -30,13 +30,13 @@ async function command(...args: readonly string[]): Promise<Ran> {
   return { code, out: out.join(''), err: err.join('') };
 }
 
-t.test('what was spent outlives a worker, and a new scope starts afresh', async (t) => {
+t.test('spending survives a worker restart, and a new scope starts at zero', async (t) => {
   const provider = await openProvider(t, { quick: answering('Hi', [10, 5]), slow: silent });
   const shadow = installShadow(t, provider.url, ['quick', 'slow'], LIMIT);
   const data = ['--data-dir', join(shadow.folder, 'data')];
   const worker = await shadow.start(data, ['--shutdown-grace', '0s']);
   t.equal((await worker.call('POST', '/api/v1/shadow-jobs', { body: jobBody('a') })).status, 401);
-  // Quick calls give back what they did not cost; slow ones fill the budget.
+  // Quick calls release their unused reservation; slow ones fill the budget.
   let held = 0;
   const isFull = async (): Promise<boolean> => {
     const { pairs, status } = await sendJob(worker, `job-${held}-${provider.calls.length}`);
@@ -68,7 +68,7 @@ t.test('what was spent outlives a worker, and a new scope starts afresh', async 
   }
 });
 
-t.test('whoever sends something wrong is told what, and nothing is asked', async (t) => {
+t.test('an invalid job gets a specific error and calls no provider', async (t) => {
   const provider = await openProvider(t, { small: answering('Hi', [10, 5]) });
   const shadow = installShadow(t, provider.url, ['small']);
   appendFileSync(shadow.jobTokenFile, `eve:viewer:${VIEWER_TOKEN}\r\n`);
@@ -96,7 +96,7 @@ t.test('whoever sends something wrong is told what, and nothing is asked', async
   t.equal(provider.calls.length, 0);
 });
 
-t.test('an export is opened by the key, and tells of nothing without it', async (t) => {
+t.test('an export decrypts with the key, and reveals nothing without it', async (t) => {
   const provider = await openProvider(t, {
     small: answering('Hi', [10, 5]),
     other: answering('Ho', [1, 1]),
@@ -142,7 +142,7 @@ t.test('an export is opened by the key, and tells of nothing without it', async 
   t.match(JSON.parse(budget.out), { limit: 1_000_000, used: 34, held: 0, remaining: 999_966 });
 });
 
-t.test('the demo shows two candidates beside production', async (t) => {
+t.test('the demo compares two candidates with production', async (t) => {
   const { code, out, err } = await runCommand('halo-shadow', 'demo');
   t.equal(code, 0, err);
   t.match(out, /^CANDIDATE +PAIRS/m);
@@ -150,7 +150,7 @@ t.test('the demo shows two candidates beside production', async (t) => {
   t.match(out, /^tiny +20 +0 /m);
 });
 
-t.test('a command line that cannot be meant says what to write', async (t) => {
+t.test('invalid usage is reported with the options to use', async (t) => {
   const wrong = [
     [['serve'], /--job-token-file FILE/],
     [['serve', '--job-token-file', 'x'], /--config-file FILE/],

@@ -1,4 +1,4 @@
-/** Real providers' behavior: large streams, tool calls in pieces, rate limits and extra billing. */
+/** Behavior of real providers: large streamed responses, split tool calls, rate limits, billing. */
 import { writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import t from 'tap';
@@ -25,7 +25,7 @@ function sent(request: object, more = {}) {
   return body === undefined ? undefined : JSON.parse(body.toString());
 }
 
-t.test('a stream is limited by its content, not by its framing', async (t) => {
+t.test('a streamed response is limited by its content, not by its framing', async (t) => {
   const framed = event({ content: ' sea' }, { id: 'x'.repeat(400) });
   t.equal(streamOf(...Array(16_000).fill(framed)).text.length, 64_000);
   const large = 'x'.repeat(1_000_000);
@@ -41,7 +41,7 @@ t.test('a stream is limited by its content, not by its framing', async (t) => {
   }
 });
 
-t.test('tool calls are reassembled wherever the stream is split', async (t) => {
+t.test('tool calls are reassembled wherever the response is split', async (t) => {
   const start = (index: number, id: string) => ({
     index,
     id,

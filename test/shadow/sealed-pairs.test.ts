@@ -1,4 +1,4 @@
-/** Pairs are opened by their key under their id, or not at all. */
+/** A sealed pair decrypts only with its key and under its ID. */
 import t from 'tap';
 import { systemRandom } from '../../src/runtime/random.js';
 import {
@@ -14,12 +14,12 @@ const newKey = (): string => Buffer.from(systemRandom.bytes(32)).toString('base6
 const keyOf = (text: string): PairKey => parsePairKeys(text)[0]!;
 const TEXT = JSON.stringify({ job: 'job-1', answer: 'Grüße, 𝒳 and "quotes"\n' });
 
-/** The parts of what is sealed: nonce, text, tag. */
+/** The parts of a sealed pair: nonce, ciphertext and tag. */
 function partsOf(pair: ReturnType<typeof seal>): [string, string, string] {
   return ('sealed' in pair ? pair.sealed : '').split('.') as [string, string, string];
 }
 
-t.test('a pair under another id, or changed in any part, is refused', async (t) => {
+t.test('a pair under another ID, or changed in any part, is rejected', async (t) => {
   const key = keyOf(newKey());
   const pair = seal(key, 'pair-1', TEXT, systemRandom);
   t.equal(unseal([key], 'pair-1', pair), TEXT);
@@ -34,7 +34,7 @@ t.test('a pair under another id, or changed in any part, is refused', async (t) 
   }
 });
 
-t.test('a tag of 4 bytes is refused although it is the beginning of the right one', async (t) => {
+t.test('a truncated authentication tag is rejected', async (t) => {
   const key = keyOf(newKey());
   const pair = seal(key, 'pair-1', TEXT, systemRandom);
   const [nonce, hidden, tag] = partsOf(pair);
@@ -60,7 +60,7 @@ t.test(
   },
 );
 
-t.test('a key is the same however its file was saved, and a slip in it is told', async (t) => {
+t.test('a key is read however its file was saved, and mistakes are reported', async (t) => {
   const bytes = Buffer.from(systemRandom.bytes(32));
   const [base64, hex] = [bytes.toString('base64'), bytes.toString('hex')];
   const files = {
@@ -82,7 +82,7 @@ t.test('a key is the same however its file was saved, and a slip in it is told',
   }
 });
 
-t.test('an exported line gives back the same bytes, sealed or not', async (t) => {
+t.test('an exported line round-trips, sealed or not', async (t) => {
   const key = keyOf(newKey());
   for (const used of [key, undefined]) {
     const line = lineOf('pair-1', seal(used, 'pair-1', TEXT, systemRandom));

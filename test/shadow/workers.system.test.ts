@@ -1,4 +1,4 @@
-/** Workers on one database: killed in the middle of a call, and cut off from the store. */
+/** Workers on one database that are killed during a call or lose their storage. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -11,7 +11,7 @@ import { installShadow, requestStateOf, sendJob } from '../fixtures/programs/sha
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
 
-t.test('the call of a worker that is killed is charged once, and made once', async (t) => {
+t.test('a killed worker’s call is made once and charged once', async (t) => {
   const provider = await openProvider(t, { slow: silent });
   const installation = installShadow(t, provider.url, ['slow']);
   const urlFile = join(installation.folder, 'database.url');
@@ -30,7 +30,7 @@ t.test('the call of a worker that is killed is charged once, and made once', asy
   t.equal(provider.calls.length, 1);
 });
 
-t.test('while the store is away no provider is called, and the worker says so', async (t) => {
+t.test('in a storage outage, no provider is called and the worker reports it', async (t) => {
   const provider = await openProvider(t, { quick: answering('Hi', [10, 5]) });
   const installation = installShadow(t, provider.url, ['quick']);
   const { url } = await databases.database();
@@ -55,7 +55,7 @@ t.test('while the store is away no provider is called, and the worker says so', 
   t.equal(provider.calls.length, 1);
 });
 
-t.test('beside a server on one database, a killed model is asked nothing more', async (t) => {
+t.test('a model killed on a server with the same database gets no more calls', async (t) => {
   const installation = newInstallation();
   const urlFile = join(installation.directory, 'database.url');
   writeFileSync(urlFile, (await databases.database()).url);

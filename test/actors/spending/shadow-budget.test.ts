@@ -1,4 +1,4 @@
-/** What workers may spend on candidates, on both backends, with a store's clock that moves on. */
+/** The shadow workers' spending limit, on both backends with an adjustable storage clock. */
 import { budgets } from '../../../src/actors/spending/budgets/contract.js';
 import { shadowBudgetActor } from '../../../src/actors/spending/shadow-budget/actor.js';
 import { type JobPair, shadowBudget } from '../../../src/actors/spending/shadow-budget/contract.js';
@@ -11,7 +11,6 @@ import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** A worker's actor, with that limit. */
 const limitedTo = (limit: number, scope = 'test') => ({
   actors: [
     (environment: StreamEnvironment) =>
@@ -34,19 +33,19 @@ async function standing({ ask }: BackendReplica): Promise<readonly [number, numb
   return [used, held];
 }
 
-const isBooked = ([first]: readonly JobPair[]): boolean => first?.pair !== undefined;
+const isReserved = ([first]: readonly JobPair[]): boolean => first?.pair !== undefined;
 
 onEachBackend(
-  'of many jobs at once, on three workers, exactly those are booked that the limit allows',
+  'three workers reserve exactly as many concurrent jobs as the limit allows',
   limitedTo(10),
   async (one, two, t) => {
     const workers = [one, two, await one.another()];
     const made = await Promise.all(
       Array.from({ length: 120 }, (_, index) => reserve(workers[index % 3]!, `job-${index}`, 1)),
     );
-    t.equal(made.filter(isBooked).length, 10);
+    t.equal(made.filter(isReserved).length, 10);
     t.same(
-      made.find((one) => !isBooked(one)),
+      made.find((one) => !isReserved(one)),
       [{ candidate: 'small', reason: 'budget' }],
     );
     t.same(await standing(two), [10, 10]);
@@ -54,14 +53,14 @@ onEachBackend(
 );
 
 onEachBackend(
-  'a job gets one answer from all workers, and one of them makes its calls',
+  'all workers get the same result for a job, and one makes its calls',
   limitedTo(100),
   async (one, two, t) => {
     const both = await Promise.all([
       reserve(one, 'job', 5, 'pair-a'),
       reserve(two, 'job', 5, 'pair-b'),
     ]);
-    // Whoever finds its own pair makes the call.
+    // The worker whose pair ID is returned makes the call.
     t.same(both[0], both[1]);
     const killed = { candidate: 'small', reason: 'killed' } as const;
     const later = await one.ask(shadowBudget).reserve({ job: 'job', calls: [killed] });
@@ -71,7 +70,7 @@ onEachBackend(
 );
 
 onEachBackend(
-  'a call counts once however often it is settled, and in full where nobody settles it',
+  'a call is charged once if settled repeatedly, and in full if never settled',
   limitedTo(100),
   async (one, two, t) => {
     await reserve(one, 'answered', 20);
@@ -94,7 +93,7 @@ onEachBackend(
 );
 
 onEachBackend(
-  'whoever reads on from a pair misses none that was booked before it',
+  'paging after a pair misses none that was reserved earlier',
   limitedTo(100),
   async (one, two, t) => {
     for (const job of ['a', 'b', 'c']) await reserve(one, job, 1);
@@ -138,7 +137,7 @@ const JOBS = 40;
 const LIMIT = 1_500;
 const seed = Number(process.env['HALO_SEED'] ?? systemClock.wallMs() % 1_000_000);
 
-/** One round: workers book and settle, and one of them is gone in the middle of it. */
+/** One round in which workers reserve and settle, and one of them stops midway. */
 async function playRound(
   [one, two]: readonly [BackendReplica, BackendReplica],
   random: Random,
@@ -164,9 +163,9 @@ async function playRound(
   });
   const played = jobs.map(async ({ job, amount, charged, worker, isLost }) => {
     const made = await reserve(worker, job, amount).catch(() => undefined);
-    if (made === undefined || !isBooked(made) || isLost) return { job, amount };
+    if (made === undefined || !isReserved(made) || isLost) return { job, amount };
     const settled = { pair: `pair-${job}`, charged };
-    // What a worker did that was gone before it heard of it, the store knows: once is once.
+    // The stopped worker may have committed. Settling is idempotent, so retry on another.
     const settle = ({ ask }: BackendReplica): Promise<boolean> => ask(shadowBudget).settle(settled);
     await settle(worker).catch(() => settle(one));
     return { job, amount, charged };
@@ -177,17 +176,17 @@ async function playRound(
 }
 
 onEachBackend(
-  `never more is granted than the limit, and all of it is settled or expired (seed ${seed})`,
+  `grants stay within the limit and all settle or expire (seed ${seed})`,
   limitedTo(LIMIT),
   async (one, two, t) => {
     const random = seededRandom(seed);
     let [settled, expired] = [0, 0];
     for (let round = 0; round < ROUNDS; round += 1) {
       for (const { job, amount, charged } of await playRound([one, two], random, round)) {
-        // What was booked although nobody heard of it, the same job tells; or it is refused now.
+        // Repeating the job reveals an unacknowledged reservation, or is rejected if there is none.
         const killed = { candidate: 'small', reason: 'killed' } as const;
         const known = await two.ask(shadowBudget).reserve({ job, calls: [killed] });
-        if (!isBooked(known)) continue;
+        if (!isReserved(known)) continue;
         if (charged === undefined) expired += amount;
         else settled += charged;
       }

@@ -195,7 +195,7 @@ t.test('halod token prints the credential despite an unsupported proxy', async (
   t.match((await halod('status')).out, /error +ALL_PROXY must be an http/);
 });
 
-t.test('a token is read as people save it, and mistakes are named', async (t) => {
+t.test('a token file is read as editors save it, and mistakes are named', async (t) => {
   const file = join(site.directory, 'enrollment-token');
   const printed = `\ufefftoken    ${await enrollmentToken(server, 'ann')}\r\nexpires  soon\r\n`;
   writeFileSync(file, Buffer.from(printed, 'utf16le'));

@@ -61,7 +61,7 @@ t.test('a changed fact is reported early, but less so if it keeps changing', asy
   t.equal(await next(DONE, { isChanged: true }), 10);
 });
 
-t.test('fact files are read as people save them, and bad ones are skipped', async (t) => {
+t.test('fact files are read as editors save them, and bad ones are skipped', async (t) => {
   const directory = t.testdir({});
   const many = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`f${at}`, at]));
   const good = {

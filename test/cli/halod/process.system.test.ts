@@ -52,7 +52,7 @@ t.test('the file runs alone, as CommonJS and as an ES module', async (t) => {
   }
 });
 
-t.test('kill -9 during enrollment and rotation leaves a free lock and a way in', async (t) => {
+t.test('kill -9 in enrollment or rotation leaves no lock and a working credential', async (t) => {
   const network = await Network.start(t, server.url);
   network.skipsOverlap = true;
   const machine = new Machine(directory, network.url);

@@ -1,4 +1,4 @@
-/** The audit chainer on files, where what is recorded is chained in its own commit. */
+/** The audit chainer with the file backend, which chains each event in its own commit. */
 import t, { type Test } from 'tap';
 import { evidenceProblems } from '../../../../src/actors/audit/chain/metrics.js';
 import { KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '../../../../src/audit-format/format.js';
@@ -42,7 +42,7 @@ async function kinds({ audit }: ChainingReplica): Promise<string[]> {
 }
 
 t.test(
-  'behind a lost checkpoint nothing is recorded until somebody accepts the loss',
+  'after a lost checkpoint, recording stops until an operator accepts the loss',
   async (t) => {
     const published = checkpointsInMemory([{ seq: 999, hash: 'a'.repeat(64) }]);
     const one = await open(t, published);
@@ -57,7 +57,7 @@ t.test(
   },
 );
 
-t.test('what stopped the chain is told as long as it does, and no longer', async (t) => {
+t.test('the reason for a stopped chain is reported only while it applies', async (t) => {
   let isAway = false;
   const one = await open(t, checkpointsInMemory(), (store) => {
     const { evidence } = store;

@@ -1,4 +1,4 @@
-/** The audit chainer on PostgreSQL: what it drains and states, and what stops it. */
+/** The audit chainer on PostgreSQL: draining the outbox, checkpoints and failures. */
 import { writeFileSync } from 'node:fs';
 import t from 'tap';
 import { evidenceFamilies } from '../../../../src/actors/audit/chain/metrics.js';
@@ -70,13 +70,13 @@ async function verified(store: Store): Promise<string> {
   return verifier.finish({ isTorn: false, endsAtHead: true }).status;
 }
 
-/** Half of the chainer's tick: what no wake tells it of waits for the next one. */
+/** Half of the chainer's tick period. Without a wake-up, an event waits for the next tick. */
 const WOKEN_WITHIN_MS = 1_000;
 
-/** So many commits wait for a connection at once: more could wait longer than a connection may. */
+/** Concurrent commits. More could exceed the timeout for acquiring a connection. */
 const AT_ONCE = 50;
 
-/** Resolves with their refs. The replicas take turns. */
+/** Records events round-robin across the replicas and returns their refs. */
 async function recordMany(replicas: readonly ChainingReplica[], count: number): Promise<string[]> {
   const refs: string[] = [];
   while (refs.length < count) {
@@ -88,7 +88,7 @@ async function recordMany(replicas: readonly ChainingReplica[], count: number): 
   return refs;
 }
 
-t.test('what is enqueued is chained within a moment, after a genesis and the start', async (t) => {
+t.test('an enqueued event is chained promptly, after the genesis and start records', async (t) => {
   const database = await cluster.database();
   const one = await replica(t, database.url, newSigningKeyPem());
   const ref = await one.record('test.happened');
@@ -125,7 +125,7 @@ t.test('two replicas chain each event once, and an orderly stop is the last reco
   t.equal(await verified(one.store), 'verified');
 });
 
-t.test('a command settles its own work, also while a server is at it', async (t) => {
+t.test('a command chains its own events, even while a server is draining', async (t) => {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
   const server = await replica(t, database.url, pem, { id: 'server' });
@@ -167,7 +167,7 @@ t.test('no transaction chains more than a hundred events', async (t) => {
   t.equal(sizes[0]?.['events'], 100);
 });
 
-t.test('what a replica leaves that dies is chained by another within seconds', async (t) => {
+t.test('a dead replica’s pending events are chained by another within seconds', async (t) => {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
   const heir = await replica(t, database.url, pem, { id: 'heir' });
@@ -185,7 +185,7 @@ t.test('what a replica leaves that dies is chained by another within seconds', a
   await until('its last event is chained', isChained, 10_000);
 });
 
-t.test('what cannot be chained is told with its row, and the queue is seen to grow', async (t) => {
+t.test('an unchainable event is reported with its row, and the backlog grows', async (t) => {
   const database = await cluster.database();
   const one = await replica(t, database.url, newSigningKeyPem());
   await until('all are chained', async () => (await one.store.evidence.pending()) === 0);
@@ -206,7 +206,7 @@ t.test('what cannot be chained is told with its row, and the queue is seen to gr
   t.equal((await one.audit.find({ ref }))?.pending, true, 'it is never dropped');
 });
 
-t.test('how much waits is unknown only once the store has failed to say it', async (t) => {
+t.test('the backlog becomes unknown only after its query fails', async (t) => {
   const { url } = await cluster.database();
   const one = await replica(t, url, newSigningKeyPem());
   const evidence = one.store.evidence as { pending(): Promise<number> };
@@ -224,7 +224,7 @@ t.test('how much waits is unknown only once the store has failed to say it', asy
   await until('it is unknown', async () => one.facts()['lagRecords'] === null);
 });
 
-t.test('checkpoints are stated every thousand records, and on demand', async (t) => {
+t.test('checkpoints are written every thousand records, and on demand', async (t) => {
   const database = await cluster.database();
   const one = await replica(t, database.url, newSigningKeyPem());
   await recordMany([one], 1_100);
@@ -277,7 +277,7 @@ t.test(
   },
 );
 
-t.test('databases that share a key, and the file beside it, bind their own chains', async (t) => {
+t.test('databases that share a key and a checkpoint file track separate chains', async (t) => {
   const pem = newSigningKeyPem();
   const path = `${t.testdir()}/published.json`;
   const by = { type: 'admin', id: 'ada' };
@@ -286,7 +286,7 @@ t.test('databases that share a key, and the file beside it, bind their own chain
   await Promise.all(Array.from({ length: 10 }, () => one.record('test.number')));
   await until('all are chained', async () => (await one.store.evidence.pending()) === 0);
   const { seq, hash } = await one.audit.checkpoint({ by });
-  // As versions wrote it that knew of one chain only.
+  // The format of releases that supported only one chain per file.
   writeFileSync(path, JSON.stringify({ checkpoints: [{ seq, hash }] }));
   await one.audit.checkpoint({ by });
   const database = await cluster.database();
@@ -308,7 +308,7 @@ t.test('databases that share a key, and the file beside it, bind their own chain
   await one.audit.checkpoint({ by });
 });
 
-t.test('each replica that runs records a restore, and the chain goes on', async (t) => {
+t.test('each running replica records a restore, and the chain continues', async (t) => {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
   const [one, two] = [
@@ -363,7 +363,7 @@ t.test('after a rotation a replica without the new key neither opens nor enqueue
 });
 
 t.test(
-  'the verified prefix grows by looking, and starts over when it reads back changed',
+  'reads extend the verified prefix, which resets when a record changes',
   async (t) => {
     const database = await cluster.database();
     const one = await replica(t, database.url, newSigningKeyPem());

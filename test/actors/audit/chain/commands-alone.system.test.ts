@@ -1,4 +1,4 @@
-/** `halo audit tail | export` on the data itself, where no server runs or none is asked. */
+/** `halo audit tail | export` reading storage directly, without calling a server. */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -20,7 +20,7 @@ function kinds(out: string): string[] {
     .map((line) => JSON.parse(line).kind);
 }
 
-t.test('a data directory is read while no server has it', async (t) => {
+t.test('a data directory can be read while no server is using it', async (t) => {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const place = ['--data-dir', dataDir];
@@ -60,7 +60,7 @@ t.test('a data directory is read while no server has it', async (t) => {
   await again.stop();
 });
 
-t.test('a directory without evidence stays as it is', async (t) => {
+t.test('a directory without an audit log is left untouched', async (t) => {
   const dir = t.testdir({ empty: {} });
   for (const name of ['empty', 'missing']) {
     const { code, err } = await halo('tail', '--data-dir', join(dir, name));
@@ -71,7 +71,7 @@ t.test('a directory without evidence stays as it is', async (t) => {
   t.equal((await halo('export', 'x', ...key)).code, 2, 'a server has its own key');
 });
 
-t.test('a database is read beside servers, and without any', async (t) => {
+t.test('a database can be read with or without running servers', async (t) => {
   const { installation, database, servers, stop } = await startHaloCluster(2);
   t.teardown(stop);
   const path = (name: string): string => join(installation.directory, name);

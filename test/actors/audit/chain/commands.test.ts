@@ -1,4 +1,4 @@
-/** What `halo audit` asks and says, against a front server before a chain that tests make. */
+/** Requests and output of `halo audit`, against an HTTP server with a generated chain. */
 import { chmodSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,10 +18,10 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 
 keepAlive(t);
 
-/** Records that one search for the newest looks at. */
+/** Records scanned by one tail request. */
 const LOOKED_AT = 4;
 
-/** Answers from a chain as it is when it is asked. */
+/** A mock audit actor that serves the current contents of the chain. */
 function auditOf(chain: ChainBuilder): (asked: Asked) => { answer: unknown } {
   return ({ kind, payload }) => {
     const { records } = chain;
@@ -122,7 +122,7 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
   }
 });
 
-t.test('tail goes on with what is chained, each once, also past an outage', async (t) => {
+t.test('tail follows new records exactly once, even across an outage', async (t) => {
   const chain = new ChainBuilder().addSome(2);
   const answer = auditOf(chain);
   let isAway = false;
@@ -152,7 +152,7 @@ t.test('tail goes on with what is chained, each once, also past an outage', asyn
 });
 
 t.test(
-  'an export is verified from the same command, and by a checkpoint kept before',
+  'the command verifies an export, also against an earlier checkpoint',
   async (t) => {
     const chain = new ChainBuilder().addSome(200);
     const { halo, dir } = await open(t, { audit: auditOf(chain) });
@@ -182,7 +182,7 @@ t.test(
   },
 );
 
-t.test('an export that is cut leaves no file, and what was there stays', async (t) => {
+t.test('a truncated export leaves no new file and keeps the existing one', async (t) => {
   const chain = new ChainBuilder().addSome(300);
   const answer = auditOf(chain);
   let isCut = true;
@@ -207,7 +207,7 @@ t.test('an export that is cut leaves no file, and what was there stays', async (
   t.equal((await halo(['audit', 'export', join(dir, 'none', 'x')])).exitCode, 1);
 });
 
-t.test('statements tell of their record, and what is refused of the reason', async (t) => {
+t.test('audit commands print the record they wrote, or the reason for an error', async (t) => {
   const chain = new ChainBuilder().addSome(2);
   const { halo, front } = await open(t, { audit: auditOf(chain) });
   const rotated = await halo(['audit', 'rotate-key', '--to', TEST_KEYS[1].id]);
@@ -222,7 +222,7 @@ t.test('statements tell of their record, and what is refused of the reason', asy
   t.match(rotate.err, 'rotate automatically');
 });
 
-t.test('on PostgreSQL the rotation of segments is refused with the reason', async (t) => {
+t.test('on PostgreSQL, segment rotation is rejected with the reason', async (t) => {
   const status = { replica: 'r', backend: 'postgres', epoch: EPOCH, version: '1', actors: [] };
   const { halo } = await open(t, { status: async () => status });
   const { exitCode, err } = await halo(['audit', 'rotate']);

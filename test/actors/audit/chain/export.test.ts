@@ -1,4 +1,4 @@
-/** The export over HTTP: as fast as the client takes it, and never mistaken for whole when cut. */
+/** The audit export over HTTP: backpressure, and truncation that clients can detect. */
 import { type IncomingMessage, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
@@ -23,7 +23,7 @@ async function open(t: Test, setup: FrontSetup = {}): Promise<Front> {
   return front;
 }
 
-/** A chain of large records without an end in sight; its pages take no memory until asked for. */
+/** A long chain of large records. Pages are generated on demand to save memory. */
 function longChain(records: number): (asked: Asked) => { answer: unknown } {
   const text = JSON.stringify({ note: 'x'.repeat(100_000) });
   const record = (seq: number): object => ({ seq, ref: 'r', prevHash: 'p', hash: 'h', text });
@@ -40,10 +40,10 @@ function pagesAsked(front: Front): number {
   return front.audit.asked.filter(({ kind }) => kind === 'records').length;
 }
 
-/** What a drain takes that waits for a client that does not read. */
+/** Duration of a drain if it waits for a client that does not read. */
 const DRAIN_MAX_MS = 10_000;
 
-/** A client that reads nothing until it is told to. */
+/** Starts an export on a paused socket. */
 async function unreadExport(t: Test, { port }: Front): Promise<Socket> {
   const socket = connect(port, '127.0.0.1');
   socket.on('error', () => undefined);
@@ -56,7 +56,7 @@ async function unreadExport(t: Test, { port }: Front): Promise<Socket> {
 /** About 300 ms. Counted in polls, because a stall of this process also stops the server. */
 const QUIET_POLLS = 125;
 
-/** Resolves when the number of pages has not changed for a while; that is the number. */
+/** Returns the number of requested pages once it has stopped changing. */
 async function settledPages(front: Front): Promise<number> {
   let pages = -1;
   let quietPolls = 0;
@@ -84,14 +84,14 @@ t.test('the export is the chain, line for line, and ends in a fresh checkpoint',
   t.same(front.audit.last('checkpoint')?.payload, { by: { type: 'admin', id: 'root' } });
 });
 
-t.test('only who may read evidence may export it', async (t) => {
+t.test('exporting requires permission to read the audit log', async (t) => {
   const front = await open(t);
   t.equal((await call(front.url, 'GET', PATH)).status, 401);
   t.equal((await call(front.url, 'GET', PATH, { bearer: 'x'.repeat(40) })).status, 401);
   t.equal(front.audit.asked.length, 0);
 });
 
-t.test('HEAD tells what would come and states no checkpoint', async (t) => {
+t.test('HEAD returns the headers and writes no checkpoint', async (t) => {
   const front = await open(t);
   const answer = await call(front.url, 'HEAD', PATH, { bearer: ADMIN_TOKEN });
   t.equal(answer.status, 200);
@@ -100,12 +100,12 @@ t.test('HEAD tells what would come and states no checkpoint', async (t) => {
   t.equal(front.audit.asked.length, 0);
 });
 
-t.test('a client that does not read holds up nothing but itself', async (t) => {
+t.test('a client that does not read blocks no other request', async (t) => {
   const records = 2_000;
   const front = await open(t, { audit: longChain(records) });
   const socket = await unreadExport(t, front);
   const pages = await settledPages(front);
-  // What the kernel takes for the two sockets, and two pages of 6.4 MB.
+  // The kernel buffers of both sockets, plus two pages of 6.4 MB.
   t.ok(pages <= 5, `${pages} pages of 32 are read ahead`);
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
   let bytes = 0;
@@ -119,7 +119,7 @@ t.test('a client that does not read holds up nothing but itself', async (t) => {
   t.ok(bytes > records * 100_000, 'all of it came');
 });
 
-t.test('nothing more is read for a client that went away', async (t) => {
+t.test('reading stops when the client disconnects', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const socket = await unreadExport(t, front);
   await settledPages(front);
@@ -130,7 +130,7 @@ t.test('nothing more is read for a client that went away', async (t) => {
   t.ok((await settledPages(front)) <= before + 1);
 });
 
-t.test('a client that takes nothing for ten seconds is given up', async (t) => {
+t.test('a client that reads nothing for ten seconds is disconnected', async (t) => {
   let nowMs = 0;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   const front = await open(t, { audit: longChain(100_000), clock });
@@ -143,7 +143,7 @@ t.test('a client that takes nothing for ten seconds is given up', async (t) => {
   await until(() => front.server.snapshot().inFlight === 0);
 });
 
-t.test('an export that is under way when the server drains is cut, visibly', async (t) => {
+t.test('draining the server visibly truncates an export in progress', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const socket = await unreadExport(t, front);
   await settledPages(front);
@@ -173,7 +173,7 @@ t.test('a client library reports a cut export as an error', async (t) => {
   t.match(front.log.text(), /A streamed response was cut off/);
 });
 
-t.test('what fails before the first line is a problem like any other', async (t) => {
+t.test('a failure before the first line returns a normal error response', async (t) => {
   const rewound = failure('chain_rewound', 'the chain lacks the published checkpoint 7');
   const front = await open(t, { audit: () => ({ answer: rewound }) });
   const answer = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
@@ -181,7 +181,7 @@ t.test('what fails before the first line is a problem like any other', async (t)
   t.match(answer.json, { code: 'chain_rewound', detail: rewound.detail });
 });
 
-t.test('two exports at once, and no more', async (t) => {
+t.test('at most two exports run concurrently', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const sockets = [await unreadExport(t, front), await unreadExport(t, front)];
   await settledPages(front);

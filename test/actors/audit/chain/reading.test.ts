@@ -1,4 +1,4 @@
-/** The chain over HTTP, from an audit chainer on PostgreSQL to a verifier that knows no server. */
+/** The audit log over HTTP, from a chainer on PostgreSQL to the offline verifier. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -63,7 +63,7 @@ async function server(t: Test, events: number, pem = newSigningKeyPem()): Promis
   };
 }
 
-t.test('a ref is good from the moment that it is given out, and for ever', async (t) => {
+t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
   const { replica, database, get } = await server(t, 2);
   const release = await holdDrains(t, database.url);
   const ref = await replica.record('test.asked');
@@ -88,7 +88,7 @@ t.test('a ref is good from the moment that it is given out, and for ever', async
   }
 });
 
-t.test('pages follow each other to the head, and a kind is found wherever it is', async (t) => {
+t.test('pagination reaches the head, and the kind filter searches the whole log', async (t) => {
   const { get } = await server(t, 60);
   const seen: number[] = [];
   for (let path = '/api/v1/audit?limit=7'; path !== ''; ) {
@@ -131,7 +131,7 @@ t.test('pages follow each other to the head, and a kind is found wherever it is'
 });
 
 t.test(
-  'what a replica has verified grows to the head, and starts over when it changes',
+  'a replica’s verified prefix grows to the head and resets on tampering',
   async (t) => {
     const { get, database } = await server(t, 20);
     const verified = async (): Promise<number> => (await get('/api/v1/audit')).json.verified.upTo;
@@ -151,7 +151,7 @@ async function verifyFile(t: Test, text: string, { pem }: { pem: string }): Prom
   return verdictOf(join(dir, 'export.jsonl'), '--key', join(dir, 'key'));
 }
 
-t.test('an export is proved by a stranger, without its server', async (t) => {
+t.test('a third party can verify an export without the server', async (t) => {
   const one = await server(t, 150);
   let writing = true;
   const writer = (async () => {
@@ -170,7 +170,7 @@ t.test('an export is proved by a stranger, without its server', async (t) => {
   t.match(await verifyFile(t, changed, one), { ok: false, firstBad: { check: 'hash' } });
 });
 
-t.test('the largest records there may be stop no export, and fill no answer', async (t) => {
+t.test('records of the maximum size can be exported and paged', async (t) => {
   const one = await server(t, 2);
   const large = 'x'.repeat(EVENT_BYTES_MAX - 1_000);
   for (let count = 0; count < 9; count += 1) await one.replica.record('test.large', { n: large });
@@ -193,7 +193,7 @@ t.test('the largest records there may be stop no export, and fill no answer', as
   t.match(await verifyFile(t, text, one), { ok: true, records: 14 });
 });
 
-t.test('a record that is no JSON any more does not hide the others', async (t) => {
+t.test('a record with invalid JSON does not hide the others', async (t) => {
   const one = await server(t, 4);
   await one.database.sql(`UPDATE halo_audit SET record = 'cut' WHERE seq = 3`);
   const { status, json } = await one.get('/api/v1/audit');
@@ -204,7 +204,7 @@ t.test('a record that is no JSON any more does not hide the others', async (t) =
   t.ok(json.verified.upTo < 3, 'and is not verified');
 });
 
-t.test('an operator states checkpoints and rotates the key, under their own name', async (t) => {
+t.test('checkpoints and key rotations are attributed to the operator', async (t) => {
   const both = newSigningKeyPem() + newSigningKeyPem();
   const one = await server(t, 3, both);
   const checkpoint = await one.post('/api/v1/audit/checkpoint');

@@ -1,4 +1,4 @@
-/** After a restore `halo audit redo` shuts out again who was shut out after the backup. */
+/** After a restore, `halo audit redo` reapplies the revocations made since the backup. */
 import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -7,7 +7,7 @@ import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-ser
 
 const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
 
-/** In which a role can be asked for. */
+/** A policy directory that allows requesting a role. */
 function policyFolder(parent: string): string {
   const folder = join(parent, 'policies');
   mkdirSync(folder);
@@ -15,7 +15,7 @@ function policyFolder(parent: string): string {
   return folder;
 }
 
-/** Resolves with the request's id. */
+/** Returns the request ID. */
 async function giveRole(server: HaloServer, user: string): Promise<string> {
   const asked = { user, kind: 'role', item: 'viewer', reason: 'r' };
   const { id } = (await server.admin('POST', '/api/v1/requests', asked)).json;
@@ -24,7 +24,7 @@ async function giveRole(server: HaloServer, user: string): Promise<string> {
   return id;
 }
 
-t.test('what a restore has undone is done again by an export', async (t) => {
+t.test('redo reapplies from an export the changes that a restore undid', async (t) => {
   const installation = newInstallation();
   const folder = t.testdir();
   const [dataDir, backup, file] = ['data', 'backup', 'evidence.jsonl'].map((name) =>

@@ -1,4 +1,4 @@
-/** Replicas forward their chain while the database under them goes back to an earlier state. */
+/** Replicas forward the audit log while their database is restored to an earlier state. */
 import t from 'tap';
 import { copyTables, STORE_TABLES } from '../../../fixtures/postgres/backup.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
@@ -16,7 +16,7 @@ for (const [what, tables] of [
   ['with its cursors', STORE_TABLES],
   ['without its cursors', STORE_TABLES.filter((table) => table !== 'halo_documents')],
 ] as const) {
-  t.test(`a database restored ${what} is forwarded as it is then`, async (t) => {
+  t.test(`a database restored ${what} is forwarded in its restored state`, async (t) => {
     const site = await openSite(t, { leaseTtl: '2s' });
     const { servers, receiver, database } = site;
     const [a, b] = servers as [HaloServer, HaloServer];
@@ -29,7 +29,7 @@ for (const [what, tables] of [
     await cursorSaved(a);
     const lost = receiver.records.length;
     await restore();
-    // Of the one the newest evidence is gone, of the other it is not.
+    // The restore lost the newest audit records of one replica, but not of the other.
     for (const [server, from] of [
       [b, 200],
       [a, 300],
@@ -43,7 +43,7 @@ for (const [what, tables] of [
       await act(server, 10, from + 10);
     }
     const isTaken = async (): Promise<boolean> => {
-      // What was done since is in the chain by then: without it nothing would be new.
+      // Wait until the later events are chained; otherwise there is nothing new to deliver.
       const waiting = await database.sql('SELECT 1 FROM halo_evidence_outbox LIMIT 1');
       const got = new Set(receiver.records.map(({ hash }) => hash));
       return waiting.length === 0 && (await chainOf(site)).every(({ hash }) => got.has(hash));
@@ -53,7 +53,7 @@ for (const [what, tables] of [
     await cursorSaved(a);
     const [status] = await sinksOf(a);
     t.match(status, { lastError: null, lagRecords: 0 });
-    // A cursor that was restored with the chain may simply be gone on from.
+    // A cursor that was restored with the chain is still valid, so forwarding may just resume.
     if (what === 'without its cursors') t.not(status?.restored, null, 'and it is said');
   });
 }

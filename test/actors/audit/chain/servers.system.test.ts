@@ -1,4 +1,4 @@
-/** Auditors against real servers, on files and on PostgreSQL: what they read is what is proved. */
+/** Reading, exporting and verifying the audit log of real servers, on both backends. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -20,7 +20,7 @@ keepAlive(t);
 interface Site {
   readonly installation: Installation;
   readonly servers: readonly HaloServer[];
-  /** Where the chain lies, as `halo-verify` is told. */
+  /** `halo-verify` arguments that locate the chain. */
   readonly place: readonly string[];
 }
 
@@ -70,7 +70,7 @@ for (const [name, open] of [
   ['files', onFiles],
   ['PostgreSQL with two replicas', onPostgres],
 ] as const) {
-  t.test(`an auditor reads, exports and proves the chain of a live server: ${name}`, async (t) => {
+  t.test(`a live server’s audit log is read, exported and verified: ${name}`, async (t) => {
     const site = await open(t);
     const { installation, servers, place } = site;
     const [a, b = a] = servers as [HaloServer, HaloServer | undefined];

@@ -10,7 +10,7 @@ t.comment(`seed ${SEED}`);
 const upTo = (seq: number): number[] => Array.from({ length: seq + 1 }, (_, index) => index);
 const never = (): Promise<void> => new Promise(() => undefined);
 
-t.test('a sink gets every record once and in order, and what is chained later', async (t) => {
+t.test('a sink receives existing and later records once and in order', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(25);
@@ -53,7 +53,7 @@ t.test('a batch holds a mebibyte, or a single record', async (t) => {
   await one.stop();
 });
 
-t.test('a receiver’s size limit is remembered, and an outage is forgotten', async (t) => {
+t.test('a receiver’s size limit persists, but an outage does not shrink batches', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const sink = receiver.sink('siem', 100);
@@ -79,7 +79,7 @@ t.test('a receiver’s size limit is remembered, and an outage is forgotten', as
   await two.stop();
 });
 
-t.test('of many replicas one forwards, and each says the same of it', async (t) => {
+t.test('one replica forwards, and all replicas report the same status', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(30);
@@ -98,7 +98,7 @@ t.test('of many replicas one forwards, and each says the same of it', async (t) 
   await Promise.all(replicas.map((replica) => replica.stop()));
 });
 
-t.test('a term that ends while a sink is silent ends at once, and then nobody leads', async (t) => {
+t.test('a term ends immediately even if a sink hangs, leaving no leader', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   receiver.behave = never;
@@ -118,7 +118,7 @@ t.test('a term that ends while a sink is silent ends at once, and then nobody le
   await third.stop();
 });
 
-t.test('a cursor that was put back during a delivery is not written over', async (t) => {
+t.test('a cursor restored during a delivery is not overwritten', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(3);
@@ -143,7 +143,7 @@ t.test('a cursor that was put back during a delivery is not written over', async
   await one.stop();
 });
 
-t.test('a restart goes on where the last one stopped', async (t) => {
+t.test('forwarding resumes from the cursor after a restart', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(12);
@@ -158,7 +158,7 @@ t.test('a restart goes on where the last one stopped', async (t) => {
   await two.stop();
 });
 
-t.test('hashicorp/vault#5361: a sink that swallows everything holds up nobody', async (t) => {
+t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) => {
   const world = new ExportWorld(SEED);
   const [deaf, well] = [new Receiver(), new Receiver()];
   deaf.behave = never;
@@ -180,7 +180,7 @@ t.test('hashicorp/vault#5361: a sink that swallows everything holds up nobody', 
   t.pass('and it stops although the sink does not');
 });
 
-t.test('a delivery that takes too long is told to stop, and is repeated', async (t) => {
+t.test('a delivery that times out is aborted and retried', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   let aborted = 0;
@@ -205,7 +205,7 @@ t.test('a delivery that takes too long is told to stop, and is repeated', async 
   await one.stop();
 });
 
-t.test('a sink that refuses is asked less and less often, at most once a minute', async (t) => {
+t.test('retries to a failing sink back off to once a minute', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const askedMs: number[] = [];
@@ -241,7 +241,7 @@ t.test('a sink that refuses is asked less and less often, at most once a minute'
   await one.stop();
 });
 
-t.test('a receiver that says when to come back is not asked before', async (t) => {
+t.test('a receiver’s Retry-After delays the next attempt', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const askedMs: number[] = [];
@@ -262,7 +262,7 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
   await world.chain(5);
   const one = world.replica('one', [receiver.sink('siem')]);
   await world.until('all is delivered', () => receiver.seqs.length === 6);
-  // The lease is lost in the store, and the leader does not know: it delivers once more.
+  // The lease is lost in storage, but the leader has not noticed and delivers once more.
   let answer = (): void => undefined;
   receiver.behave = () =>
     new Promise((resolve) => {
@@ -289,13 +289,13 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
   await one.stop();
 });
 
-t.test('nothing is delivered once trust in the term has run out', async (t) => {
+t.test('nothing is delivered after the term’s local deadline', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(2);
   const one = world.replica('one', [receiver.sink('siem')]);
   await world.until('all is delivered', () => receiver.seqs.length === 3);
-  // Its way to the store is cut for renewals; reading the chain takes until the trust has run out.
+  // Lease renewals fail, and reading the chain lasts beyond the term's local deadline.
   const cut = new Error('cut off');
   one.hooks = {
     before: async (operation) => {
@@ -313,7 +313,7 @@ t.test('nothing is delivered once trust in the term has run out', async (t) => {
   await one.stop();
 });
 
-t.test('a store that is away is no failure of the sink, and is asked again', async (t) => {
+t.test('a storage outage is retried and does not count as a sink failure', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(2);
@@ -327,7 +327,7 @@ t.test('a store that is away is no failure of the sink, and is asked again', asy
   };
   await world.chain(2);
   await world.until('it is delivered', () => receiver.kept.length === 5);
-  // Long enough for pauses of a minute, if it were one.
+  // Long enough for the backoff to reach a minute, if this counted as a sink failure.
   await world.clock.advance(300_000);
   t.match(await world.cursor('siem'), { seq: 2, failure: null });
   t.equal(one.facts().sinks[0]?.errors, 0);
@@ -338,7 +338,7 @@ t.test('a store that is away is no failure of the sink, and is asked again', asy
   await one.stop();
 });
 
-t.test('a commit whose answer is lost costs at most a repeat', async (t) => {
+t.test('a commit whose response is lost causes at most a redelivery', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const one = world.replica('one', [receiver.sink('siem')]);
@@ -357,7 +357,7 @@ t.test('a commit whose answer is lost costs at most a repeat', async (t) => {
   await one.stop();
 });
 
-t.test('an actor that is opened again forwards once, not twice', async (t) => {
+t.test('a reopened actor does not forward twice', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(3);

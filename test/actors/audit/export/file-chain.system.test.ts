@@ -35,7 +35,7 @@ async function record(store: Store, count: number): Promise<void> {
   }));
 }
 
-/** A store with a chain of three segments, a term on it, and a sink that remembers numbers. */
+/** A store with three chain segments, a leadership term, and a sink that records `seq`. */
 async function open(t: Test) {
   const dataDir = t.testdir();
   const linker = parts.store.linker as DirectLinker;
@@ -94,7 +94,7 @@ t.test('every segment is forwarded, in order, and the cursor is fenced there too
   await stop();
 });
 
-t.test('a new sink begins with the oldest segment that is there', async (t) => {
+t.test('a new sink starts at the oldest available segment', async (t) => {
   const { seqs, run, archive, status } = await open(t);
   archive(0);
   const stop = run();
@@ -105,7 +105,7 @@ t.test('a new sink begins with the oldest segment that is there', async (t) => {
 });
 
 t.test(
-  'a segment that a sink lacks and that was moved away holds it until it is back',
+  'a sink stalls on an archived segment it needs until the segment returns',
   async (t) => {
     const { seqs, run, archive, putBack, status } = await open(t);
     archive(1);

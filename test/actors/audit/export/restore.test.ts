@@ -1,4 +1,4 @@
-/** Forwarding a chain that turns out to be another one: restored, cut, archived, damaged. */
+/** Forwarding a chain that was restored, truncated, archived or damaged. */
 import t from 'tap';
 import { nextRecords } from '../../../../src/actors/audit/export/reading.js';
 import {
@@ -13,19 +13,19 @@ const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 t.comment(`seed ${SEED}`);
 const upTo = (seq: number): number[] => Array.from({ length: seq + 1 }, (_, index) => index);
 
-/** What a receiver has that tells records by their text, in the order of the chain. */
+/** The received records, deduplicated by text, in chain order. */
 function texts(receiver: Receiver): string[] {
   const all = receiver.batches.flatMap(({ records }) => records.map(({ text }) => text));
   return [...new Set(all)];
 }
 
-/** What the receiver lacks of the chain as it is now. */
+/** Records of the current chain that the receiver is missing. */
 async function lacking(world: ExportWorld, receiver: Receiver): Promise<string[]> {
   const got = new Set(texts(receiver));
   return (await world.records()).map(({ text }) => text).filter((text) => !got.has(text));
 }
 
-t.test('a chain that lost its newest records is delivered again from a mark on', async (t) => {
+t.test('a chain that lost its newest records is redelivered from a mark', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const one = world.replica('one', [receiver.sink('siem')]);
@@ -36,7 +36,7 @@ t.test('a chain that lost its newest records is delivered again from a mark on',
     await world.chain(10);
     await world.until('a round is delivered', () => receiver.seqs.length === 16 + 10 * round);
   }
-  // The chain alone goes back; the cursor does not, as where somebody cut the table.
+  // Only the chain is rolled back, not the cursor, as if the table had been truncated.
   world.database.evidence = backup;
   await world.until('it is noticed', () => one.lines.length > 0);
   t.match(one.lines[0], { fields: { sink: 'siem', fromSeq: 65, toSeq: 5 } });
@@ -56,7 +56,7 @@ t.test('a chain that lost its newest records is delivered again from a mark on',
   await one.stop();
 });
 
-t.test('a chain that has the same numbers with other records is told by its hashes', async (t) => {
+t.test('a chain with the same numbers but other records is detected by hash', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(9);
@@ -71,7 +71,7 @@ t.test('a chain that has the same numbers with other records is told by its hash
   await one.stop();
 });
 
-t.test('a store restored with its cursors is gone on with, and nothing is skipped', async (t) => {
+t.test('forwarding resumes without gaps after a restore that includes the cursors', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(9);
@@ -87,7 +87,7 @@ t.test('a store restored with its cursors is gone on with, and nothing is skippe
   await one.stop();
 });
 
-t.test('a new epoch is said, and goes with the batches that come after it', async (t) => {
+t.test('a new epoch is reported and sent with later batches', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(3);
@@ -107,7 +107,7 @@ t.test('a new epoch is said, and goes with the batches that come after it', asyn
   await two.stop();
 });
 
-/** A chain that is read as files are, without its oldest records. */
+/** A chain as the file backend serves it after its oldest records were archived. */
 function archivedUpTo(records: readonly ChainedRecord[], seq: number): EvidenceStore {
   const left = records.filter((record) => record.seq > seq);
   return {
@@ -123,7 +123,7 @@ function cursorBehind(records: readonly ChainedRecord[], seq: number): SinkCurso
   return { ...CURSOR_AT_BEGINNING, seq, hash, epoch: 'e' };
 }
 
-t.test('segments that were moved away before a sink had them stop it, and are named', async (t) => {
+t.test('undelivered archived segments stop a sink and are named in the error', async (t) => {
   const world = new ExportWorld(SEED);
   await world.chain(40);
   const records = await world.records();
@@ -138,7 +138,7 @@ t.test('segments that were moved away before a sink had them stop it, and are na
   await t.rejects(nextRecords(whole, CURSOR_AT_BEGINNING, 10), { code: 'damaged' });
 });
 
-t.test('a record that is missing or changed is not passed over', async (t) => {
+t.test('a missing or altered record is not skipped', async (t) => {
   const world = new ExportWorld(SEED);
   await world.chain(20);
   const records = await world.records();
@@ -155,7 +155,7 @@ t.test('a record that is missing or changed is not passed over', async (t) => {
   t.strictSame(upToForged.kind === 'records' && upToForged.records.map(({ seq }) => seq), [4]);
 });
 
-t.test('marks are few, and reach back by ever longer steps', (t) => {
+t.test('marks are few, and their spacing grows with age', (t) => {
   let cursor = CURSOR_AT_BEGINNING;
   for (let seq = 99; seq < 1_000_000; seq += 100) {
     cursor = advanced(cursor, { seq, hash: `h${seq}` }, { epoch: 'e', atMs: 1 });

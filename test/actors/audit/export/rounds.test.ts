@@ -1,7 +1,7 @@
 /**
- * Random rounds of forwarding, on the model store and a simulated clock: replicas start, stop and
- * lose their leases, sinks fail and hang, commits fail before and after, and come late. `SEED`
- * begins them, `ROUNDS` says how many.
+ * Randomized forwarding on the model store and a simulated clock: replicas start, stop and lose
+ * their leases, sinks fail and hang, and commits are delayed or fail before or after they apply.
+ * `SEED` sets the first seed, and `ROUNDS` the number of rounds.
  */
 import t from 'tap';
 import type { SinkBatch } from '../../../../src/actors/audit/export/sink.js';
@@ -17,8 +17,8 @@ t.comment(`seed ${SEED}, ${ROUNDS} rounds`);
 const STEPS = 40;
 const COMMIT_DELAY_MAX_MS = 8_000;
 
-/** Takes, refuses, is slow, hangs until it is told to stop, or takes and says nothing. */
-function weather(world: ExportWorld, random: Random): Receiver['behave'] {
+/** Randomly accepts, rejects, delays, hangs until aborted, or accepts without responding. */
+function randomSinkBehavior(world: ExportWorld, random: Random): Receiver['behave'] {
   return (_batch: SinkBatch, signal: AbortSignal) => {
     const dice = random.fraction();
     const after = (ms: number): Promise<void> =>
@@ -46,7 +46,7 @@ class Round {
   constructor(seed: number) {
     this.world = new ExportWorld(seed);
     this.random = seededRandom(seed + 1);
-    this.receiver.behave = weather(this.world, this.random);
+    this.receiver.behave = randomSinkBehavior(this.world, this.random);
   }
 
   async run(): Promise<void> {
@@ -55,7 +55,7 @@ class Round {
     for (let step = 0; step < STEPS; step += 1) {
       await this.step();
       await this.world.clock.advance(this.random.fraction() * 4_000);
-      await this.look();
+      await this.checkCursor();
     }
     this.receiver.behave = async () => undefined;
     for (const replica of this.replicas) replica.hooks = {};
@@ -63,7 +63,7 @@ class Round {
     const head = await this.world.head();
     await this.world.until('all is delivered', () => this.receiver.kept.length > head, 600_000);
     await this.world.clock.advance(1_000);
-    await this.look();
+    await this.checkCursor();
     for (const replica of this.replicas) await this.stop(replica);
   }
 
@@ -77,7 +77,7 @@ class Round {
         const dice = this.random.fraction();
         if (dice < 0.1) throw new StoreError('store_unavailable', 'It is away.');
         if (dice < 0.8) return undefined;
-        // Long enough for the lease to be another's by then.
+        // Long enough for another replica to take the lease.
         const ms = this.random.fraction() * COMMIT_DELAY_MAX_MS;
         return new Promise((resolve) => this.world.clock.schedule(resolve, ms));
       },
@@ -90,7 +90,7 @@ class Round {
     this.replicas.push(replica);
   }
 
-  /** Time has to pass meanwhile: what it waits for is on the simulated clock. */
+  /** Advances the simulated clock, on which stopping depends. */
   private async stop(replica: ExportingReplica): Promise<void> {
     let stopped = false;
     void replica.stop().then(() => {
@@ -119,8 +119,8 @@ class Round {
     }
   }
 
-  /** The cursor never goes back, and never before what was taken. */
-  private async look(): Promise<void> {
+  /** Checks that the cursor never moves backward or past the last accepted record. */
+  private async checkCursor(): Promise<void> {
     const { seq } = await this.world.cursor('siem');
     if (seq < this.seen) throw new Error(`the cursor went from ${this.seen} to ${seq}`);
     const newest = Math.max(-1, ...this.receiver.seqs);
@@ -129,7 +129,7 @@ class Round {
   }
 }
 
-t.test('whatever fails, a sink gets every record in order and no cursor goes back', async (t) => {
+t.test('under any fault, a sink gets every record in order and no cursor regresses', async (t) => {
   let repeats = 0;
   for (let seed = SEED; seed < SEED + ROUNDS; seed += 1) {
     const round = new Round(seed);

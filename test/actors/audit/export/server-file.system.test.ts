@@ -1,4 +1,4 @@
-/** A server on files that forwards its chain to a file: torn lines, renamed files, archives. */
+/** A file sink with the file backend: torn lines, renamed files and archives. */
 import {
   appendFileSync,
   existsSync,
@@ -16,7 +16,7 @@ const upTo = (seq: number): number[] => Array.from({ length: seq + 1 }, (_, inde
 
 interface Site {
   readonly dataDir: string;
-  /** Where the lines are appended. */
+  /** The sink's output file. */
   readonly path: string;
   start(): Promise<HaloServer>;
 }
@@ -62,7 +62,7 @@ async function exported(server: HaloServer): Promise<string[]> {
   return text.split('\n').slice(0, -2);
 }
 
-t.test('the file has the chain, byte for byte, for its owner only', async (t) => {
+t.test('the file matches the chain byte for byte and has mode 0600', async (t) => {
   const site = open(t);
   const server = await site.start();
   await act(server, 20);
@@ -75,7 +75,7 @@ t.test('the file has the chain, byte for byte, for its owner only', async (t) =>
   t.match(json.items[0].leader, /^rep_/, 'on files the process holds every lease');
 });
 
-t.test('a line that a crash tore is cut off, and nothing is lost', async (t) => {
+t.test('a line torn by a crash is truncated, and nothing is lost', async (t) => {
   const site = open(t);
   const first = await site.start();
   await act(first, 10);

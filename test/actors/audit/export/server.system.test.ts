@@ -26,7 +26,7 @@ async function metric(server: HaloServer, name: string, sink: string): Promise<n
   return Number(new RegExp(`halo_audit_sink_${name}\\{sink="${sink}"\\} (\\d+)`).exec(text)?.[1]);
 }
 
-t.test('when the leader of a sink is killed the other replica goes on', async (t) => {
+t.test('the other replica takes over when a sink’s leader is killed', async (t) => {
   const site = await openSite(t, FAILOVER);
   const { servers, receiver } = site;
   receiver.delayMs = 50;
@@ -46,7 +46,7 @@ t.test('when the leader of a sink is killed the other replica goes on', async (t
   t.ok(repeats <= 10, `${repeats} came twice: a batch or two`);
 });
 
-t.test('a leader that was stopped past its lease moves no cursor when it goes on', async (t) => {
+t.test('a leader paused past its lease moves no cursor when it resumes', async (t) => {
   const site = await openSite(t, FAILOVER);
   const { servers, receiver, database } = site;
   const [a, b] = servers as [HaloServer, HaloServer];
@@ -58,7 +58,7 @@ t.test('a leader that was stopped past its lease moves no cursor when it goes on
     const [row] = await database.sql("SELECT body FROM halo_documents WHERE kind = 'audit-sink'");
     return (JSON.parse(String(row?.body)) as { seq: number }).seq;
   };
-  // In the middle of a delivery that is answered only when the lease is long another's.
+  // Pause the leader during a delivery that completes long after it has lost the lease.
   receiver.holds = true;
   await act(other, 5, 50);
   await eventually(() => receiver.underWay === 1, 20_000, 'a delivery is under way');
@@ -80,7 +80,7 @@ t.test('a leader that was stopped past its lease moves no cursor when it goes on
   t.ok(repeats <= 10, `${repeats} came twice: what was under way`);
 });
 
-t.test('when every replica stops in order nothing comes twice', async (t) => {
+t.test('a graceful stop of every replica causes no duplicates', async (t) => {
   const site = await openSite(t);
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 20);
@@ -108,7 +108,7 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   await allTaken(t, site, receiver);
 });
 
-t.test('a sink that refuses delays no other, and gets all when it takes again', async (t) => {
+t.test('a failing sink delays no other, and catches up when it recovers', async (t) => {
   const [bad, good] = [await WebhookReceiver.start(), await WebhookReceiver.start()];
   t.teardown(() => Promise.all([bad.close(), good.close()]));
   bad.manner = 500;
@@ -147,7 +147,7 @@ t.test('a sink that refuses delays no other, and gets all when it takes again', 
   await allTaken(t, site, bad);
 });
 
-t.test('what a sink gets is signed, in lines, and named by its batch', async (t) => {
+t.test('deliveries are signed JSON lines with headers that identify the batch', async (t) => {
   const site = await openSite(t);
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 3);

@@ -31,7 +31,7 @@ async function open(t: Test, setup: FrontSetup = {}) {
   return { front, halo };
 }
 
-t.test('an auditor is told of each sink how far it is and what went wrong', async (t) => {
+t.test('the route reports each sink’s progress and last error', async (t) => {
   const { front } = await open(t);
   const answer = await call(front.url, 'GET', '/api/v1/audit/sinks', { bearer: ADMIN_TOKEN });
   t.equal(answer.status, 200);
@@ -67,7 +67,7 @@ t.test('an auditor is told of each sink how far it is and what went wrong', asyn
   t.equal((await call(front.url, 'POST', '/api/v1/audit/sinks')).status, 405);
 });
 
-t.test('the command shows a line for each, and ends with 1 where one fails', async (t) => {
+t.test('the command prints a line per sink and exits with code 1 if one fails', async (t) => {
   const { halo } = await open(t);
   const { exitCode, out } = await halo();
   t.equal(exitCode, 1);
@@ -81,12 +81,12 @@ t.test('the command shows a line for each, and ends with 1 where one fails', asy
   t.equal(JSON.parse(json.out).items.length, 2);
 });
 
-t.test('without sinks it says so and ends with 0', async (t) => {
+t.test('without sinks, the command reports that and exits with code 0', async (t) => {
   const { halo } = await open(t, { auditExport: () => ({ answer: [] }) });
   t.strictSame(await halo(), { exitCode: 0, out: 'No audit sinks are configured.\n', err: '' });
 });
 
-t.test('a store that is away is told as such', async (t) => {
+t.test('a storage outage is reported as such', async (t) => {
   const { halo } = await open(t, { auditExport: () => ({ answer: failure('store_unavailable') }) });
   const { exitCode, out, err } = await halo();
   t.equal(exitCode, 1);

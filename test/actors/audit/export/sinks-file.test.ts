@@ -1,4 +1,4 @@
-/** The file behind `--audit-sinks-file`: what it may say, and how it is told what is wrong. */
+/** Parsing and validation of `--audit-sinks-file`. */
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -15,7 +15,7 @@ interface Read {
   readonly folder: string;
 }
 
-/** Reads a file with that text, beside secrets of mode 0600 unless another is asked for. */
+/** Parses a sinks file with this text. Its secret files have mode `secretMode`. */
 async function read(t: Test, text: string, secretMode = 0o600): Promise<Read> {
   const folder = t.testdir({ 'sinks.yaml': text });
   mkdirSync(join(folder, 'secrets'));
@@ -64,20 +64,20 @@ sinks:
   t.strictSame(warnings, []);
 });
 
-t.test('JSON does as well, and no sinks at all', async (t) => {
+t.test('JSON and an empty list of sinks are accepted', async (t) => {
   const json = JSON.stringify({ sinks: [{ name: 'a', type: 'file', path: '/var/log/a.jsonl' }] });
   const { sinks } = await read(t, json);
   t.match(sinks, [{ name: 'a', type: 'file', path: '/var/log/a.jsonl' }]);
   t.strictSame((await read(t, 'sinks: []')).sinks, []);
 });
 
-t.test('a secret that others can read is warned of, not refused', async (t) => {
+t.test('a secret that others can read causes a warning, not an error', async (t) => {
   const { warnings, sinks } = await read(t, `sinks:${WEBHOOK}`, 0o644);
   t.equal(sinks.length, 1, 'orchestrators mount them so');
   t.match(warnings, [{ file: /secrets\/new$/ }]);
 });
 
-t.test('an address without TLS is taken only where private ones are', async (t) => {
+t.test('a URL without TLS requires allowPrivate', async (t) => {
   const http = WEBHOOK.replace('https:', 'http:');
   const { sinks } = await read(t, `sinks:${http}    allowPrivate: true\n`);
   t.match(sinks, [{ url: 'http://siem.example.com/halos', allowPrivate: true }]);
@@ -148,7 +148,7 @@ const WRONG: Readonly<Record<string, readonly [text: string, told: RegExp]>> = {
 };
 
 for (const [what, [text, told]] of Object.entries(WRONG)) {
-  t.test(`a file that ${what} is refused`, async (t) => {
+  t.test(`a file that ${what} is rejected`, async (t) => {
     const error = await read(t, text).then(
       () => undefined,
       (cause: unknown) => cause as Error & { code: string },
@@ -159,7 +159,7 @@ for (const [what, [text, told]] of Object.entries(WRONG)) {
   });
 }
 
-t.test('a file that is not there is refused', async (t) => {
+t.test('a missing file is rejected', async (t) => {
   const missing = join(t.testdir(), 'sinks.yaml');
   const expected = { code: 'audit_sinks_invalid', message: /no such file/ };
   await t.rejects(readAuditSinks(missing, silentLog), expected);

@@ -1,4 +1,4 @@
-/** The sinks themselves: what they send and write, and what they refuse. */
+/** The file and webhook sinks: their output and errors. */
 
 import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
@@ -100,7 +100,7 @@ t.test('a torn line is cut off and written whole, wherever it was torn', async (
   }
 });
 
-t.test('a whole last line keeps its place, also without its end', async (t) => {
+t.test('a complete last line is kept even without its line feed', async (t) => {
   for (const last of [text(10, 10).trimEnd(), 'notes of somebody']) {
     const path = join(t.testdir(), 'audit.jsonl');
     writeFileSync(path, text(0, 9) + last);
@@ -112,7 +112,7 @@ t.test('a whole last line keeps its place, also without its end', async (t) => {
   await t.rejects(fileSink(t, pipe).deliver(batch(0, 4), open), { code: 'sink_no_file' });
 });
 
-t.test('what another process left in the file between two terms is mended too', async (t) => {
+t.test('a torn line left by another process between terms is repaired', async (t) => {
   const path = join(t.testdir(), 'audit.jsonl');
   const sink = fileSink(t, path);
   await sink.deliver(batch(0, 4), open);
@@ -123,7 +123,7 @@ t.test('what another process left in the file between two terms is mended too', 
   t.equal(readFileSync(path, 'utf8'), text(0, 9));
 });
 
-t.test('another history in the same file is not taken for a repeat', async (t) => {
+t.test('a different history in the same file is not mistaken for a duplicate', async (t) => {
   const path = join(t.testdir(), 'audit.jsonl');
   await fileSink(t, path).deliver(batch(0, 9), open);
   const other = new ChainBuilder().addSome(2).add('test.other', { note: 'b' }).addSome(9);
@@ -143,14 +143,14 @@ t.test('a file that is renamed or removed is followed by a new one', async (t) =
   t.equal(readFileSync(path, 'utf8'), text(5, 9));
 });
 
-t.test('a line that somebody else left does not hinder it', async (t) => {
+t.test('foreign lines in the file do not block delivery', async (t) => {
   const path = join(t.testdir(), 'audit.jsonl');
   appendFileSync(path, 'no JSON\n{"seq":1}\n\n');
   await fileSink(t, path).deliver(batch(0, 4), open);
   t.equal(readFileSync(path, 'utf8'), `no JSON\n{"seq":1}\n\n${text(0, 4)}`);
 });
 
-t.test('a path that cannot be written is refused with the code of the system', async (t) => {
+t.test('an unwritable path fails with the system error code', async (t) => {
   const folder = t.testdir();
   mkdirSync(join(folder, 'a-folder'));
   await t.rejects(fileSink(t, join(folder, 'a-folder')).deliver(batch(0, 1), open), {
@@ -179,7 +179,7 @@ t.test('a rotated secret signs the next delivery', async (t) => {
 });
 
 t.test(
-  'a webhook is signed over the time and the body, by both secrets during a change',
+  'the signature covers timestamp and body, with both secrets in a rotation',
   async (t) => {
     const received = await receiver(t);
     await webhook(received.url).deliver(batch(0, 2), open);
@@ -202,7 +202,7 @@ t.test(
   },
 );
 
-t.test('everything but a 2xx is a failure, a redirect too, and nobody is followed', async (t) => {
+t.test('any status but 2xx is a failure, and redirects are not followed', async (t) => {
   const received = await receiver(t);
   const sink = webhook(received.url);
   for (const status of [301, 307, 400, 404, 413, 500, 503]) {
@@ -217,7 +217,7 @@ t.test('everything but a 2xx is a failure, a redirect too, and nobody is followe
   }
 });
 
-t.test('a receiver that says when to come back is heard', async (t) => {
+t.test('a receiver’s Retry-After header is parsed', async (t) => {
   const received = await receiver(t);
   received.manner = 429;
   received.headers = { 'retry-after': '7' };
@@ -237,7 +237,7 @@ t.test('a receiver that says when to come back is heard', async (t) => {
   }
 });
 
-t.test('the next address of a name is called when nobody is at the first one', async (t) => {
+t.test('the host’s next address is tried when the first is unreachable', async (t) => {
   const received = await receiver(t);
   const url = new URL(received.url);
   url.hostname = 'siem.example';
@@ -250,7 +250,7 @@ t.test('the next address of a name is called when nobody is at the first one', a
   t.equal(received.taken[0]?.headers.host, url.host);
 });
 
-t.test('a delivery that is told to stop hangs up', async (t) => {
+t.test('an aborted delivery closes its connection', async (t) => {
   const received = await receiver(t);
   received.manner = 'swallow';
   const stop = new AbortController();
@@ -261,7 +261,7 @@ t.test('a delivery that is told to stop hangs up', async (t) => {
   await eventually(() => received.underWay === 0, 10_000, 'the connection is closed');
 });
 
-t.test('nobody at the address, and no such host, are said apart', async (t) => {
+t.test('a refused connection and an unknown host have different messages', async (t) => {
   const received = await WebhookReceiver.start();
   const { url } = received;
   await received.close();
@@ -275,7 +275,7 @@ t.test('nobody at the address, and no such host, are said apart', async (t) => {
   });
 });
 
-t.test('private addresses are refused unless they are allowed', async (t) => {
+t.test('private addresses are rejected unless allowed', async (t) => {
   const received = await receiver(t);
   const isRefused = { code: 'webhook_address_refused' };
   const closed = { allowPrivate: false };
@@ -293,7 +293,7 @@ t.test('private addresses are refused unless they are allowed', async (t) => {
   }
 });
 
-t.test('a name is looked up once, and what it leads to later is not called', async (t) => {
+t.test('a host is resolved once, so DNS rebinding has no effect', async (t) => {
   const [good, bad] = [await receiver(t), await receiver(t)];
   let asked = 0;
   const rebinding: ResolveHost = async () => {
@@ -308,7 +308,7 @@ t.test('a name is looked up once, and what it leads to later is not called', asy
   t.equal(bad.calls.length, 0);
 });
 
-t.test('the certificate has to be that of the name, by somebody who is trusted', async (t) => {
+t.test('the certificate must match the host and have a trusted issuer', async (t) => {
   const { key, certificate: cert } = selfSigned('siem.example');
   const names: string[] = [];
   const SNICallback = (
@@ -332,7 +332,7 @@ t.test('the certificate has to be that of the name, by somebody who is trusted',
 });
 
 t.test(
-  'the check that the page shows receivers takes what is sent, and nothing else',
+  'the documented signature check accepts only genuine deliveries',
   async (t) => {
     const page = readFileSync(
       new URL('../../../../../docs/guides/audit-export.md', import.meta.url),

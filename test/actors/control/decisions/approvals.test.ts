@@ -1,4 +1,4 @@
-/** What people say to decisions: the first word stays, and lets one request through once. */
+/** Approvals: the first verdict is final, and an approval allows one request once. */
 import t from 'tap';
 import { KillHistory } from '../../../../src/actors/control/decisions/kill-history.js';
 import type { Party } from '../../../../src/audit-format/event.js';
@@ -17,7 +17,7 @@ keepAlive(t);
 
 const APPROVAL_TTL_MS = 1_800_000;
 
-t.test('what was said stays said after the approval has expired', async (t) => {
+t.test('a verdict is still reported after the approval has expired', async (t) => {
   const { one, two, clock } = await openDecidingReplicas(t);
   const asked = await Promise.all([0, 1, 2, 3].map(() => one.decisions.decide(asking(DEAR))));
   const [approved, denied, redeemed, pending] = asked.map(({ ref }) => ref) as string[];
@@ -51,7 +51,7 @@ t.test('what was said stays said after the approval has expired', async (t) => {
 });
 
 t.test(
-  'nobody settles what was asked for them, through whomever and under any spelling',
+  'no user can approve or deny their own request, by any route or spelling',
   async (t) => {
     const { one, two, swap } = await openDecidingReplicas(t);
     const people = `@id("people") @approval("required")
@@ -95,7 +95,7 @@ permit (principal is Device, action, resource is Tool);`;
   },
 );
 
-t.test('of two people at once on two replicas one decides, and both are told who', async (t) => {
+t.test('of two concurrent verdicts on two replicas, one wins and both see it', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   for (let round = 0; round < 10; round += 1) {
     const { ref } = await one.decisions.decide(asking(DEAR));
@@ -109,7 +109,7 @@ t.test('of two people at once on two replicas one decides, and both are told who
   }
 });
 
-t.test('an approval is no use where kills or policies say no by now', async (t) => {
+t.test('an approval does not override a later kill or policy denial', async (t) => {
   const { one, two, swap, clock } = await openDecidingReplicas(t);
   const approved = async (): Promise<string> => {
     const { ref } = await one.decisions.decide(asking(DEAR));
@@ -135,7 +135,7 @@ t.test('an approval is no use where kills or policies say no by now', async (t) 
   t.match(allowed, { decision: 'allow' });
 });
 
-t.test('whoever is deprovisioned is denied, and nothing approved before outlives it', async (t) => {
+t.test('deprovisioning denies a user and invalidates earlier approvals', async (t) => {
   const { one, two, swap, clock } = await openDecidingReplicas(t);
   const rules = `@id("people") @approval("required")
 permit (principal is User, action, resource is Tool);`;
@@ -158,7 +158,7 @@ permit (principal is User, action, resource is Tool);`;
   t.equal((await one.decisions.decide(asking(asked, own))).decision, 'needs_approval');
 });
 
-t.test('what was killed is known for ten thousand kills, and then nothing older counts', (t) => {
+t.test('kill history keeps 10,000 kills and assumes a kill for anything older', (t) => {
   const kills = new KillHistory();
   const party = (id: number): Party => ({ type: 'Agent', id: `a${id}` });
   for (let id = 1; id <= 10_001; id += 1) kills.note({ kind: 'agent', id: `a${id}` }, id * 10);
@@ -169,7 +169,7 @@ t.test('what was killed is known for ten thousand kills, and then nothing older 
   t.end();
 });
 
-t.test('an approval is withdrawn until it is redeemed, by whomever', async (t) => {
+t.test('any approver can withdraw an approval until it is redeemed', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   const asked = await Promise.all([0, 1, 2].map(() => one.decisions.decide(asking(DEAR))));
   const [pending, approved, redeemed] = asked.map(({ ref }) => ref) as [string, string, string];
@@ -201,7 +201,7 @@ t.test('an approval is withdrawn until it is redeemed, by whomever', async (t) =
   t.match(spent, { isDone: false, approval: { status: 'redeemed' } });
 });
 
-t.test('what waits for a person is listed in pages, and what does not is told why', async (t) => {
+t.test('pending approvals are paged, and other refs are rejected with a reason', async (t) => {
   const { one, two, clock } = await openDecidingReplicas(t);
   const refs: string[] = [];
   for (let count = 0; count < 7; count += 1) {

@@ -1,4 +1,4 @@
-/** `halo check | approvals | approve | deny | withdraw | policy`: of a server, and of the data. */
+/** `halo check | approvals | approve | deny | withdraw | policy`, with and without a server. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function badPolicyDir(): string {
   return policyDir({ 'x.cedar': 'permit (principal, action, resource);' });
 }
 
-/** As a server leaves it that has published a checkpoint, which a restore then lost. */
+/** The checkpoint file after a restore has lost a published checkpoint. */
 const LOST_CHECKPOINT = JSON.stringify({ checkpoints: [{ seq: 999, hash: 'a'.repeat(64) }] });
 const LOST = /is missing published checkpoint 999/;
 
@@ -51,7 +51,7 @@ async function halo(...args: readonly string[]): Promise<Ran> {
   try {
     json = JSON.parse(said.out);
   } catch {
-    // It was text for people.
+    // The output was not JSON.
   }
   return { code, ...said, json };
 }
@@ -59,7 +59,7 @@ async function halo(...args: readonly string[]): Promise<Ran> {
 const SEARCH = ['Agent::a', 'tool:call', 'Tool::search'];
 const DEAR = [...SEARCH, '--context', '{"amount":500}'];
 
-t.test('a policy repository’s CI is told file, line and column, and an exit code', async (t) => {
+t.test('policy check reports file, line, column and an exit code', async (t) => {
   const good = await halo('policy', 'check', policyDir());
   t.match(good, { code: 0, out: /^accepted: 4 policies, digest [0-9a-f]{64}\n$/ });
   const bad = policyDir({ 'x.cedar': '\npermit (principal, action, resource);' });
@@ -72,7 +72,7 @@ t.test('a policy repository’s CI is told file, line and column, and an exit co
   t.equal((await halo('policy', 'check')).code, 2);
 });
 
-t.test('against a server', async (t) => {
+t.test('the commands work against a server', async (t) => {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const server = await HaloServer.start(
@@ -108,7 +108,7 @@ t.test('against a server', async (t) => {
   t.match(await halo('check', ...SEARCH, '--attrs', '7', ...to), { code: 2, err: /JSON object/ });
 });
 
-t.test('on files without a server: recorded, chained, and refused beside one', async (t) => {
+t.test('offline commands on files are audited, and fail while a server runs', async (t) => {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const policy = policyDir();
@@ -152,7 +152,7 @@ t.test('on files without a server: recorded, chained, and refused beside one', a
   t.match(await halo('approve', dear.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
 });
 
-t.test('on PostgreSQL beside two servers: what a command records it chains', async (t) => {
+t.test('on PostgreSQL, a command chains its own records while servers run', async (t) => {
   const policy = policyDir();
   const { installation, database, servers, stop } = await startHaloCluster(2, {}, [
     '--policy-dir',
@@ -211,7 +211,7 @@ t.test('on PostgreSQL beside two servers: what a command records it chains', asy
   t.match(await verdictOf('--database-url-file', urlFile), { status: 'verified' });
 });
 
-t.test('a command extends no chain that lacks what was published', async (t) => {
+t.test('a command does not extend a chain that lacks a published checkpoint', async (t) => {
   const cluster = await openDatabases();
   t.teardown(() => cluster.stop());
   const database = await cluster.database();

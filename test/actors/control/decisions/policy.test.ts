@@ -1,4 +1,4 @@
-/** The policy that decides while its directory changes, disappears, or holds nonsense. */
+/** The active policy while its directory changes, disappears or becomes invalid. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import {
@@ -21,28 +21,28 @@ import { ModelStore } from '../../../simulation/model/model-store.js';
 
 keepAlive(t);
 
-t.test('the last good policy decides, whatever becomes of its directory', async (t) => {
+t.test('the last valid policy stays active whatever happens to its directory', async (t) => {
   const { one, two, swap, spoil, restore } = await openDecidingReplicas(t);
-  const goesOn = async (what: string): Promise<void> => {
+  const assertStillDecides = async (what: string): Promise<void> => {
     t.equal((await one.decisions.decide(asking())).decision, 'allow', what);
     const refused = await two.decisions.decide(asking({ principal: { type: 'User', id: 'u' } }));
     t.strictSame(refused.reasons, ['no_policy_permits'], what);
   };
   t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
-  await goesOn('without a directory');
+  await assertStillDecides('without a directory');
   await restore();
-  await goesOn('when those who decide begin anew meanwhile');
+  await assertStillDecides('when those who decide begin anew meanwhile');
   t.match(await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
-  await goesOn('with an empty one');
+  await assertStillDecides('with an empty one');
   const half = POLICIES.slice(0, POLICIES.length / 2);
   t.match(await spoil(policyFiles({ 'agents.cedar': half })), { issues: [{ code: 'syntax' }] });
-  await goesOn('with half a file');
+  await assertStillDecides('with half a file');
   const deep = `permit (principal is User, action, resource) 
 when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
   t.match(await spoil(policyFiles({ 'x.cedar': deep })), { issues: [{ code: 'too_deep' }] });
-  await goesOn('with a text that ends the engine');
+  await assertStillDecides('with a text that ends the engine');
   await swap(policyFiles());
-  await goesOn('when it is back');
+  await assertStillDecides('when it is back');
   await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
   const issue = { code: 'entity_unnamed', file: 'x.cedar', line: 2 };
   t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'what is in force and doubtful');
@@ -57,7 +57,7 @@ t.test('while policies are swapped, each decision names the one that made it', a
     while (swapping) {
       const { decision, reasons } = await decisions.decide(asking());
       said.add(`${decision}: ${reasons.join()}`);
-      // The model answers at once, and timers would never have their turn.
+      // The model store responds immediately, which would starve timers.
       await setImmediate();
     }
   });
@@ -103,7 +103,7 @@ t.test('an accepted policy is found by its digest on every replica, later too', 
   t.match(accepted?.data, { digest: policyDigest(first), replica: 'r1' });
 });
 
-t.test('what is kept of policies is bounded, and the longest unused goes first', (t) => {
+t.test('the policy archive is bounded and evicts the least recently used', (t) => {
   const policy = (id: number, characters = 1): ArchivedPolicy => {
     return { digest: `d${id}`, characters, atMs: id };
   };
@@ -118,7 +118,7 @@ t.test('what is kept of policies is bounded, and the longest unused goes first',
   t.end();
 });
 
-t.test('a policy that there is no room for any more leaves the store', async (t) => {
+t.test('an evicted policy is deleted from storage', async (t) => {
   const store = new ModelStore(new ModelDatabase(manualClock(), seededRandom(1)), {});
   const keep = async (digest: string, packed: string): Promise<void> => {
     const position = await store.position();

@@ -1,4 +1,4 @@
-/** `Idempotency-Key` on decisions: a repeated answer never lets in what it would refuse now. */
+/** `Idempotency-Key` on decisions: a replay never allows a request that would now be denied. */
 import t from 'tap';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../../../src/writes/idempotency.js';
@@ -10,7 +10,7 @@ keepAlive(t);
 
 const idempotency: Idempotency = { principal: 'gateway:gw_1', call: 'decide 1', bodyHmac: 'h' };
 
-t.test('the same call again is the same decision, under the same ref', async (t) => {
+t.test('a repeated call returns the same decision and ref', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   const first = await one.decisions.decide(asking({}, { idempotency }));
   t.equal(first.decision, 'allow');
@@ -20,7 +20,7 @@ t.test('the same call again is the same decision, under the same ref', async (t)
   t.strictSame(await two.decisions.decide(asking(DEAR, { idempotency: dear })), needed);
 });
 
-t.test('an allow is not repeated for what was killed since: it is decided anew', async (t) => {
+t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   for (const [kind, id] of [
     ['agent', 'a'],
@@ -40,7 +40,7 @@ t.test('an allow is not repeated for what was killed since: it is decided anew',
   }
 });
 
-t.test('nor for what the policies have forbidden since, or given to a person', async (t) => {
+t.test('an allow is not replayed once a policy forbids it or requires approval', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);
   const [free, cheap] = ['free', 'cheap'].map((call) => ({ ...idempotency, call }));
   const context = { amount: 50 };
@@ -61,7 +61,7 @@ t.test('nor for what the policies have forbidden since, or given to a person', a
 });
 
 t.test(
-  'a redeemed approval is repeated to the call that redeemed it, while it lives',
+  'a redeemed approval is replayed to the redeeming call until it expires',
   async (t) => {
     const { one, two, clock } = await openDecidingReplicas(t);
     const { ref: approval } = await one.decisions.decide(asking(DEAR));
@@ -82,7 +82,7 @@ t.test(
   },
 );
 
-t.test('an allow that needed no approval then consumes one when it needs it now', async (t) => {
+t.test('a replayed allow consumes an approval if it now needs one', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);
   const { ref: approval } = await one.decisions.decide(asking(DEAR));
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });

@@ -1,4 +1,4 @@
-/** What callers ask: names of users in any spelling, attributes and contexts of any shape. */
+/** Decision input: user names in any spelling, and attributes and contexts of any shape. */
 import t from 'tap';
 import type { JsonObject } from '../../../../src/audit-format/canonical-json.js';
 import { acceptPolicy } from '../../../../src/policy/policy.js';
@@ -16,7 +16,7 @@ keepAlive(t);
 const json = (text: string): JsonObject => JSON.parse(text) as JsonObject;
 const nested = (depth: number): string => `{"env":${'['.repeat(depth)}${']'.repeat(depth)}}`;
 
-t.test('a user is one, however the caller spells the name', async (t) => {
+t.test('all spellings of a name identify the same user', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);
   const rules = `@id("users") permit (principal is User, action, resource is Tool);
 @id("not-ann") forbid (principal == User::"ann", action, resource);
@@ -42,7 +42,7 @@ when { resource has owner && resource.owner == principal };`;
   t.equal((await one.decisions.decide(own)).decision, 'allow', 'of the device that asks');
 });
 
-t.test('only what the schema calls an entity names a user, in evidence too', async (t) => {
+t.test('only values typed as entities name a user, also in the audit log', async (t) => {
   const { one, swap } = await openDecidingReplicas(t);
   await swap(
     policyFiles({
@@ -94,7 +94,7 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
   }
 });
 
-t.test('the time is the server’s, and nothing that an approval is for', async (t) => {
+t.test('the time comes from the server and is not bound to an approval', async (t) => {
   const { one, two, clock, swap } = await openDecidingReplicas(t);
   const schema = policyFiles()[0]!.text.replace('amount?: Long', '$&, now?: datetime, hour: Long');
   const rules = `@id("late") forbid (principal, action == Action::"tool:call", resource)
@@ -121,7 +121,7 @@ when { context has now && context.now >= datetime("2026-09-21T15:43:20Z") };`;
   t.match(await two.decisions.decide(asking()), { reasons: ['over'] }, 'it is 22:03');
 });
 
-t.test('who asks gives its principal no attributes', async (t) => {
+t.test('a caller cannot supply attributes for its principal', async (t) => {
   const { policy } = acceptPolicy(
     policyFiles({
       'schema.cedarschema': `entity Agent { team?: String, tier?: String };
@@ -150,7 +150,7 @@ when { resource has tier && resource.tier == "low" };`,
   t.match(decide('b', 'a', { tier: 'high' }), { decision: 'allow' });
 });
 
-t.test('what cannot be decided as it was said is refused, and disturbs nobody', async (t) => {
+t.test('an invalid request is rejected without affecting others', async (t) => {
   const { one } = await openDecidingReplicas(t);
   const contexts: ReadonlyArray<[string, JsonObject]> = [
     ['evidence_invalid', json(nested(40))],
@@ -170,7 +170,7 @@ t.test('what cannot be decided as it was said is refused, and disturbs nobody', 
   for (const { decision } of await Promise.all(plain)) t.equal(decision, 'allow');
 });
 
-t.test('what nests too deep is refused with an Idempotency-Key as without', async (t) => {
+t.test('excessive nesting is rejected with or without an Idempotency-Key', async (t) => {
   const { one } = await openDecidingReplicas(t);
   const front = await startFront({ actors: { decisions: one.host.localRef('decisions') } });
   t.teardown(() => front.close());
@@ -183,7 +183,7 @@ t.test('what nests too deep is refused with an Idempotency-Key as without', asyn
   }
 });
 
-t.test('names of prototypes are names like others', async (t) => {
+t.test('prototype property names are treated as ordinary names', async (t) => {
   const { one } = await openDecidingReplicas(t);
   for (const text of [
     '{"__proto__":{"amount":5}}',
@@ -210,7 +210,7 @@ t.test('names of prototypes are names like others', async (t) => {
 });
 
 t.test(
-  'an approval of a spelling is redeemed by another, and of a member by no other',
+  'an approval is not redeemed by a request with another context',
   async (t) => {
     const { one } = await openDecidingReplicas(t);
     const { ref: approval } = await one.decisions.decide(asking(DEAR));
@@ -241,7 +241,7 @@ t.test('a type with an underscore can be killed', async (t) => {
   t.match(await one.decisions.decide(call), { reasons: ['killed:mcp-tool/search'] });
 });
 
-t.test('no reason repeats what is in attributes and context', async (t) => {
+t.test('reasons never contain attribute or context values', async (t) => {
   const values = `text?: String, long?: Long, flag?: Bool, at?: datetime, ip?: ipaddr,
 sum?: decimal, user?: User, list?: Set<Long>, more?: { text: String, long?: Long },
 letter?: Letter`;

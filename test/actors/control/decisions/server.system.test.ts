@@ -12,7 +12,7 @@ import {
   newInstallation,
 } from '../../../fixtures/programs/halo-server.js';
 
-/** A policy directory behind a link, as a checkout that is swapped. */
+/** A policy directory behind a symlink, like a checkout that is swapped atomically. */
 class PolicyLink {
   private readonly base = mkdtempSync(join(tmpdir(), 'halo-policy-'));
   readonly path = join(this.base, 'current');
@@ -106,7 +106,7 @@ for (const [backend, start] of [
     });
 
     await t.test(
-      'need a person where the policy says so, who is not the one who asked',
+      'need approval by someone other than the requester if the policy requires it',
       async (t) => {
         const first = (await decide(one, gateway, asked(DEAR))).json;
         t.match(first, { decision: 'needs_approval', reasons: ['dear-calls'] });
@@ -179,7 +179,7 @@ for (const [backend, start] of [
       },
     );
 
-    await t.test('deny what is killed before any policy is asked', async (t) => {
+    await t.test('deny killed entities before evaluating any policy', async (t) => {
       await admin(one, 'PUT', '/api/v1/kill-list/agent/bad', { reason: 'stolen' });
       await admin(one, 'PUT', '/api/v1/kill-list/tool/poisoned', { reason: 'stolen' });
       for (const id of ['bad', 'bad ']) {
@@ -195,7 +195,7 @@ for (const [backend, start] of [
       });
     });
 
-    await t.test('are refused to a gateway that was removed, though it just had one', async (t) => {
+    await t.test('are rejected for a removed gateway, even as replays', async (t) => {
       const made = (await admin(one, 'POST', '/api/v1/gateways', { name: 'gone' })).json;
       const headers = { 'idempotency-key': 'before' };
       t.equal((await decide(two, made.token, asked(), headers)).status, 200);
@@ -208,7 +208,7 @@ for (const [backend, start] of [
       t.equal((await decide(two, gateway, asked())).status, 200);
     });
 
-    await t.test('let a device ask for its own principals only', async (t) => {
+    await t.test('are limited to a device’s own principals', async (t) => {
       const minted = await admin(one, 'POST', '/api/v1/enrollment-tokens', { user: 'alice' });
       const enrolled = await one.call('POST', '/api/v1/enroll', {
         body: { token: minted.json.token, name: 'laptop', platform: 'linux' },
@@ -234,7 +234,7 @@ for (const [backend, start] of [
       t.equal((await decide(two, credential, asked({ principal: builder }))).status, 403);
     });
 
-    await t.test('answer the same call the same, and refuse what cannot be recorded', async (t) => {
+    await t.test('are idempotent, and reject requests that cannot be recorded', async (t) => {
       const headers = { 'idempotency-key': 'once' };
       const first = await decide(one, gateway, asked(DEAR), headers);
       const again = await decide(two, gateway, asked(DEAR), headers);
@@ -256,7 +256,7 @@ for (const [backend, start] of [
       t.equal((await decide(one, 'halo_gateway_x', asked())).status, 401);
     });
 
-    await t.test('leave evidence of every kind that there is of them', async () => {
+    await t.test('write every kind of decision audit record', async () => {
       for (const kind of [
         'decision.made',
         'decision.approved',
@@ -270,7 +270,7 @@ for (const [backend, start] of [
       }
     });
 
-    await t.test('follow the directory everywhere, and keep the last good policy', async (t) => {
+    await t.test('follow the policy directory on all replicas and keep the last valid policy', async (t) => {
       const digest = async (server: HaloServer): Promise<string> =>
         (await admin(server, 'GET', '/v1/status')).json.policy.digest;
       const before = await digest(one);
@@ -314,7 +314,7 @@ for (const [backend, start] of [
 }
 
 t.test(
-  'without a policy everything is denied; with none acceptable nothing is served',
+  'no policy denies everything, and an invalid one keeps the server unready',
   async (t) => {
     const installation = newInstallation();
     const plain = await HaloServer.start(installation, [

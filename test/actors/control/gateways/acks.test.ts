@@ -1,4 +1,4 @@
-/** What gateways acknowledged, over all front threads and replicas. */
+/** Gateway acknowledgments, aggregated across HTTP threads and replicas. */
 import t from 'tap';
 import { ACK_TTL_MS, OpenStreams } from '../../../../src/actors/control/gateways/open-streams.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
@@ -31,7 +31,7 @@ async function open(t: Parameters<typeof openGatewayReplicas>[0]) {
     const { items } = await replica.gateways.list({ behind: false, limit: 9 });
     return items.find(({ id }) => id === gateway);
   };
-  /** Resolves once that replica sees so much. */
+  /** Waits until the replica reports these values. */
   const sees = async (replica: GatewayReplica, connections: number, ackVersion?: number) => {
     let seen = await seenBy(replica);
     const deadlineMs = Date.now() + 20_000;
@@ -45,7 +45,7 @@ async function open(t: Parameters<typeof openGatewayReplicas>[0]) {
   return { clock, database, a, b, gateway, epoch, report, seenBy, sees, another };
 }
 
-t.test('connections are summed and the least counts, over fronts and replicas', async (t) => {
+t.test('threads and replicas sum connections and report the lowest version', async (t) => {
   const { clock, a, b, report, seenBy, sees } = await open(t);
   await report(a, 'front-0', 2, 3);
   await report(a, 'front-1', 1, 2);
@@ -65,7 +65,7 @@ t.test('connections are summed and the least counts, over fronts and replicas', 
   await sees(b, 2, 3);
 });
 
-t.test('those behind are connected ones below the version', async (t) => {
+t.test('only connected gateways below the current version are behind', async (t) => {
   const { a, b, gateway, epoch, report } = await open(t);
   await a.gateways.create({ ...EDGE, name: 'never connected' });
   const behind = async () =>
@@ -81,7 +81,7 @@ t.test('those behind are connected ones below the version', async (t) => {
   t.match(await a.gateways.list({ behind: true, limit: 9 }), { items: [], epoch, version });
 });
 
-t.test('nobody has acknowledged more than there is, nor another epoch', async (t) => {
+t.test('acknowledgments of a future version or another epoch do not count', async (t) => {
   const { a, gateway, report, seenBy } = await open(t);
   await report(a, 'f', 1, 99);
   t.match(await seenBy(a), { connections: 1, ackVersion: 3 });
@@ -97,7 +97,7 @@ t.test('nobody has acknowledged more than there is, nor another epoch', async (t
 });
 
 t.test(
-  'a replica that dies is forgotten once its gateways have left, one that stops at once',
+  'a dead replica’s acks expire, and a stopped one’s are removed immediately',
   async (t) => {
     const { clock, a, b, epoch, gateway, report, seenBy, sees } = await open(t);
     await b.store.recordGatewayAcks(
@@ -123,7 +123,7 @@ t.test(
   },
 );
 
-t.test('while nothing is open nothing is written', async (t) => {
+t.test('nothing is written while no gateway is connected', async (t) => {
   let writes = 0;
   const counting = {
     before: (operation: string) => {
@@ -150,7 +150,7 @@ t.test('while nothing is open nothing is written', async (t) => {
   t.equal((await a.store.gatewayAcks()).length, 1);
 });
 
-t.test('a front that falls silent counts until its gateways have left it', async (t) => {
+t.test('a silent HTTP thread’s connections count until their TTL expires', async (t) => {
   let nowMs = 0;
   const store = { gatewayAcks: async () => [], recordGatewayAcks: async () => undefined };
   const clock = { ...systemClock, monotonicMs: () => nowMs };

@@ -1,4 +1,4 @@
-/** Gateways' tokens: who is let in, since when, and what front threads are told of it. */
+/** Gateway tokens: authentication, rotation, removal and broadcasts to HTTP threads. */
 import t from 'tap';
 import {
   applyGatewaysRecord,
@@ -29,7 +29,7 @@ function ended(replica: GatewayReplica): string[] {
   );
 }
 
-t.test('a gateway is let in by its token on every replica, and nobody else is', async (t) => {
+t.test('only a gateway’s token authenticates it, on every replica', async (t) => {
   const { replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const one = await a.gateways.create(EDGE);
@@ -51,7 +51,7 @@ t.test('a gateway is let in by its token on every replica, and nobody else is', 
 });
 
 t.test(
-  'after a rotation the new token works at once, the old one through its overlap',
+  'a rotated token works immediately, and the old one during the overlap',
   async (t) => {
     const { clock, replicas } = await openGatewayReplicas(t);
     const [a, b] = replicas as [GatewayReplica, GatewayReplica];
@@ -81,7 +81,7 @@ t.test(
   },
 );
 
-t.test('a removal is for good, on every replica, and its streams are told of', async (t) => {
+t.test('a removal is permanent, applies on every replica and is broadcast', async (t) => {
   const { clock, replicas, another } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const { id, token } = await a.gateways.create(EDGE);
@@ -109,23 +109,23 @@ t.test('a removal is for good, on every replica, and its streams are told of', a
   t.equal(await fresh.authenticate(next), 'token_unknown', 'nor does a replay undo it');
 });
 
-t.test('a front is told of a removal elsewhere within the poll, without traffic', async (t) => {
+t.test('an idle replica broadcasts a remote removal within the poll period', async (t) => {
   const { replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
-  const toldAfterMs = async (): Promise<number> => {
+  const notifiedAfterMs = async (): Promise<number> => {
     const { id, token } = await a.gateways.create(EDGE);
     await a.gateways.remove({ id, by: adminParty('root') });
     const sinceMs = performance.now();
     await until(() => ended(b).includes(digestOf(token)));
     return performance.now() - sinceMs;
   };
-  // Its next round of background work is then a whole period away.
-  await toldAfterMs();
-  // An actor that does not poll more often than others would take such a period.
-  await quickEnough(t, 0.8 * BACKGROUND_PERIOD_MS, 'told by the poll', toldAfterMs);
+  // Afterward, the next round of background work is a full period away.
+  await notifiedAfterMs();
+  // Without its faster poll, the actor would need a full background period.
+  await quickEnough(t, 0.8 * BACKGROUND_PERIOD_MS, 'told by the poll', notifiedAfterMs);
 });
 
-t.test('after each start every front is told all tokens that work, and no other', async (t) => {
+t.test('every start broadcasts exactly the valid tokens to the HTTP threads', async (t) => {
   const { clock, replicas, another } = await openGatewayReplicas(t);
   const [a] = replicas as [GatewayReplica];
   const kept = await a.gateways.create(EDGE);
@@ -149,7 +149,7 @@ t.test('after each start every front is told all tokens that work, and no other'
   );
 });
 
-t.test('a call that is sent again makes nothing twice, and its token is a new one', async (t) => {
+t.test('a retried call creates nothing twice and returns a new token', async (t) => {
   const { replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const create = (replica: GatewayReplica, body?: string) =>
@@ -175,7 +175,7 @@ t.test('a call that is sent again makes nothing twice, and its token is a new on
   t.equal(await codeOf(rotate(a, 'POST /rotate k2')), 'replay_superseded');
 });
 
-t.test('no record of a gateway undoes its removal, in whatever order they come', async (t) => {
+t.test('no gateway record undoes a removal, in any order', async (t) => {
   const gateway: Gateway = {
     id: 'gw_1',
     name: 'edge',
@@ -203,7 +203,7 @@ t.test('no record of a gateway undoes its removal, in whatever order they come',
   }
 });
 
-t.test('a rotation and a removal that race end removed, whoever is first', async (t) => {
+t.test('a race between a rotation and a removal always ends in removal', async (t) => {
   const { replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   for (let round = 0; round < 50; round += 1) {
@@ -218,13 +218,13 @@ t.test('a rotation and a removal that race end removed, whoever is first', async
   t.same((await a.gateways.list({ behind: false, limit: 9 })).items, []);
 });
 
-t.test('a list pages by age, and goes on where it was when what is there goes away', async (t) => {
+t.test('the list is paged by age, and a cursor survives removals', async (t) => {
   const { clock, replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const made: string[] = [];
   for (let index = 0; index < 5; index += 1) {
     made.push((await a.gateways.create({ name: `edge ${index}`, by: adminParty('root') })).id);
-    // The second and the third are of one millisecond, and stand in the order of their ids.
+    // The second and third share a millisecond, so they are ordered by ID.
     if (index !== 1) clock.advance(1);
   }
   const [, second = '', third = ''] = made;

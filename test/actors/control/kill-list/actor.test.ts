@@ -67,7 +67,7 @@ async function open(seed = 1) {
   };
 }
 
-/** A port that keeps what the host publishes. */
+/** Collects the host's broadcasts. */
 function subscribed(host: ActorHost): KillListBroadcast[] {
   const broadcast: KillListBroadcast[] = [];
   host.subscribe({
@@ -80,7 +80,7 @@ function subscribed(host: ActorHost): KillListBroadcast[] {
 
 const KILL = { kind: 'device', id: 'dev_1', reason: 'lost', by: adminParty('root') };
 
-t.test('a change raises the version by one, the same kill again by nothing', async (t) => {
+t.test('a change increments the version, and a repeated kill does not', async (t) => {
   const { clock, a, b, close } = await open();
   t.teardown(close);
   const first = await a.kill(KILL);
@@ -102,7 +102,7 @@ t.test('a change raises the version by one, the same kill again by nothing', asy
   t.equal(await codeOf(a.kill(past)), 'kill_already_expired');
 });
 
-t.test('an expiry is a lift that raises the version once, whoever notices', async (t) => {
+t.test('an expiry increments the version once, whichever replica notices it', async (t) => {
   const { clock, a, b, close } = await open();
   t.teardown(close);
   await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 500 });
@@ -121,7 +121,7 @@ t.test('an expiry is a lift that raises the version once, whoever notices', asyn
   t.equal((await a.list()).version, 2);
 });
 
-t.test('every change is told once, in order, where it was made and elsewhere', async (t) => {
+t.test('every change is broadcast once and in order on every replica', async (t) => {
   const { hosts, a, b, close } = await open();
   t.teardown(close);
   const told = hosts.map(subscribed);
@@ -149,7 +149,7 @@ t.test('every change is told once, in order, where it was made and elsewhere', a
 });
 
 t.test(
-  'a killed device or user is refused at the next request, and let in after a lift',
+  'a killed device or user is denied on the next request, until a lift',
   async (t) => {
     const { clock, replicas, a, b, close } = await open();
     t.teardown(close);
@@ -224,7 +224,7 @@ t.test('the list is bounded, and a fresh replica counts the same', async (t) => 
   t.equal((await a.list()).version, KILL_LIST_ENTRIES_MAX + 2);
 });
 
-/** What a replica would know that starts now. */
+/** The state that a newly started replica would load. */
 async function replayed(store: ModelStore): Promise<KillListState> {
   const fresh = new KillListState();
   await store.replay([KILL_LIST_STREAM], (records) => {
@@ -233,7 +233,7 @@ async function replayed(store: ModelStore): Promise<KillListState> {
   return fresh;
 }
 
-/** How many there are when `next` was lifted a moment ago, and something else was killed. */
+/** Counts the journal's records after a recent lift of `next` and another kill. */
 async function placesLeft(list: KillListClient, store: ModelStore): Promise<number> {
   const by = adminParty('root');
   const [next, soon] = ['next', 'soon'].map((id) => ({ kind: 'agent', id })) as [
@@ -249,7 +249,7 @@ async function placesLeft(list: KillListClient, store: ModelStore): Promise<numb
 }
 
 t.test(
-  'the stream holds what is in force and lifted lately, beside an older release too',
+  'the stream keeps active and recently lifted kills, also with older releases',
   async (t) => {
     const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
     t.comment(`seed ${seed}`);
@@ -258,7 +258,7 @@ t.test(
     const store = new ModelStore(database);
     const random = seededRandom(seed);
     const pick = (count: number): number => Math.floor(random.fraction() * count);
-    /** As a release writes that knows of no slots. */
+    /** Writes a record as a release without slots does. */
     const older = async (isKill: boolean, id: string): Promise<void> => {
       const { version, entries } = await a.list();
       if (!isKill && !entries.some((entry) => entry.id === id)) return;
@@ -287,7 +287,7 @@ t.test(
       const list = [a, b][pick(2)] as KillListClient;
       if (round < 200 && pick(4) === 0) await older(isKill, id);
       else if (isKill) {
-        // Another end each time, so that killing again changes something.
+        // A different expiry each time, so that repeating a kill is a change.
         const expiresAtMs = clock.wallMs() + (1_000 + round) * 86_400_000;
         await list.kill({ ...KILL, kind: 'agent', id, expiresAtMs });
       } else await list.lift({ kind: 'agent', id, by: adminParty('root') });

@@ -1,4 +1,4 @@
-/** What `halo kill`, `lift` and `gateway` ask and say. The server is a stand-in. */
+/** Requests and output of `halo kill`, `lift` and `gateway`, against a mock server. */
 import { chmodSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -41,7 +41,6 @@ const list = (items: readonly object[], version = 8, epoch = EPOCH): object => (
   version,
 });
 
-/** Runs `halo` against whatever listens at the address. */
 function haloAt(t: Test, url: string, confirm?: Console['confirm']) {
   const tokenFile = join(t.testdir({ token: `ops:${TOKEN}\n` }), 'token');
   chmodSync(tokenFile, 0o600);
@@ -61,8 +60,8 @@ function haloAt(t: Test, url: string, confirm?: Console['confirm']) {
   };
 }
 
-/** A server that gives prepared answers, the last of them for ever, and remembers the questions. */
-async function standIn(t: Test, answers: readonly object[]) {
+/** A server that records requests and returns scripted responses, repeating the last one. */
+async function mockServer(t: Test, answers: readonly object[]) {
   const asked: string[] = [];
   const bodies: string[] = [];
   const rest = [...answers];
@@ -88,8 +87,8 @@ async function standIn(t: Test, answers: readonly object[]) {
   return { asked, bodies, halo: haloAt(t, url) };
 }
 
-t.test('a kill says what is in force, and from which version on', async (t) => {
-  const { asked, bodies, halo } = await standIn(t, [killed]);
+t.test('kill prints the active entry and its version', async (t) => {
+  const { asked, bodies, halo } = await mockServer(t, [killed]);
   const { exitCode, out } = await halo('kill', 'agent', 'a/b', '--reason', 'leaked');
   t.equal(exitCode, 0);
   t.equal(out, 'killed   agent a/b\nreason   leaked\nby       ops\nexpires  never\nversion  8\n');
@@ -99,14 +98,14 @@ t.test('a kill says what is in force, and from which version on', async (t) => {
   t.same(JSON.parse(json.out), killed);
 });
 
-t.test('what is killed is listed, and a kind may still be called list', async (t) => {
+t.test('kills are listed, and a kind can still be named list', async (t) => {
   const at = '2026-01-31T12:00:00.000Z';
   const entries = [
     { kind: 'agent', id: 'runaway', reason: 'leaked', by: 'ops', at },
     { kind: 'user', id: 'ann', reason: 'left', by: 'ops', at, expiresAt: at },
   ];
   const list = { epoch: 'e', version: 8, asOf: at, entries };
-  const { asked, halo } = await standIn(t, [list, { ...list, entries: [] }, killed]);
+  const { asked, halo } = await mockServer(t, [list, { ...list, entries: [] }, killed]);
   t.equal(
     (await halo('kill', 'list')).out,
     [
@@ -122,7 +121,7 @@ t.test('what is killed is listed, and a kind may still be called list', async (t
   t.match(await halo('kill', 'agent', '--reason', 'r'), { exitCode: 2, err: /a kind and an ID/ });
 });
 
-t.test('a kind, device or user that is not known is said, and a person is asked', async (t) => {
+t.test('an unknown kind, device or user causes a warning and a confirmation prompt', async (t) => {
   const asked: string[] = [];
   const server = createServer((request, response) => {
     asked.push(`${request.method} ${request.url}`);
@@ -158,8 +157,8 @@ t.test('a kind, device or user that is not known is said, and a person is asked'
   t.match(known, { exitCode: 0, err: '' });
 });
 
-t.test('a kill ends after a while or at a time', async (t) => {
-  const { bodies, halo } = await standIn(t, [killed]);
+t.test('a kill expires after a duration or at a time', async (t) => {
+  const { bodies, halo } = await mockServer(t, [killed]);
   const startMs = Date.now();
   await halo('kill', 'agent', 'a', '--reason', 'r', '--expires-in', '1h');
   const { expiresAt } = JSON.parse(bodies[0] ?? '');
@@ -170,7 +169,7 @@ t.test('a kill ends after a while or at a time', async (t) => {
 });
 
 t.test('--wait returns when every gateway has acknowledged that kill', async (t) => {
-  const { asked, halo } = await standIn(t, [
+  const { asked, halo } = await mockServer(t, [
     killed,
     list([gateway('east', 7), gateway('west', 5)]),
     list([gateway('east', 8), gateway('west')]),
@@ -188,10 +187,10 @@ t.test('--wait returns when every gateway has acknowledged that kill', async (t)
   t.ok(Date.now() - startMs >= 2_500, 'and who connected just before it is known by then');
 });
 
-t.test('--wait names those that have not acknowledged in time, and ends with 1', async (t) => {
+t.test('--wait names gateways that miss the timeout and exits with code 1', async (t) => {
   const kill = ['kill', 'agent', 'a', '--reason', 'r', '--wait', '--timeout', '300ms'];
   const waited = async (gateways: readonly object[], ...more: readonly string[]) => {
-    const { halo } = await standIn(t, [killed, list(gateways)]);
+    const { halo } = await mockServer(t, [killed, list(gateways)]);
     const { exitCode, out } = await halo(...kill, ...more);
     return [exitCode, /known {4}(.*)\n$/.exec(out)?.[1]];
   };
@@ -203,13 +202,13 @@ t.test('--wait names those that have not acknowledged in time, and ends with 1',
   t.same(await waited([]), [1, '0 connected']);
   const partly = 'by every connected gateway; not connected: edge-1';
   t.same(await waited([gateway('east', 8), gateway('edge-1')]), [1, partly]);
-  const { halo } = await standIn(t, [killed, list([], 1, 'ffffffffffffffff')]);
+  const { halo } = await mockServer(t, [killed, list([], 1, 'ffffffffffffffff')]);
   t.match(await halo(...kill), { exitCode: 1, err: /storage history changed/ });
 });
 
-t.test('a lift says where the list is, and when nothing was killed', async (t) => {
+t.test('lift prints the version, and reports when nothing was killed', async (t) => {
   const answer = { epoch: EPOCH, version: 9 };
-  const { asked, halo } = await standIn(t, [
+  const { asked, halo } = await mockServer(t, [
     { ...answer, lifted: true },
     { ...answer, lifted: false },
   ]);
@@ -222,8 +221,8 @@ t.test('a lift says where the list is, and when nothing was killed', async (t) =
   t.equal(asked[0], 'DELETE /api/v1/kill-list/user/Ann%20B');
 });
 
-t.test('a list of gateways goes on until its last page', async (t) => {
-  const { asked, halo } = await standIn(t, [
+t.test('the gateway list fetches every page', async (t) => {
+  const { asked, halo } = await mockServer(t, [
     { ...list([gateway('east', 7)]), next: 'c1' },
     { ...list([gateway('west', 8)], 9), next: 'c2' },
     list([gateway('idle')], 9),
@@ -238,8 +237,8 @@ t.test('a list of gateways goes on until its last page', async (t) => {
   ]);
 });
 
-t.test('gateways are listed with how far they are, made, rotated and removed', async (t) => {
-  const { asked, bodies, halo } = await standIn(t, [
+t.test('gateways are listed with their versions, created, rotated and removed', async (t) => {
+  const { asked, bodies, halo } = await mockServer(t, [
     list([gateway('east', 8), gateway('west', 5), gateway('idle')]),
     list([]),
     { id: 'gw_1', name: 'edge', token: 'halo_gateway_x' },
@@ -279,7 +278,7 @@ async function watched(t: Test): Promise<{
   return { server, halo: haloAt(t, server.url) };
 }
 
-t.test('watch prints what arrives, and goes on over a lost connection', async (t) => {
+t.test('watch prints updates and reconnects after a lost connection', async (t) => {
   const { server, halo } = await watched(t);
   const watching = halo('gateway', 'watch', '--for', '4s');
   const first = await server.connection(0);
@@ -307,7 +306,7 @@ t.test('watch prints what arrives, and goes on over a lost connection', async (t
   t.match(err, /^connected to .*\ndisconnected \(1006\); retrying in \d+ ms\nconnected to /);
 });
 
-t.test('watch ends with 1 on a gap, and when the token is none', async (t) => {
+t.test('watch exits with code 1 on a version gap or an invalid token', async (t) => {
   const { server, halo } = await watched(t);
   const watching = halo('gateway', 'watch', '--json');
   const first = await server.connection(0);
@@ -329,7 +328,7 @@ t.test('watch ends with 1 on a gap, and when the token is none', async (t) => {
   });
 });
 
-t.test('watch ends with 1 when nothing arrived until its time was over', async (t) => {
+t.test('watch exits with code 1 if nothing arrives in time', async (t) => {
   const halo = haloAt(t, 'http://127.0.0.1:1');
   const { exitCode, err } = await halo('gateway', 'watch', '--for', '200ms');
   t.equal(exitCode, 1);
@@ -337,8 +336,8 @@ t.test('watch ends with 1 when nothing arrived until its time was over', async (
   t.match(err, /halo: no kill list was received from http:\/\/127\.0\.0\.1:1\n$/);
 });
 
-t.test('a wrong command line ends with 2 before anything is asked', async (t) => {
-  const { asked, halo } = await standIn(t, [{}]);
+t.test('an invalid command line exits with code 2 before any request', async (t) => {
+  const { asked, halo } = await mockServer(t, [{}]);
   for (const args of [
     ['kill', 'agent', 'a'],
     ['kill', 'agent', '--reason', 'r'],

@@ -1,4 +1,4 @@
-/** The kill list and its gateways over HTTP: what is asked of the actors, and what comes back. */
+/** The kill list and gateway routes: their actor calls and responses. */
 import t from 'tap';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { failure } from '../../../../src/runtime/failure.js';
@@ -63,7 +63,7 @@ t.test('a poll that knows the version gets 304 and costs no list', async (t) => 
   }
 });
 
-t.test('a gateway’s token opens nothing but the list', async (t) => {
+t.test('a gateway token grants access to the list only', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const refused: readonly (readonly [string, string])[] = [
@@ -88,7 +88,7 @@ t.test('a gateway’s token opens nothing but the list', async (t) => {
 });
 
 t.test(
-  'an unknown gateway token counts as a gateway’s failure, before the list is asked',
+  'an unknown gateway token counts as a gateway failure and reads no list',
   async (t) => {
     const front = await startFront();
     t.teardown(() => front.close());
@@ -110,7 +110,7 @@ t.test(
   },
 );
 
-t.test('who asks as a gateway while nobody can judge that is told to come back', async (t) => {
+t.test('a gateway gets 503 and Retry-After while its token cannot be checked', async (t) => {
   let fault = 'store_unavailable';
   const front = await startFront({
     gateways: (asked) =>
@@ -129,7 +129,7 @@ t.test('who asks as a gateway while nobody can judge that is told to come back',
   t.equal(front.limiter.asked.length, 0, 'and that is no failed attempt');
 });
 
-t.test('a kill is asked for by who did it, with its end in any offset', async (t) => {
+t.test('a kill carries its caller and accepts an expiry in any UTC offset', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const kill = (path: string, body: object) =>
@@ -203,7 +203,7 @@ t.test('a kind is a lower-case word', async (t) => {
   }
 });
 
-t.test('what the kill list refuses is said with its reason', async (t) => {
+t.test('kill list errors include their reason', async (t) => {
   let refusal = failure('kill_list_full', 'The kill list is at its limit of 3. Lift some kills.');
   const front = await startFront({ kills: () => ({ answer: refusal }) });
   t.teardown(() => front.close());
@@ -241,7 +241,7 @@ t.test('a retried mutation carries its key to the actor', async (t) => {
   ]);
 });
 
-t.test('gateways are made, listed, rotated and removed', async (t) => {
+t.test('gateways are created, listed, rotated and removed', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const path = '/api/v1/gateways';
@@ -273,7 +273,7 @@ t.test('gateways are made, listed, rotated and removed', async (t) => {
   t.match(front.gateways.last('remove')?.options, { operator: true });
 });
 
-t.test('a page of gateways names the next one, within one history', async (t) => {
+t.test('a gateway page has a cursor that is valid within one epoch', async (t) => {
   const place = { createdAtMs: Date.UTC(2026, 0, 31, 12), id: GATEWAY_ID };
   let epoch = EPOCH;
   const front = await startFront({
@@ -297,11 +297,11 @@ t.test('a page of gateways names the next one, within one history', async (t) =>
   t.match(await get(`cursor=${next}`), { status: 400, json: { code: 'cursor_invalid' } });
 });
 
-t.test('polls are answered out of the mirror, each after a catch-up of its own', async (t) => {
+t.test('polls are served from the mirror, each after its own catch-up read', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   push.kill(...Array.from({ length: 9_000 }, (_, id) => `a${id}`));
-  // Where twenty such lists take a second, what is known is too old by then, and asked for again.
+  // On a machine that takes a second for twenty such lists, the view is stale: poll again.
   const poll = async (): ReturnType<typeof call> => {
     const answer = await call(push.front.url, 'GET', LIST, { bearer: PUSH_TOKEN });
     return answer.json.code === 'stale' ? poll() : answer;

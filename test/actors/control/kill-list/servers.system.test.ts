@@ -26,7 +26,7 @@ const LIST = '/api/v1/kill-list';
 const GATEWAYS = '/api/v1/gateways';
 let written = 0;
 
-/** Two ways to one installation; on files both are the same server. */
+/** Two servers of one installation. With the file backend, both are the same process. */
 interface Site {
   readonly installation: Installation;
   readonly a: HaloServer;
@@ -48,7 +48,7 @@ async function onPostgres(t: Test): Promise<Site> {
   return { installation: halo.installation, a, b };
 }
 
-/** Runs `halo` as a process of its own. */
+/** Runs `halo` as a child process. */
 function halo(url: string, tokenFile: string, ...args: string[]) {
   const child = spawn(process.execPath, [HALO, ...args], {
     env: { HALO_URL: url, HALO_TOKEN_FILE: tokenFile, HALO_JSON: '1' },
@@ -208,6 +208,6 @@ for (const [where, open] of [
     await t.test(`${where}: kill, poll and lift`, (t) => operate(t, site));
     await t.test(`${where}: a token is rotated and removed`, (t) => rotateAndRemove(t, site));
     await t.test(`${where}: a kill waits for every gateway`, (t) => waitForAll(t, site));
-    await t.test(`${where}: a watcher hears what others do`, (t) => watchFromElsewhere(t, site));
+    await t.test(`${where}: a watcher sees changes by others`, (t) => watchFromElsewhere(t, site));
   });
 }

@@ -1,4 +1,4 @@
-/** What the end of an upgrade takes out of the kill list, and that nobody sees a difference. */
+/** Finalizing an upgrade deletes superseded kill records without changing the list. */
 import { join } from 'node:path';
 import t from 'tap';
 import {
@@ -23,7 +23,7 @@ import { View } from '../../../storage/contract/view.js';
 const DAY_MS = 86_400_000;
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'];
 
-/** Sixty days of kills and lifts, by releases with slots and, until a day, by those without. */
+/** Sixty days of kills and lifts. Until a cutover, releases without slots write some of them. */
 function history(random: Random, nowMs: number, changes: number, slotsFrom: number): Append[] {
   const slots = new Map<string, number | undefined>();
   return Array.from({ length: changes }, (_, index) => {
@@ -32,7 +32,7 @@ function history(random: Random, nowMs: number, changes: number, slotsFrom: numb
     const isNew = index / changes > slotsFrom && random.fraction() < 0.7;
     const isKilled = slots.has(id);
     const fresh = isNew ? index + 1 : undefined;
-    // An older release ends what a newer one has killed without a word of its slot.
+    // An older release lifts a newer release's kill without naming its slot.
     const slot = isKilled ? (isNew ? slots.get(id) : undefined) : fresh;
     const isLift = isKilled && random.fraction() < 0.8;
     const target = { kind: 'agent', id };
@@ -46,7 +46,7 @@ function history(random: Random, nowMs: number, changes: number, slotsFrom: numb
   });
 }
 
-/** As a store has them: of one key the last alone. */
+/** Keeps only the last record of each key, as storage does. */
 function live(appends: readonly Append[]): StoredRecord[] {
   const last = new Map(appends.map(({ key }, index) => [key, index]));
   return appends.flatMap((append, index) =>
@@ -63,7 +63,7 @@ function shown(records: readonly StoredRecord[]): unknown {
   return { version: state.version, entries };
 }
 
-t.test('the list is the same without what is taken out, and with its first part alone', (t) => {
+t.test('deleting all superseded records, or only the first batch, keeps the list', (t) => {
   const seed = Number(process.env['SEED'] ?? Math.floor(systemRandom.fraction() * 1e9));
   t.comment(`SEED=${seed}`);
   const random = seededRandom(seed);
@@ -72,7 +72,7 @@ t.test('the list is the same without what is taken out, and with its first part 
   for (let round = 0; round < 300; round += 1) {
     const records = live(history(random, nowMs, 1 + Math.floor(random.fraction() * 60), 0.6));
     const superseded = new SupersededKills();
-    // In some rounds all of it was long ago.
+    // In some rounds, the whole history is old.
     const judgedAtMs = nowMs + (round % 2) * 20 * DAY_MS;
     for (const record of records) superseded.note(record, judgedAtMs);
     const { first, second } = superseded.ids();
@@ -89,11 +89,11 @@ t.test('the list is the same without what is taken out, and with its first part 
   t.end();
 });
 
-t.test('PostgreSQL gives them up while replicas run', async (t) => {
+t.test('PostgreSQL deletes superseded records while replicas run', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const { ownerUrl: url, sql } = await cluster.database();
-  // All of it was long ago: a kill without its lift would be in force.
+  // The whole history is old. A kill left without its lift would become active.
   const records = live(history(seededRandom(7), Date.now() - 20 * DAY_MS, 400, 2));
   const rows = records.map(({ id, body }) => `(${id}, '${body}')`).join();
   await sql(
@@ -121,7 +121,7 @@ t.test('PostgreSQL gives them up while replicas run', async (t) => {
   );
 });
 
-t.test('a directory gives them up while its server is stopped', async (t) => {
+t.test('the file backend deletes superseded records while its server is stopped', async (t) => {
   const dataDir = join(t.testdir(), 'data');
   const appends = history(seededRandom(8), Date.now(), 400, 2);
   const withStore = async <T>(work: (store: FileStore) => Promise<T>): Promise<T> => {

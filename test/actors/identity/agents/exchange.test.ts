@@ -289,7 +289,7 @@ const anyExchange = fc.record({
   recipient: anyAgent,
 });
 
-onEachBackend('nobody gains authority from a received token', wanted, async (one, _two, t) => {
+onEachBackend('no agent gains authority from a token that it receives', wanted, async (one, _two, t) => {
   const { issue } = front(one);
   let delegations = 0;
   const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {

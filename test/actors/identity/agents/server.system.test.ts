@@ -91,7 +91,7 @@ t.test('a standard library verifies a token with the published keys', async (t) 
   t.equal((await jwtVerify(await workload('coder'), keys, expected)).payload.sub, 'agent:coder');
 });
 
-t.test('the token endpoint speaks OAuth', async (t) => {
+t.test('the token endpoint follows OAuth', async (t) => {
   const form = exchangeForm(await site.cluster.token('coder'));
   const errors: [Record<string, string>, string][] = [
     [{ grant_type: 'password' }, 'unsupported_grant_type'],

@@ -175,7 +175,7 @@ onEachBackend('an administrator relinks a user', WANTED, async (one, two, t) => 
 onEachBackend('an administrator relinks everyone else', WANTED, async (one, two, t) => {
   const send = await openPage(t, one, PAGE_ACTORS);
   const boss = await signInAs(one, 's9', 'boss');
-  // More than one commit holds.
+  // More users than fit in one commit.
   const secrets = await Promise.all(
     Array.from({ length: 260 }, (_, at) => signInAs(one, `old${at}`, `user${at}`)),
   );

@@ -28,7 +28,7 @@ const WANTED = {
   policy: { 'roles.yaml': `admin: {groups: [ops, g-17, ${UUID}]}` },
 };
 
-onEachBackend('a newcomer cannot take over a leaver', WANTED, async (one, two, t) => {
+onEachBackend('a new user cannot take over a departed user’s name', WANTED, async (one, two, t) => {
   const { id } = await provision(one, 'ann', 'first');
   await addGroup(one, { displayName: 'ops' }, id);
   await patch(one, id, { active: false });

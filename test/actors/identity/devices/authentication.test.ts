@@ -1,4 +1,4 @@
-/** The door for devices: who is let in, what is said to the others, and that nothing slips past. */
+/** Forward authentication of devices: accepted credentials, error responses and edge cases. */
 import { connect } from 'node:net';
 import t from 'tap';
 import { packAllowed } from '../../../../src/actors/identity/devices/contract.js';
@@ -20,7 +20,7 @@ import {
 const PATH = '/api/v1/auth/device';
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE', 'PROPFIND'];
 
-t.test('any method and any path below lets a known device in', async (t) => {
+t.test('a known device authenticates with any method and subpath', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const method of METHODS) {
@@ -41,7 +41,7 @@ t.test('any method and any path below lets a known device in', async (t) => {
   t.equal(front.log.lines.length, 0, 'an allowed authentication is not logged');
 });
 
-t.test('HEAD has the headers and no body, again and again on one connection', async (t) => {
+t.test('repeated HEAD requests on one connection get headers and no body', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const one = `HEAD ${PATH} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${CREDENTIAL}\r\n\r\n`;
@@ -72,7 +72,7 @@ t.test('the scheme may be written in any case and be followed by several spaces'
   }
 });
 
-t.test('a missing credential is told apart from a wrong one', async (t) => {
+t.test('missing and wrong credentials have different errors', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const headers of [{}, { authorization: '' }, { authorization: 'Bearer' }]) {
@@ -85,7 +85,7 @@ t.test('a missing credential is told apart from a wrong one', async (t) => {
   t.equal(front.actor.asked.length, 0, 'nobody was asked');
 });
 
-t.test('other schemes, other kinds of secrets and cut credentials are unknown', async (t) => {
+t.test('other schemes, other secret kinds and truncated credentials are unknown', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const wrong = [
@@ -116,7 +116,7 @@ t.test('other schemes, other kinds of secrets and cut credentials are unknown', 
   t.equal(front.actor.asked.length, 1, 'only one of the right length is asked about');
 });
 
-t.test('a mistyped credential is said to be mistyped, a guessed one is not', async (t) => {
+t.test('only a credential with a bad checksum is reported as mistyped', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const middle = CREDENTIAL[30] === 'x' ? 'y' : 'x';
@@ -127,7 +127,7 @@ t.test('a mistyped credential is said to be mistyped, a guessed one is not', asy
   t.equal(guessed.json.detail, undefined);
 });
 
-t.test('a second Authorization header is refused, whichever of them is good', async (t) => {
+t.test('a second Authorization header is rejected, whichever one is valid', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const good = `Bearer ${CREDENTIAL}`;
@@ -141,7 +141,7 @@ t.test('a second Authorization header is refused, whichever of them is good', as
       `GET ${PATH} HTTP/1.1\r\nHost: a\r\nAuthorization: ${first}\r\n` +
         `authorization: ${second}\r\n\r\n`,
     );
-    // Not 400: nginx makes a 500 of any answer to auth_request but 2xx, 401 and 403.
+    // Not 400: nginx turns any auth_request status except 2xx, 401 and 403 into a 500.
     t.match(answer.text, /^HTTP\/1\.1 401 /);
     t.match(answer.text, '"credential_missing"');
     t.match(answer.text, 'must appear exactly once');
@@ -150,7 +150,7 @@ t.test('a second Authorization header is refused, whichever of them is good', as
   t.equal(front.limiter.asked.length, 0, 'nothing was tried, so nothing failed');
 });
 
-t.test('a revoked device is refused with 403, whatever else happens with its code', async (t) => {
+t.test('a revoked device gets 403 without a challenge', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const answer = await call(front.url, 'GET', PATH, { bearer: REVOKED_CREDENTIAL });
@@ -159,7 +159,7 @@ t.test('a revoked device is refused with 403, whatever else happens with its cod
   t.equal(answer.headers['www-authenticate'], undefined);
 });
 
-t.test('what goes wrong behind the door is 503 with Retry-After, or 500', async (t) => {
+t.test('an actor failure returns 503 with Retry-After, or 500', async (t) => {
   let answer: unknown;
   const front = await startFront({ respond: () => ({ answer }) });
   t.teardown(() => front.close());
@@ -187,7 +187,7 @@ t.test('what goes wrong behind the door is 503 with Retry-After, or 500', async 
   }
 });
 
-t.test('a device that asks for a decision is told as well when to try again', async (t) => {
+t.test('a device that requests a decision also gets Retry-After', async (t) => {
   const respond = () => ({ answer: failure('overloaded', 'Too many requests are pending.', 3) });
   const front = await startFront({ respond });
   t.teardown(() => front.close());
@@ -195,7 +195,7 @@ t.test('a device that asks for a decision is told as well when to try again', as
   t.match(got, { status: 503, json: { code: 'overloaded' }, headers: { 'retry-after': '3' } });
 });
 
-t.test('an allow on knowledge older than a second is answered stale', async (t) => {
+t.test('an allow based on a view older than a second returns stale', async (t) => {
   let nowMs = 50_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   let freshSinceMs = 0;
@@ -219,7 +219,7 @@ t.test('an allow on knowledge older than a second is answered stale', async (t) 
   t.equal(stale.headers['x-halo-user'], undefined);
 });
 
-t.test('the log says whose credential was refused, and the answer does not', async (t) => {
+t.test('the owner of a rejected credential is logged but not returned', async (t) => {
   const about = `${DEVICE_ID} of ann`;
   const codeOf = (kind: string): string =>
     kind === 'authenticate' ? 'device_revoked' : 'enrollment_token_invalid';
@@ -236,7 +236,7 @@ t.test('the log says whose credential was refused, and the answer does not', asy
   t.match(front.log.lines[1], { route: '/api/v1/enroll', about });
 });
 
-t.test('a user of any characters travels encoded, and never as a header of its own', async (t) => {
+t.test('a user name is percent-encoded and cannot inject a header', async (t) => {
   const users = [
     'Jörg',
     'a b',
@@ -262,7 +262,7 @@ t.test('a user of any characters travels encoded, and never as a header of its o
   }
 });
 
-t.test('an id that cannot be a header is a fault, not a header', async (t) => {
+t.test('an ID that is invalid in a header closes the connection', async (t) => {
   const front = await startFront({
     respond: () => ({ answer: packAllowed('dev\r\nx-evil: 1'.padEnd(40, 'x'), 'ann') }),
   });
@@ -328,14 +328,14 @@ t.test('the request id and the trace of the caller are kept and logged', async (
   t.match(insane.headers['x-request-id'], /^[0-9a-f]{12}-/);
 });
 
-t.test('an allowed device is logged at debug only when that is asked for', async (t) => {
+t.test('an allowed device is logged at debug level only if enabled', async (t) => {
   const front = await startFront({ options: { logAllowed: true } });
   t.teardown(() => front.close());
   await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
   t.match(front.log.lines, [{ level: 'debug', route: PATH, status: 200 }]);
 });
 
-t.test('a client that goes away before the answer hurts nobody', async (t) => {
+t.test('a client that disconnects before the response affects no other', async (t) => {
   const front = await startFront({ respond: () => undefined });
   t.teardown(() => front.close());
   const socket = connect(front.port, '127.0.0.1');
@@ -352,7 +352,7 @@ t.test('a client that goes away before the answer hurts nobody', async (t) => {
   t.equal((await call(front.url, 'GET', PATH, { bearer: CREDENTIAL })).status, 200);
 });
 
-t.test('an answer within the same turn is as good as a later one', async (t) => {
+t.test('a synchronous actor response is handled like an asynchronous one', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   front.actor.ask = (_kind, _payload, sink) => sink.answered(failure('actor_restarted'), 0);

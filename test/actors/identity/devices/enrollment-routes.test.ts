@@ -1,4 +1,4 @@
-/** Enrolment over HTTP: tokens, the proof of the device key, and idempotent mutations. */
+/** Enrollment over HTTP: tokens, proof of the device key, and idempotent mutations. */
 import { createHmac, generateKeyPairSync, hash, sign } from 'node:crypto';
 import t from 'tap';
 import { digestOf } from '../../../../src/credentials/secrets.js';
@@ -32,7 +32,7 @@ function deviceKey(): { deviceKey: string; proofOf: (token: string) => string } 
   };
 }
 
-t.test('an administrator mints a token for a user in the user’s one form', async (t) => {
+t.test('an administrator mints a token for the canonical user name', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const minted = await call(front.url, 'POST', '/api/v1/enrollment-tokens', {
@@ -64,7 +64,7 @@ t.test('an administrator voids the tokens of a user', async (t) => {
   t.same(front.actor.last('voidTokens')?.payload, { user: 'ann', by: ROOT });
 });
 
-t.test('a token enrols a device; the actor sees only its digest', async (t) => {
+t.test('a token enrolls a device, and the actor sees only its digest', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const enrolled = await enrol(front, {});
@@ -89,7 +89,7 @@ t.test('a token enrols a device; the actor sees only its digest', async (t) => {
   });
 });
 
-t.test('a token that cannot be one is refused without asking the actor', async (t) => {
+t.test('a malformed token is rejected without calling the actor', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const wrong = [
@@ -147,7 +147,7 @@ t.test('a device key is passed on only with a proof that it signed this token', 
   t.equal(front.limiter.asked.length, 1, 'without a token no proof is looked at');
 });
 
-t.test('one key has one spelling, so that another spelling is no other key', async (t) => {
+t.test('a non-canonical encoding of a device key is rejected', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const key = deviceKey();
@@ -159,7 +159,7 @@ t.test('one key has one spelling, so that another spelling is no other key', asy
   t.match(refused, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
 });
 
-/** What the actor was last given as the call's idempotency. */
+/** The idempotency data of the actor's last call of this kind. */
 function lastKeyed(front: Front, kind: string): Idempotency {
   const payload = front.actor.last(kind)?.payload as { idempotency: Idempotency } | undefined;
   if (payload === undefined) throw new Error(`${kind} was not asked`);
@@ -178,7 +178,7 @@ async function idempotencyOf(
   return lastKeyed(front, kind);
 }
 
-t.test('a key reaches the actor with who asks, what is asked and an HMAC', async (t) => {
+t.test('an idempotency key reaches the actor with the caller, route and body HMAC', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const hmac = (text: string): string => createHmac('sha256', HMAC_KEY).update(text).digest('hex');
@@ -214,7 +214,7 @@ t.test('a key reaches the actor with who asks, what is asked and an HMAC', async
   );
 });
 
-t.test('the order of fields and white space do not make another body', async (t) => {
+t.test('field order and whitespace do not change the body HMAC', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const hmacOf = async (body: string): Promise<string> => {

@@ -8,7 +8,7 @@ keepAlive(t);
 
 const SHAPE = { name: 'laptop', platform: 'linux' };
 
-t.test('a token enrols one device, on whichever replica comes first', async (t) => {
+t.test('a token enrolls one device, on whichever replica is first', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -25,7 +25,7 @@ t.test('a token enrols one device, on whichever replica comes first', async (t) 
   t.equal(codes.filter((code) => code === 'enrollment_token_invalid').length, 19);
 });
 
-t.test('an unknown, expired or voided token is refused', async (t) => {
+t.test('an unknown, expired or voided token is rejected', async (t) => {
   const { clock, replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -83,7 +83,7 @@ t.test('the same token and device key get the same device until its first use', 
   t.equal(await b.authenticate(second.credential), `${first.device.id}ann`);
 });
 
-t.test('a revoked device cannot be had again with its token', async (t) => {
+t.test('a revoked device cannot be recovered with its enrollment token', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -99,7 +99,7 @@ t.test('a revoked device cannot be had again with its token', async (t) => {
   t.equal(await a.authenticate(first.credential), 'device_revoked');
 });
 
-t.test('lists page in one order on every replica, by user and whole', async (t) => {
+t.test('every replica pages devices in the same order, with or without a filter', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -131,7 +131,7 @@ t.test('lists page in one order on every replica, by user and whole', async (t) 
 });
 
 t.test(
-  'whoever guesses is refused from the view, and nothing is locked or committed',
+  'invalid secrets are rejected from the view, without a lock or commit',
   async (t) => {
     const operations: string[] = [];
     const before = (operation: string): void => {

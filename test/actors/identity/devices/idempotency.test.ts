@@ -15,7 +15,7 @@ const key = (call: string, bodyHmac = 'h', principal = 'admin:root'): Idempotenc
 const SHAPE = { name: 'laptop', platform: 'linux' };
 
 t.test(
-  'a minted token is handed out again with another secret, and only one of them works',
+  'a replayed mint returns a new secret, and only one of them works',
   async (t) => {
     const { replicas, close } = await openReplicas();
     t.teardown(close);
@@ -43,7 +43,7 @@ t.test(
   },
 );
 
-t.test('an enrolment is repeated with its key until the device has authenticated', async (t) => {
+t.test('an enrollment can be replayed until the device has authenticated', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -64,7 +64,7 @@ t.test('an enrolment is repeated with its key until the device has authenticated
   t.equal(await codeOf(b.devices.enroll(input)), 'enrollment_token_invalid');
 });
 
-t.test('a revocation and a rotation are answered the same again', async (t) => {
+t.test('a replayed revocation or rotation returns the same result', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -98,7 +98,7 @@ t.test('a revocation and a rotation are answered the same again', async (t) => {
   t.same(await b.devices.revoke(revocation), one);
 });
 
-t.test('calls with one key at the same time do the work once', async (t) => {
+t.test('concurrent calls with one key do the work once', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];

@@ -1,4 +1,7 @@
-/** What front threads remember of devices: asked about together, or not at all, and never wrong. */
+/**
+ * The HTTP threads' cache of device authentications: revalidated in batches or not at all, and
+ * never stale.
+ */
 import t, { type Test } from 'tap';
 import { devices, packAllowed } from '../../../../src/actors/identity/devices/contract.js';
 import type { ForgetCredentials } from '../../../../src/credentials/auth-cache.js';
@@ -27,7 +30,7 @@ import { ModelStore } from '../../../simulation/model/model-store.js';
 
 keepAlive(t);
 
-/** A store whose revision moves with every commit, as that of the file backend does. */
+/** A store whose revision changes with every commit, like the file backend's. */
 class RevisedStore extends ModelStore {
   readonly word = new Int32Array(new SharedArrayBuffer(4));
   revisionOf(_position: Position): SharedRevision {
@@ -45,13 +48,13 @@ class RevisedStore extends ModelStore {
 interface ForwardAuth {
   readonly replica: DeviceReplica;
   readonly remembered: CredentialCache<string>;
-  /** The kinds that the actor was asked since the last look. */
+  /** The kinds of actor calls since this was last called. */
   asked(): string[];
-  /** Who is let in, or the failure's code. */
+  /** Returns the authenticated device and user, or the error code. */
   pass(credential: string): Promise<string>;
 }
 
-async function openDoor(t: Test, Store = ModelStore): Promise<ForwardAuth> {
+async function openForwardAuth(t: Test, Store = ModelStore): Promise<ForwardAuth> {
   const clock = manualClock();
   const random = seededRandom(1);
   const store = new Store(new ModelDatabase(clock, random));
@@ -92,8 +95,8 @@ function admitted(remembered: CredentialCache<string>, credential: string): Prom
   });
 }
 
-t.test('who was let in is only asked about, until an act ends it', async (t) => {
-  const forwardAuth = await openDoor(t);
+t.test('a cached device is only revalidated, until a change invalidates it', async (t) => {
+  const forwardAuth = await openForwardAuth(t);
   const { devices } = forwardAuth.replica;
   const acts: [name: string, refusal: string, (id: string) => Promise<unknown>][] = [
     [
@@ -126,8 +129,8 @@ t.test('who was let in is only asked about, until an act ends it', async (t) => 
   }
 });
 
-t.test('a credential that will end by itself is looked up each time', async (t) => {
-  const forwardAuth = await openDoor(t);
+t.test('an expiring credential is never cached', async (t) => {
+  const forwardAuth = await openForwardAuth(t);
   const { id, credential } = await enrol(forwardAuth.replica);
   const caller = { kind: 'admin', by: adminParty('root') } as const;
   await forwardAuth.replica.devices.rotate({ id, overlapSeconds: 60, caller });
@@ -135,12 +138,12 @@ t.test('a credential that will end by itself is looked up each time', async (t) 
   t.same(forwardAuth.asked(), ['authenticate', 'authenticate', 'authenticate']);
 });
 
-t.test('nobody is asked while a number says that nothing was written', async (t) => {
-  const forwardAuth = await openDoor(t, RevisedStore);
+t.test('no actor is called while the shared revision is unchanged', async (t) => {
+  const forwardAuth = await openForwardAuth(t, RevisedStore);
   const { id, credential } = await enrol(forwardAuth.replica);
   const digest = digestOf(credential);
   t.equal(forwardAuth.remembered.now(digest), undefined, 'nothing is known yet');
-  // Its first authentication is a write; the second is remembered, the third asked about.
+  // The first authentication is a write, the second is cached, and the third is revalidated.
   for (let at = 0; at < 4; at += 1) await forwardAuth.pass(credential);
   t.equal(forwardAuth.remembered.now(digest), `${id}ann`);
   const other = await enrol(forwardAuth.replica);
@@ -153,7 +156,7 @@ t.test('nobody is asked while a number says that nothing was written', async (t)
   t.equal(await forwardAuth.pass(credential), 'device_revoked');
 });
 
-t.test('during a read lease nobody is asked, but for the next one in time', (t) => {
+t.test('during a read lease, the actor is called only to renew it', (t) => {
   const asked: { kind: string; sink: AnswerSink }[] = [];
   const ref: ActorRef = {
     ask: (kind, _, sink) => asked.push({ kind, sink }),
@@ -194,8 +197,8 @@ t.test('during a read lease nobody is asked, but for the next one in time', (t) 
   t.end();
 });
 
-t.test('what is old is looked up again, so that the actor sees the device', async (t) => {
-  const forwardAuth = await openDoor(t);
+t.test('an old entry is looked up again, so that the actor sees the device', async (t) => {
+  const forwardAuth = await openForwardAuth(t);
   const { credential } = await enrol(forwardAuth.replica);
   for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
   forwardAuth.remembered.age();
@@ -207,8 +210,8 @@ t.test('what is old is looked up again, so that the actor sees the device', asyn
   t.same(forwardAuth.asked(), ['authenticate'], 'after the whole it is not');
 });
 
-t.test('the word of an actor that started over does not count for what another said', async (t) => {
-  const forwardAuth = await openDoor(t);
+t.test('a restarted actor’s confirmation does not validate earlier entries', async (t) => {
+  const forwardAuth = await openForwardAuth(t);
   const { id, credential } = await enrol(forwardAuth.replica);
   for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
   const admission = {
@@ -226,7 +229,7 @@ t.test('the word of an actor that started over does not count for what another s
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
 });
 
-t.test('what is remembered is bounded, in answers and in characters', (t) => {
+t.test('the cache is bounded in entries and in characters', (t) => {
   const ref: ActorRef = { ask: () => undefined };
   for (const [length, most] of [
     [50, 32_768],
@@ -248,8 +251,8 @@ t.test('what is remembered is bounded, in answers and in characters', (t) => {
   t.end();
 });
 
-t.test('who waited long for the word is not made to wait for another', async (t) => {
-  const forwardAuth = await openDoor(t);
+t.test('a request that waited long for revalidation fails instead of waiting again', async (t) => {
+  const forwardAuth = await openForwardAuth(t);
   const admission = {
     digest: digestOf('unknown'),
     startedMs: 1,

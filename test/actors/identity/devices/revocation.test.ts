@@ -13,7 +13,7 @@ import { ModelStore } from '../../../simulation/model/model-store.js';
 keepAlive(t);
 
 t.test(
-  'a revocation answered on one replica is seen by the next request on the other',
+  'an acknowledged revocation applies to the next request on another replica',
   async (t) => {
     const { replicas, close } = await openReplicas();
     t.teardown(close);
@@ -71,7 +71,7 @@ t.test('a device record written after the revocation does not bring the device b
   await fresh.host.close();
 });
 
-t.test('a rotation overlaps as long as asked, at most one old credential at a time', async (t) => {
+t.test('a rotation keeps at most one old credential, for the requested overlap', async (t) => {
   const { clock, replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -105,7 +105,7 @@ t.test('a rotation overlaps as long as asked, at most one old credential at a ti
   t.equal(await codeOf(rotate(digestOf(fourth.credential))), 'device_revoked');
 });
 
-t.test('sightings are written in batches and exact to a minute', async (t) => {
+t.test('last-seen times are written in batches and accurate to a minute', async (t) => {
   const { clock, database, replicas, close } = await openReplicas();
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
   const device = await enrol(a);

@@ -1,4 +1,4 @@
-/** Lists, single devices, revocation, rotation: what is asked of the actor, what comes back. */
+/** The routes that list, get, revoke and rotate devices: their actor calls and responses. */
 import t from 'tap';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { failure } from '../../../../src/runtime/failure.js';
@@ -17,7 +17,7 @@ import {
 
 const cursorOf = (inside: string): string => Buffer.from(inside, 'latin1').toString('base64url');
 
-t.test('a page has devices as the interface names them, and a cursor with the epoch', async (t) => {
+t.test('a page has devices in the API format, and a cursor with the epoch', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const page = await call(front.url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN });
@@ -57,7 +57,7 @@ t.test('the last page has no cursor, and every time is in UTC with milliseconds'
   });
 });
 
-t.test('limit, cursor and user reach the actor, the user in its one form', async (t) => {
+t.test('limit, cursor and the canonical user name reach the actor', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const query = `limit=500&cursor=${cursorOf(`${EPOCH}.42`)}&user=%20A%CC%8AKE+B%20`;
@@ -66,7 +66,7 @@ t.test('limit, cursor and user reach the actor, the user in its one form', async
   t.same(front.actor.last('list')?.payload, { limit: 500, after: 42, user: 'åke b' });
 });
 
-t.test('a cursor that is not ours, or of another history, is said to be invalid', async (t) => {
+t.test('a malformed cursor or one from another epoch is rejected', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const wrong = [
@@ -91,7 +91,7 @@ t.test('a cursor that is not ours, or of another history, is said to be invalid'
   }
 });
 
-t.test('lists and devices have a tag, and 304 answers whoever has them already', async (t) => {
+t.test('lists and devices have an ETag, and a matching request gets 304', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const path of ['/api/v1/devices', `/api/v1/devices/${DEVICE_ID}`, '/openapi.json']) {
@@ -116,7 +116,7 @@ t.test('lists and devices have a tag, and 304 answers whoever has them already',
   }
 });
 
-t.test('a long list arrives whole, also by a slow reader', async (t) => {
+t.test('a long list arrives complete, even for a slow reader', async (t) => {
   const items = Array.from({ length: 500 }, (_, index) => ({
     ...DEVICE_VIEW,
     id: `dev_${index}`,
@@ -149,7 +149,7 @@ t.test('a device is found by its id, however the id is encoded in the path', asy
   t.same(front.actor.last('get')?.payload, 'a/b%', 'decoded once and only once');
 });
 
-t.test('a revocation names who asked and may use the operators’ reserve', async (t) => {
+t.test('a revocation names its caller and may use the capacity for operators', async (t) => {
   const front = await startFront({
     options: {
       adminTokens: [
@@ -200,7 +200,7 @@ t.test('a device rotates with its credential, an administrator with a token', as
   }
 });
 
-t.test('what the actor refuses about a rotation is told with its words', async (t) => {
+t.test('a rotation error from the actor keeps its message', async (t) => {
   let code = '';
   const front = await startFront({
     respond: () => ({ answer: failure(code, 'In words.') }),
@@ -227,7 +227,7 @@ t.test('what the actor refuses about a rotation is told with its words', async (
   }
 });
 
-t.test('replaced administrators’ tokens work from the next request on', async (t) => {
+t.test('replaced admin tokens apply from the next request', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const next = freshSecret('admin');
@@ -238,7 +238,7 @@ t.test('replaced administrators’ tokens work from the next request on', async 
   t.equal((await call(front.url, 'GET', '/v1/status', { bearer: ADMIN_TOKEN })).status, 401);
 });
 
-t.test('a rotation with a credential that is none never becomes a write', async (t) => {
+t.test('a rotation with an invalid credential causes no write', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const path = `/api/v1/devices/${DEVICE_ID}/rotate`;

@@ -1,4 +1,4 @@
-/** What the directory decides and stores, without actors. */
+/** The directory's decisions and records, without actors. */
 import t from 'tap';
 import { DirectoryDraft } from '../../../../src/actors/identity/directory/draft.js';
 import {
@@ -13,7 +13,7 @@ import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 const ADMIN = { type: 'admin', id: 'root' };
 const SERVICE = { type: 'directory-service', id: 'okta' };
 
-/** Decides on one draft after another, each of which is committed. */
+/** Returns a function that runs a decision on a new draft and commits it. */
 function directoryOf(): (decide: (draft: DirectoryDraft) => unknown) => readonly Append[] {
   const state = new DirectoryState();
   let nowMs = 1_000;
@@ -27,7 +27,7 @@ function directoryOf(): (decide: (draft: DirectoryDraft) => unknown) => readonly
   };
 }
 
-t.test('a directory service never lets in again whom an administrator has shut out', (t) => {
+t.test('a SCIM client cannot reinstate a user deprovisioned by an administrator', (t) => {
   const commit = directoryOf();
   commit((draft) => {
     t.match(draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 1 });

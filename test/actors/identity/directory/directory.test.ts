@@ -1,4 +1,4 @@
-/** Users who are deprovisioned, and what was issued to them; on both backends. */
+/** Deprovisioned users and their credentials, on both backends. */
 import t from 'tap';
 import { devices } from '../../../../src/actors/identity/devices/contract.js';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
@@ -38,7 +38,7 @@ function authenticate(ask: Ask, credential: string): Promise<string> {
   });
 }
 
-onEachBackend('a deprovisioned user is out everywhere at once', WANTED, async (one, two, t) => {
+onEachBackend('deprovisioning applies immediately on every replica', WANTED, async (one, two, t) => {
   const device = await enrol(one.ask);
   const neighbour = await enrol(one.ask, 'bob');
   const unspent = await mint(one.ask);
@@ -81,7 +81,7 @@ onEachBackend('a deprovisioned user is out everywhere at once', WANTED, async (o
 });
 
 onEachBackend(
-  'no program lets in whom a person or an admin token has shut out',
+  'no SCIM client reinstates a user deprovisioned by a user or admin token',
   WANTED,
   async (one, two, t) => {
     const scim = { type: 'scim', id: 'okta' };
@@ -94,7 +94,7 @@ onEachBackend(
   },
 );
 
-onEachBackend('an ended device gets a revocation of its own', WANTED, async (one, two, t) => {
+onEachBackend('each device of a deprovisioned user gets its own revocation', WANTED, async (one, two, t) => {
   const ended = [await enrol(one.ask), await enrol(two.ask)];
   const { endedAtMs } = await one.ask(directory).deprovision(LEFT);
   const revoked = async (): Promise<unknown[]> =>

@@ -1,4 +1,4 @@
-/** Whoever the directory lacks is let in until it is required; on both backends. */
+/** Users missing from the directory are allowed until it is required, on both backends. */
 import t from 'tap';
 import { devices } from '../../../../src/actors/identity/devices/contract.js';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
@@ -18,7 +18,7 @@ const WANTED = { actors: ['devices', 'sessions', 'directory', 'kill-list'] } as 
 const BY = { type: 'directory-service', id: 'okta' };
 const ROOT = { by: adminParty('root') };
 
-/** Asks with a secret whether it lets somebody in: 'in', or the code of the refusal. */
+/** Authenticates with a secret. Returns 'in' or the error code. */
 type Check = (ask: Ask) => Promise<string>;
 
 function checkOf(contract: typeof devices | typeof sessions, secret: string): Check {
@@ -37,7 +37,7 @@ async function enrol(ask: Ask, user: string): Promise<Check> {
   return checkOf(devices, credential);
 }
 
-onEachBackend('who was only lacking has lost nothing for good', WANTED, async (one, two, t) => {
+onEachBackend('a user who was only missing from the directory loses nothing permanently', WANTED, async (one, two, t) => {
   const ofDan = await enrol(one.ask, 'dan');
   await enrol(one.ask, 'eve');
   await one.ask(directory).require({ isRequired: true, ...ROOT });
@@ -45,7 +45,7 @@ onEachBackend('who was only lacking has lost nothing for good', WANTED, async (o
   await two.ask(directory).deprovision({ user: 'eve', reason: 'she left', ...ROOT });
   const revoked = async (): Promise<number> =>
     (await one.recorded()).filter(({ kind }) => kind === 'device.revoked').length;
-  // Whatever is to be written of both is written together.
+  // Revocations for both users would be written in the same commit.
   await until('her device is revoked', async () => (await revoked()) > 0);
   await two.ask(directory).require({ isRequired: false, ...ROOT });
   t.equal(await ofDan(two.ask), 'in');
@@ -67,7 +67,7 @@ function create(ask: Ask, userName: string): Promise<unknown> {
 }
 
 onEachBackend(
-  'who is not in the directory is out while it is required',
+  'users missing from the directory are denied while it is required',
   WANTED,
   async (one, two, t) => {
     const ofAnn = [await enrol(one.ask, 'ann'), await signIn(two.ask, 'ann')];

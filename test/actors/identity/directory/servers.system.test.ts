@@ -1,4 +1,4 @@
-/** Deprovisioning on real servers: raced, beside an older release, and cut off by a kill -9. */
+/** Deprovisioning on real servers: under races, with an older release, and with kill -9. */
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -9,10 +9,10 @@ import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/h
 import { eventually, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { buildBeforeDirectory } from '../../../server/fixtures/older-build.js';
 
-/** Enrolments, and as many sign-ins. */
+/** The number of enrollments, and of sign-ins. */
 const AT_ONCE = 50;
 const CLIENTS = 6;
-/** Far above the second after which what is due is written. */
+/** Far longer than the one second after which pending revocations are written. */
 const SOON_MS = 15_000;
 const AHEAD_BY_A_MINUTE = { HALO_CLOCK_OFFSET_MS: '60000', HALO_TEST_CLOCK: 'true' };
 
@@ -37,8 +37,8 @@ function act(on: HaloServer, word: string, user: string): Promise<{ status: numb
   return on.admin('POST', `/api/v1/users/${user}/${word}`, { reason: 'as a test wants it' });
 }
 
-// First: guesses of the others would have this one's address blocked for a minute.
-t.test('the release before it refuses the devices, and keeps working', async (t) => {
+// Runs first: failed attempts in the other tests would block this address for a minute.
+t.test('the release before the directory rejects the devices, and keeps working', async (t) => {
   const [newer] = halo.servers as [HaloServer];
   const { installation } = halo;
   const program = buildBeforeDirectory();
@@ -80,9 +80,9 @@ t.test('the release before it refuses the devices, and keeps working', async (t)
   }
 });
 
-/** Whether what somebody got lets them in at that server: 'in', or the problem's code. */
+/** Authenticates a credential at that server. Returns 'in' or the error code. */
 type Check = (server: HaloServer, query?: string) => Promise<string>;
-/** One attempt to get something; undefined: it was refused. */
+/** One attempt to obtain a credential. Returns undefined if it was rejected. */
 type Attempt = (at: HaloServer) => Promise<Check | undefined>;
 
 async function enrolments(on: HaloServer, user: string): Promise<Attempt[]> {
@@ -98,7 +98,7 @@ async function enrolments(on: HaloServer, user: string): Promise<Attempt[]> {
   return Promise.all(Array.from({ length: AT_ONCE }, attempt));
 }
 
-/** As far as the provider's answer: what is left is to bring it to a server. */
+/** Runs sign-ins up to the provider's redirect. Each attempt delivers the callback. */
 async function signIns(on: HaloServer, user: string, count = AT_ONCE): Promise<Attempt[]> {
   provider.account = user;
   const attempt = async (): Promise<Attempt> => {
@@ -121,7 +121,7 @@ async function signIns(on: HaloServer, user: string, count = AT_ONCE): Promise<A
   return Promise.all(Array.from({ length: count }, attempt));
 }
 
-t.test('whatever races a deprovisioning is out, with clocks a minute apart', async (t) => {
+t.test('credentials that race a deprovisioning fail, with clocks a minute apart', async (t) => {
   const [first] = halo.servers as [HaloServer];
   const { installation } = halo;
   const ahead = HaloServer.spawn(installation, halo.storage(), extra, undefined, AHEAD_BY_A_MINUTE);
@@ -172,13 +172,13 @@ t.test('whatever races a deprovisioning is out, with clocks a minute apart', asy
   }
 });
 
-t.test('who leaves a group loses what it gave with the next request, everywhere', async (t) => {
+t.test('leaving a group applies to the next request on every replica', async (t) => {
   const [first] = halo.servers as [HaloServer];
   const service = scimAt(first.url, SCIM_TOKEN);
   const [attempt] = await signIns(first, 'eve', 1);
   const check = await attempt?.(first);
   const everywhere = async (expected: string, why: string): Promise<void> => {
-    // Often enough for front threads to remember her.
+    // Repeated, so that the HTTP threads cache the session.
     for (let time = 0; time < 3; time += 1) {
       for (const server of halo.servers)
         t.equal(await check?.(server, '?group=ops'), expected, why);
@@ -200,7 +200,7 @@ t.test('who leaves a group loses what it gave with the next request, everywhere'
   }
 });
 
-/** Everything that a folder's files say. */
+/** The concatenated contents of a directory's files. */
 function textOf(folder: string): string {
   const names = readdirSync(folder, { recursive: true, withFileTypes: true });
   const files = names.filter((entry) => entry.isFile());
@@ -208,7 +208,7 @@ function textOf(folder: string): string {
 }
 
 for (const backend of ['files', 'PostgreSQL']) {
-  t.test(`a kill -9 before the devices are revoked lets none in: ${backend}`, async (t) => {
+  t.test(`a kill -9 before the devices are revoked allows none: ${backend}`, async (t) => {
     const { installation, database } = halo;
     const folder = mkdtempSync(join(installation.directory, 'data-'));
     const storage = backend === 'files' ? ['--data-dir', folder] : halo.storage();
@@ -217,7 +217,7 @@ for (const backend of ['files', 'PostgreSQL']) {
       const rows = await database.sql(`SELECT key FROM halo_journal WHERE stream = 'devices'`);
       return rows.map(({ key }) => String(key)).join('\n');
     };
-    // Others would revoke them on PostgreSQL.
+    // On PostgreSQL, other replicas would write the revocations.
     await Promise.all(halo.servers.splice(0).map((server) => server.stop()));
     let wasBetween = false;
     for (let round = 0; round < 5 && !wasBetween; round += 1) {
@@ -225,7 +225,7 @@ for (const backend of ['files', 'PostgreSQL']) {
       const killed = await HaloServer.start(installation, storage);
       t.teardown(() => killed.stop('SIGKILL'));
       const device = await killed.enrol(user);
-      // Often enough for its front thread to remember the device.
+      // Repeated, so that the HTTP thread caches the device.
       for (let time = 0; time < 3; time += 1) {
         t.equal(await killed.authenticate(device.credential), 'in');
       }

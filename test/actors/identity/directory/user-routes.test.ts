@@ -1,4 +1,4 @@
-/** What people do with a session of their own, from the cookie to the evidence; both backends. */
+/** Requests authenticated by a session, from the cookie to the audit log, on both backends. */
 import t from 'tap';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
 import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
@@ -14,7 +14,7 @@ const DEPROVISION = '/api/v1/users/bob/deprovision';
 const REVOKE = '/api/v1/sessions/revoke';
 const LEFT = { reason: 'left' };
 
-onEachBackend('the evidence names the person who did it', WANTED, async (one, two, t) => {
+onEachBackend('the audit record names the signed-in user', WANTED, async (one, two, t) => {
   const send = await openPage(t, two, ACTORS);
   const ann = await signIn(one, 'ann', 'ops');
   const out = await send(ann.secret, 'POST', DEPROVISION, LEFT);
@@ -26,7 +26,7 @@ onEachBackend('the evidence names the person who did it', WANTED, async (one, tw
   t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their own end');
 });
 
-onEachBackend('without a role people see and end what is theirs', WANTED, async (one, _two, t) => {
+onEachBackend('a user without a role can list and end their own sessions', WANTED, async (one, _two, t) => {
   const send = await openPage(t, one, ACTORS);
   const [bob, again, ann] = [
     await signIn(one, 'bob'),

@@ -67,7 +67,7 @@ async function signIn(user: string): Promise<CallOptions> {
   return { headers: { cookie: cookies.join('; ') } };
 }
 
-t.test('a cached admission ends with a failing report, a kill or a revocation', async (t) => {
+t.test('a cached authentication ends with a failing report, a kill or a revocation', async (t) => {
   const { id, credential } = await server.enrol();
   const admit = async () => {
     for (let n = 0; n < 3; n += 1) t.equal(await enforced(server, credential), 'admitted');
@@ -210,7 +210,7 @@ t.test(
   },
 );
 
-t.test('a policy change ends cached admissions as soon as it applies', async (t) => {
+t.test('a policy change invalidates cached authentications immediately', async (t) => {
   const { id, credential } = await server.enrol();
   await sendReport(server, credential, { ...GOOD, firewall: false });
   const strict = `${POSTURE_YAML}  - {fact: firewall, op: eq, value: true}\n`;

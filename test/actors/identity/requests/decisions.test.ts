@@ -1,4 +1,4 @@
-/** What somebody was given for a time, as policies see it; both backends. */
+/** Temporary grants as policies see them, on both backends. */
 import t from 'tap';
 import { decisionsActor } from '../../../../src/actors/control/decisions/actor.js';
 import { decide } from '../../../../src/actors/control/decisions/decision-flow.js';
@@ -72,7 +72,7 @@ async function give({ ask }: BackendReplica, user: string): Promise<string> {
   return asked.request.id;
 }
 
-onEachBackend('policies see a grant while it is in force', WANTED, async (one, two, t) => {
+onEachBackend('policies see a grant while it is active', WANTED, async (one, two, t) => {
   const { ask } = one;
   const { token } = await ask(devices).mintToken({
     ...{ user: 'ann', ttlSeconds: 60, by: adminParty('boss') },

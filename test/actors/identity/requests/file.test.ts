@@ -1,4 +1,4 @@
-/** `requests.yaml`: each slip is told with its place. */
+/** The validation of `requests.yaml`. */
 import t from 'tap';
 import { requestsFile } from '../../../../src/actors/identity/requests/settings.js';
 import { readSettings } from '../../../../src/policy/files/settings-file.js';
@@ -18,7 +18,7 @@ const FAULTS: ReadonlyArray<readonly [text: string, place: string, message: RegE
   [`${HOOK}{url: "https://x"}`, '2:10', /secretFile: missing/],
 ];
 
-t.test('a slip in requests.yaml has its line and column', (t) => {
+t.test('an error in requests.yaml has its line and column', (t) => {
   for (const [text, place, message] of FAULTS) {
     const issues: PolicyIssue[] = [];
     readSettings([{ name: 'requests.yaml', text }], [requestsFile], issues);

@@ -1,4 +1,4 @@
-/** What the webhook of access requests is told after a long time without one. */
+/** The backlog that an access-request webhook receives after a long time without one. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -18,7 +18,7 @@ import { WebhookReceiver } from '../../audit/fixtures/webhook-receiver.js';
 
 const DAY_MS = 86_400_000;
 
-t.test('a new webhook hears of the last 30 days, and the rest is forgotten', async (t) => {
+t.test('a new webhook receives the last 30 days, and older events are dropped', async (t) => {
   const receiver = await WebhookReceiver.start();
   const secretFile = join(t.testdir(), 'secret');
   writeFileSync(secretFile, 'what-the-webhook-is-signed-with-in-tests');

@@ -1,4 +1,4 @@
-/** Access requests: who may ask for what, who gives it, and what it is good for; both backends. */
+/** Access requests: who may request, who may approve, and what a grant allows; both backends. */
 import t from 'tap';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
 import {
@@ -61,7 +61,7 @@ async function seen({ ask }: BackendReplica, secret: string): Promise<[string, b
   return [personIn(answer).roles.join(), isCacheable(answer)];
 }
 
-onEachBackend('a role is given for a time, on every replica', WANTED, async (one, two, t) => {
+onEachBackend('a role is granted temporarily, on every replica', WANTED, async (one, two, t) => {
   const { secret } = await signIn(one, 'ann');
   const { id } = await make(one);
   t.same(await seen(two, secret), ['', true]);
@@ -75,7 +75,7 @@ onEachBackend('a role is given for a time, on every replica', WANTED, async (one
   t.match(await one.ask(requests).get({ id }), { status: 'ended' });
 });
 
-onEachBackend('a page can do more at once, and less', WANTED, async (one, two, t) => {
+onEachBackend('a session gains and loses a granted role immediately', WANTED, async (one, two, t) => {
   const [sendOne, sendTwo] = [await openPage(t, one, ACTORS), await openPage(t, two, ACTORS)];
   const ann = (await signIn(one, 'ann')).secret;
   const bob = (await signIn(one, 'bob')).secret;
@@ -110,7 +110,7 @@ onEachBackend('a page can do more at once, and less', WANTED, async (one, two, t
   t.same(await listed(ann, '?user=eve'), []);
 });
 
-onEachBackend('nobody gives what they may not give', WANTED, async (one, two, t) => {
+onEachBackend('users cannot approve their own requests or grant more than they may', WANTED, async (one, two, t) => {
   const { id } = await make(one, { item: 'admin' });
   const { approve, deny, end } = two.ask(requests);
   t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
@@ -132,7 +132,7 @@ onEachBackend('nobody gives what they may not give', WANTED, async (one, two, t)
   t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'it bars no new one');
 });
 
-onEachBackend('only what is listed is given, and for no longer', WANTED, async (one, _two, t) => {
+onEachBackend('only listed items are granted, up to their maximum duration', WANTED, async (one, _two, t) => {
   const ask = (changes: Partial<CreateRequest>): Promise<unknown> => codeOf(make(one, changes));
   t.equal(await ask({ item: 'auditor' }), 'request_not_listed');
   t.equal(await ask({ kind: 'Role' }), 'request_not_listed');
@@ -149,7 +149,7 @@ onEachBackend('only what is listed is given, and for no longer', WANTED, async (
   t.match(await one.ask(requests).approve(approve), { isDone: true });
 });
 
-onEachBackend('what nobody decides ends, and so does who is out', WANTED, async (one, two, t) => {
+onEachBackend('undecided requests expire, and a deprovisioned user’s requests end', WANTED, async (one, two, t) => {
   const { id } = await make(one);
   const out = await make(one, { user: 'eve' });
   const given = await make(one, { user: 'eve', item: 'admin' });
@@ -171,7 +171,7 @@ onEachBackend('what nobody decides ends, and so does who is out', WANTED, async 
 });
 
 onEachBackend(
-  'who has to be in the directory keeps what is theirs',
+  'requiring the directory suspends a grant without ending it',
   WANTED,
   async (one, two, t) => {
     const { id } = await make(one);
@@ -186,7 +186,7 @@ onEachBackend(
   },
 );
 
-onEachBackend('what has been over for long is replayed no more', WANTED, async (one, _two, t) => {
+onEachBackend('long-finished requests are no longer replayed', WANTED, async (one, _two, t) => {
   const first = await make(one);
   await one.ask(requests).deny({ id: first.id, ...by('bob') });
   const kept = await make(one);
@@ -209,7 +209,7 @@ onEachBackend('what has been over for long is replayed no more', WANTED, async (
   t.ok(kinds.includes('access-request.denied'), 'the evidence stays');
 });
 
-onEachBackend('what is no request is refused with its field', WANTED, async (one, _two, t) => {
+onEachBackend('an invalid request is rejected with its field', WANTED, async (one, _two, t) => {
   const send = await openPage(t, one, ACTORS);
   const { secret } = await signIn(one, 'ann');
   const good = { kind: 'role', item: 'admin', reason: 'on call' };
@@ -232,7 +232,7 @@ onEachBackend('what is no request is refused with its field', WANTED, async (one
   t.equal((await send(secret, 'POST', '/api/v1/requests', { ...good, user: 'ANN' })).status, 201);
 });
 
-/** Whose evidence of approvals cannot be made until it is mended. */
+/** While `isBroken` is set, creating the audit event of an approval fails. */
 const BROKEN = { isBroken: true };
 function unrecorded(environment: StreamEnvironment): ActorDefinition {
   const { evidence } = environment;
@@ -245,7 +245,7 @@ function unrecorded(environment: StreamEnvironment): ActorDefinition {
 }
 
 const UNRECORDED = { ...WANTED, actors: [unrecorded, 'directory'] } as const;
-onEachBackend('without its evidence nothing is approved', UNRECORDED, async (one, two, t) => {
+onEachBackend('an approval fails if its audit event cannot be created', UNRECORDED, async (one, two, t) => {
   BROKEN.isBroken = true;
   const { id } = await make(one);
   const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });

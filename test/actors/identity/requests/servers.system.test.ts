@@ -1,4 +1,4 @@
-/** Access requests on real replicas: decided once, whoever is asked, and told to one webhook. */
+/** Access requests on real replicas: decided once on any replica, and sent to one webhook. */
 import { createHmac } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,13 +35,13 @@ t.before(async () => {
   const text = `requests:\n  - {kind: role, item: viewer}\n${listed.join('')}webhook: ${webhook}\n`;
   writeFileSync(join(policies, 'requests.yaml'), text);
   halo = await startHaloCluster(1, {}, ['--policy-dir', policies, '--lease-ttl', '6s']);
-  // One after another: on a busy machine three that start at once take longer than any waits.
+  // One at a time: on a busy machine, three concurrent starts exceed the timeout.
   await halo.add();
   await halo.add();
   appendFileSync(halo.installation.tokenFile, `boss:approver:${APPROVER_TOKEN}\n`);
   const isKnown = async (server: HaloServer): Promise<boolean> =>
     (await server.call('GET', '/api/v1/requests', { token: APPROVER_TOKEN })).status === 200;
-  // Not more often: whoever tries a token that is not known ten times a minute is refused for it.
+  // Poll slowly: ten attempts a minute with an unknown token are rate limited.
   for (const server of halo.servers) while (!(await isKnown(server))) await pause(1_000);
 });
 t.teardown(() => Promise.all([halo?.stop(), receiver?.close()]));
@@ -62,7 +62,7 @@ function eventsOf(calls: WebhookReceiver['calls'], id: string): unknown[] {
     .filter((event) => String(event).startsWith(id));
 }
 
-t.test('one of many decides, and the same is asked once', async (t) => {
+t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) => {
   const [one, two, three] = halo.servers as [HaloServer, HaloServer, HaloServer];
   for (const item of ITEMS) {
     const asked = await Promise.all([ask(one, item), ask(two, item)]);
@@ -92,7 +92,7 @@ t.test('one of many decides, and the same is asked once', async (t) => {
   }
 });
 
-t.test('a device asks for its user, and sees no others', async (t) => {
+t.test('a device requests access for its user, and sees no other requests', async (t) => {
   const [one, two] = halo.servers as [HaloServer, HaloServer];
   const { id: device, credential: token } = await one.enrol('carl');
   const body = { kind: 'repository', item: 'payments', reason: 'a nightly build' };
@@ -115,13 +115,13 @@ t.test('a device asks for its user, and sees no others', async (t) => {
   t.equal((await one.admin('POST', '/api/v1/requests', body)).status, 422, 'a token says for whom');
 });
 
-t.test('a role holds on every page from its approval to its end', async (t) => {
+t.test('a role applies on every replica from its approval to its end', async (t) => {
   const [, databaseUrlFile = ''] = halo.storage(halo.database.ownerUrl);
   const [person] = await seedSessions({ backend: 'postgres', databaseUrlFile }, 1);
   const { user = '', secret = '' } = person ?? {};
   const rolesAt = async (server: HaloServer): Promise<string | null> =>
     (await checkSession(server.url, secret)).headers.get('x-halo-roles');
-  /** Often enough for each front thread to remember them. */
+  /** Repeats the check, so that every HTTP thread caches the session. */
   const isEverywhere = async (expected: string): Promise<void> => {
     for (const server of halo.servers) {
       for (let times = 0; times < 5; times += 1) t.equal(await rolesAt(server), expected);
@@ -188,7 +188,7 @@ t.test('every replica reports a failing webhook, and its recovery', async (t) =>
   await eventually(async () => (await problemAt(one)) === undefined, 3 * SOON_MS);
 });
 
-t.test('a leader that is killed while it tells is followed by one that tells it', async (t) => {
+t.test('the next leader delivers a notification after the leader is killed', async (t) => {
   const [one] = halo.servers as [HaloServer];
   const { json } = await one.admin('GET', '/api/v1/leases');
   const { holder } = json.items.find(({ lease }: { lease: string }) => lease === 'controller');

@@ -1,4 +1,4 @@
-/** What outlasts a temporary role, or the user who created it; both backends. */
+/** Grants and tokens that could outlast a temporary role or their creator; both backends. */
 
 import type { Test } from 'tap';
 import t from 'tap';
@@ -142,7 +142,7 @@ onEachBackend('deprovisioning voids unused tokens, lists the rest', WANTED, asyn
   t.equal(await useGateway(two, again.token), 'ok', 'a rotation gives it a working token');
 });
 
-onEachBackend('a rotated device is listed for whoever rotated it', WANTED, async (one, two, t) => {
+onEachBackend('a rotated device is listed under the user who rotated it', WANTED, async (one, two, t) => {
   const { post } = await open(t, one);
   const { device } = await redeem(
     one,

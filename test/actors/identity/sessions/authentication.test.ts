@@ -1,4 +1,4 @@
-/** The door for people: who is let in by which cookie, and what is said to the others. */
+/** Forward authentication of users: accepted cookies, error responses and redirects. */
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { digestOf } from '../../../../src/credentials/secrets.js';
@@ -38,7 +38,7 @@ async function open(
   return { front, sessions, get };
 }
 
-t.test('any method and any path below lets a person in who is signed in', async (t) => {
+t.test('a signed-in user authenticates with any method and subpath', async (t) => {
   const { front, sessions } = await open(t);
   const person = { id: 'ses_7', user: 'ann', groups: ['staff', 'ops'], roles: ['viewer'] } as const;
   const cookie = `theme=dark; __Host-halo_session=${sessions.signIn(person)}; lang=de`;
@@ -61,7 +61,7 @@ t.test('any method and any path below lets a person in who is signed in', async 
   t.match(head, { status: 200, headers: { 'x-halo-groups': 'staff,ops' }, text: '' });
 });
 
-t.test('names of any characters travel encoded, a comma in a group too', async (t) => {
+t.test('names are percent-encoded, including a comma in a group', async (t) => {
   const { sessions, get } = await open(t);
   const groups = ['Döner, Kebab', '100%', 'a b', 'x\r\nx-halo-user: root', '日本', ''];
   const secret = sessions.signIn({ user: 'jörg,a%\n', groups });
@@ -73,12 +73,12 @@ t.test('names of any characters travel encoded, a comma in a group too', async (
   t.same(json.session.groups, groups);
 });
 
-t.test('somebody in very many groups is let in, with all of them', async (t) => {
+t.test('a user in very many groups is authenticated with all of them', async (t) => {
   const { front, sessions } = await open(t);
   const groups = Array.from({ length: 400 }, (_, at) => `6f9619ff-8b86-d011-b42d-00c04fc9${at}`);
   const headers = { cookie: `__Host-halo_session=${sessions.signIn({ groups })}` };
   for (const method of ['GET', 'HEAD', 'GET', 'POST']) {
-    // Node takes 16 KB of headers otherwise.
+    // A raw request, because Node's client accepts only 16 KB of headers.
     const request = `${method} ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${headers.cookie}\r\n\r\n`;
     const { text } = await rawRequest(front.port, request, (all) => all.includes('\r\n\r\n'));
     t.match(text, /^HTTP\/1\.1 200 OK\r\n/, method);
@@ -86,10 +86,10 @@ t.test('somebody in very many groups is let in, with all of them', async (t) => 
   }
 });
 
-t.test('without a session cookie nobody is signed in, and nobody is asked', async (t) => {
+t.test('without a session cookie, a request fails without an actor call', async (t) => {
   const { sessions, get } = await open(t);
   const secret = sessions.signIn();
-  // What is remembered is found without taking the header apart.
+  // A cached secret is found without parsing the header, so cache this one first.
   t.equal((await get(`__Host-halo_session=${secret}`)).status, 200);
   sessions.kinds();
   const without = [
@@ -108,7 +108,7 @@ t.test('without a session cookie nobody is signed in, and nobody is asked', asyn
   t.same(sessions.kinds(), []);
 });
 
-t.test('an unknown, malformed or ended session is over, and never a failed attempt', async (t) => {
+t.test('an unknown, malformed or ended session gets 401 but is not rate limited', async (t) => {
   const { front, sessions, get } = await open(t);
   const good = sessions.signIn();
   const mistyped = good.slice(0, 30) + (good[30] === 'x' ? 'y' : 'x') + good.slice(31);
@@ -132,7 +132,7 @@ t.test('an unknown, malformed or ended session is over, and never a failed attem
   t.same(front.limiter.asked, []);
 });
 
-t.test('somebody on the kill list gets 403, unless another cookie is good', async (t) => {
+t.test('a killed user gets 403, unless another cookie is valid', async (t) => {
   const { sessions, get } = await open(t);
   const killed = freshSecret('session');
   sessions.refuse(killed, 'user_killed');
@@ -142,7 +142,7 @@ t.test('somebody on the kill list gets 403, unless another cookie is good', asyn
   t.equal((await get(`halo_session=${killed}; halo_session=${sessions.signIn()}`)).status, 200);
 });
 
-t.test('while the store is away it is 503, never 401, and no cookie is touched', async (t) => {
+t.test('a storage outage returns 503, never 401, and changes no cookie', async (t) => {
   const { sessions, get } = await open(t);
   const secret = sessions.signIn();
   const navigating = { 'sec-fetch-mode': 'navigate' };
@@ -160,7 +160,7 @@ t.test('while the store is away it is 503, never 401, and no cookie is touched',
   t.equal((await get(cookies)).status, 503, 'one that is over says nothing of the other');
 });
 
-t.test('any good cookie counts, whichever header it comes in', async (t) => {
+t.test('any valid cookie is accepted, in any Cookie header', async (t) => {
   const { front, sessions, get } = await open(t);
   const good = `halo_session=${sessions.signIn()}`;
   const bad = `halo_session=${freshSecret('session')}`;
@@ -180,14 +180,14 @@ t.test('any good cookie counts, whichever header it comes in', async (t) => {
   }
 });
 
-t.test('whoever sends very many cookies has few of them asked about', async (t) => {
+t.test('only a few of very many cookies are looked up', async (t) => {
   const { sessions, get } = await open(t);
   const many = Array.from({ length: 30 }, () => `halo_session=${freshSecret('session')}`);
   t.equal((await get(many.join('; '))).status, 401);
   t.equal(sessions.kinds().length, 8);
 });
 
-t.test('who waited long for one answer is not made to wait for others', async (t) => {
+t.test('a slow lookup for one cookie is not followed by others', async (t) => {
   let nowMs = 50_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   const sessions = new ScriptedSessions();
@@ -204,7 +204,7 @@ t.test('who waited long for one answer is not made to wait for others', async (t
   t.same(sessions.kinds(), ['authenticate']);
 });
 
-t.test('of two with one name the one that was good a moment ago is asked about', async (t) => {
+t.test('of two cookies with one name, the cached one is checked first', async (t) => {
   const { sessions, get } = await open(t);
   const good = `halo_session=${sessions.signIn()}`;
   const cookie = `halo_session=${freshSecret('session')}; ${good}`;
@@ -215,7 +215,7 @@ t.test('of two with one name the one that was good a moment ago is asked about',
   t.same(sessions.kinds(), ['stillAllowed']);
 });
 
-t.test('a cookie that neighbours can set never comes before the one they cannot', async (t) => {
+t.test('a cookie that sibling hosts can set never overrides the __Host- cookie', async (t) => {
   const { sessions, get } = await open(t, { publicUrl: 'https://halo.example.com' });
   const own = sessions.signIn();
   const planted = sessions.signIn({ user: 'eve' }, 'access');
@@ -227,7 +227,7 @@ t.test('a cookie that neighbours can set never comes before the one they cannot'
   t.match(refused.json, { code: 'session_missing' }, 'the plain name is for where there is no TLS');
 });
 
-t.test('only members of one of the groups go on', async (t) => {
+t.test('only members of one of the required groups are allowed', async (t) => {
   const { sessions, get } = await open(t);
   const groups = ['staff', 'R&D, Köln', 'c++', 'a b'];
   const cookie = `halo_session=${sessions.signIn({ groups })}`;
@@ -255,7 +255,7 @@ t.test('only members of one of the groups go on', async (t) => {
   }
 });
 
-t.test('nobody is asked again while nothing was written, not for a group either', async (t) => {
+t.test('no actor is called while the revision is unchanged, even for a group check', async (t) => {
   const { front, sessions, get } = await open(t);
   const word = new Int32Array(new SharedArrayBuffer(4));
   sessions.revision = { word, value: 0 };
@@ -267,7 +267,7 @@ t.test('nobody is asked again while nothing was written, not for a group either'
   t.equal((await get(cookie, '?group=staff')).status, 200);
   t.equal((await get(cookie, '?group=other')).status, 403);
   const length = (await get(cookie)).headers['content-length'];
-  // As nginx asks, again and again on one connection.
+  // Repeated HEAD requests on one connection, as nginx sends them.
   const asked = `HEAD ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${cookie}\r\n\r\n`;
   const socket = connect(front.port, '127.0.0.1');
   t.teardown(() => socket.destroy());
@@ -293,7 +293,7 @@ const TRAEFIK = {
   'x-forwarded-uri': '/a?b=c&d=ü%20',
 };
 
-t.test('who waits for a page is sent to the sign-in, and from there back', async (t) => {
+t.test('a navigation is redirected to the sign-in with a return URL', async (t) => {
   const { front, sessions, get } = await open(t, { publicUrl: 'https://halo.example.com/' });
   const navigating = { 'sec-fetch-mode': 'navigate' };
   const page = 'https://app.example.com/a?b=c';
@@ -327,7 +327,7 @@ t.test('who waits for a page is sent to the sign-in, and from there back', async
   t.equal((await get(member, '?login=redirect&group=ops', navigating)).status, 403);
 });
 
-t.test('to a page beside the sign-in a path leads back', async (t) => {
+t.test('the return URL is a path for a page on the sign-in host', async (t) => {
   const headers = { accept: 'text/html', ...TRAEFIK, 'x-forwarded-uri': '/a?b=c' };
   for (const publicUrl of ['https://App.example.com', undefined]) {
     const { get } = await open(t, publicUrl === undefined ? {} : { publicUrl });
@@ -341,7 +341,7 @@ t.test('to a page beside the sign-in a path leads back', async (t) => {
   }
 });
 
-t.test('whatever the original address is, the way to the sign-in is one header', async (t) => {
+t.test('no original URL can inject a header into the sign-in redirect', async (t) => {
   const { get, front } = await open(t);
   const locationOf = async (headers: Record<string, string>): Promise<string | undefined> =>
     (await get('', '?login=redirect', { accept: 'text/html', ...headers })).headers['location'];
@@ -361,7 +361,7 @@ t.test('whatever the original address is, the way to the sign-in is one header',
   }
 });
 
-t.test('an allow on knowledge that is too old is answered stale', async (t) => {
+t.test('an allow based on a view that is too old returns stale', async (t) => {
   const { sessions, get } = await open(t);
   const secret = sessions.signIn();
   const respond = sessions.respond;

@@ -1,4 +1,4 @@
-/** What sessions take of a server's memory. */
+/** The memory use of sessions. */
 import { randomUUID } from 'node:crypto';
 import t from 'tap';
 import {
@@ -11,7 +11,7 @@ import { heapBytes } from '../../../fixtures/heap.js';
 
 const PEOPLE = 1_000;
 const GROUPS_OF_EACH = 200;
-/** With a copy of each name for each person it is 12 MB more. */
+/** A copy of each group name per user would add 12 MB. */
 const BYTES_MAX = 8_000_000;
 
 function sessionOf(slot: number, groups: readonly string[]): Session {
@@ -23,7 +23,7 @@ function sessionOf(slot: number, groups: readonly string[]): Session {
   };
 }
 
-t.test('a group that many people are in takes memory once', async (t) => {
+t.test('a group name shared by many users is stored once', async (t) => {
   const groups = Array.from({ length: GROUPS_OF_EACH }, () => randomUUID());
   const state = new SessionsState();
   const before = heapBytes();

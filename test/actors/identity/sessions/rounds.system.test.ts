@@ -1,4 +1,4 @@
-/** People come and go while replicas are killed: what was answered holds on each of them. */
+/** Users sign in and out while replicas are killed. Each acknowledged change holds on all. */
 import t from 'tap';
 import { seededRandom } from '../../../../src/runtime/random.js';
 import { Browser } from '../../../fixtures/http/browser.js';
@@ -9,7 +9,7 @@ import { type HaloAnswer, type HaloServer, pause } from '../../../fixtures/progr
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
 const PEOPLE = 5;
-/** One round in so many kills a replica; each costs the start of another. */
+/** Every nth round kills a replica, which costs starting another. */
 const KILL_EVERY = 4;
 const HOME = 'https://halo.example.com';
 const REASON = { reason: 'as a test wants it' };
@@ -52,13 +52,13 @@ class Person {
     return { cookie: this.browser.cookiesFor(HOME), origin: HOME };
   }
 
-  /** Each step of it at any replica. */
+  /** Each step may go to any replica. */
   async signIn(): Promise<void> {
     provider.account = this.user;
     await this.browser.open(`${HOME}/auth/login`);
   }
 
-  /** 'in' or the problem's code, at that server. */
+  /** Returns 'in' or the error code from that server. */
   async at(server: HaloServer): Promise<string> {
     const ask: Ask = (one) => one.call('GET', '/api/v1/auth/session', { headers: this.headers });
     const { json } = await settled(ask, () => [server]);
@@ -66,7 +66,7 @@ class Person {
   }
 }
 
-/** How a session ends, and what is said to its holder from then on. */
+/** Ways to end a session, each with the error code that its holder then gets. */
 const ENDS: readonly (readonly [code: string, end: (person: Person) => Promise<HaloAnswer>])[] = [
   [
     'session_over',
@@ -89,7 +89,7 @@ async function replaceOne(): Promise<void> {
   await halo.add();
 }
 
-t.test(`whoever was signed out is out, with seed ${SEED}`, async (t) => {
+t.test(`a signed-out user is rejected everywhere, with seed ${SEED}`, async (t) => {
   for (let round = 0; round < ROUNDS; round += 1) {
     const people: Person[] = [];
     for (let index = 0; index < PEOPLE; index += 1) {

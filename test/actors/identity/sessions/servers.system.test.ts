@@ -1,4 +1,4 @@
-/** People at the door of real servers: once it is answered, the end of a session holds on each. */
+/** Sessions on real servers: an acknowledged end of a session applies on every replica. */
 import t from 'tap';
 import { checkSession, type LoadUser, seedSessions } from '../../../../load/data/sessions.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
@@ -13,14 +13,14 @@ t.before(async () => {
 });
 t.teardown(() => halo.stop());
 
-/** The user, or the problem's code. */
+/** The user, or the error code. */
 async function whoIs(server: HaloServer, { secret }: LoadUser): Promise<string> {
   const answer = await checkSession(server.url, secret);
   const { session, code } = (await answer.json()) as { session?: { user: string }; code: string };
   return session?.user ?? code;
 }
 
-t.test('nobody gets in anywhere once it is answered that a session is over', async (t) => {
+t.test('no replica accepts a session after its end is acknowledged', async (t) => {
   const [one, two] = halo.servers as [HaloServer, HaloServer];
   const ends: [code: string, end: (person: LoadUser) => Promise<{ status: number }>][] = [
     ['session_over', ({ id }) => one.admin('POST', '/api/v1/sessions/revoke', { sessionId: id })],
@@ -38,7 +38,7 @@ t.test('nobody gets in anywhere once it is answered that a session is over', asy
     const [code, end] = ends[index % ends.length]!;
     let isOver = false;
     const late: string[] = [];
-    // Often enough for both front threads to remember them.
+    // Repeated, so that both HTTP threads cache the session.
     const ask = async (server: HaloServer): Promise<void> => {
       for (let times = 0; times < 10 || !isOver; times += 1) {
         const beganAfter = isOver;
@@ -57,7 +57,7 @@ t.test('nobody gets in anywhere once it is answered that a session is over', asy
   }
 });
 
-t.test('while the database is away nobody is signed out', async (t) => {
+t.test('a database outage signs no user out', async (t) => {
   const [one] = halo.servers as [HaloServer];
   const person = people[3]!;
   await one.admin('DELETE', `/api/v1/kill-list/user/${person.user}`);

@@ -1,4 +1,4 @@
-/** Sessions: who gets one, and everything that ends it, on every replica; on both backends. */
+/** Creating and ending sessions across replicas, on both backends. */
 import t from 'tap';
 import { killList } from '../../../../src/actors/control/kill-list/contract.js';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
@@ -51,7 +51,7 @@ function from(more: Partial<ProviderSession> = {}): { provider: ProviderSession 
   return { provider: { ...own, sealedIdToken: 'sealed', ...more } };
 }
 
-/** The user's name, or the code of the refusal. */
+/** The user's name, or the error code. */
 async function whoIs(ask: Ask, secret: string): Promise<string> {
   return new Promise((resolve) => {
     ask(sessions).authenticate(digestOf(secret), {
@@ -61,7 +61,7 @@ async function whoIs(ask: Ask, secret: string): Promise<string> {
   });
 }
 
-onEachBackend('who signs in is known everywhere, with their roles', WANTED, async (one, two, t) => {
+onEachBackend('a session and its roles are visible on every replica', WANTED, async (one, two, t) => {
   const {
     session,
     secret,
@@ -85,11 +85,11 @@ onEachBackend('who signs in is known everywhere, with their roles', WANTED, asyn
   t.equal(await whoIs(one.ask, secret), 'ann');
 });
 
-onEachBackend('a deprovisioned user is signed out for good', WANTED, async (one, two, t) => {
+onEachBackend('a deprovisioned user is signed out permanently', WANTED, async (one, two, t) => {
   const reason = { user: 'ann', reason: 'she left', by: adminParty('root') };
   const before = await one.ask(sessions).signIn(attempt());
   const bob = await one.ask(sessions).signIn(attempt({ user: 'bob' }));
-  // Whatever races it: refused, or out.
+  // Each racing sign-in must be rejected, or its session ended.
   const racing = Array.from({ length: 20 }, (_, index) =>
     (index % 2 === 0 ? one : two)
       .ask(sessions)
@@ -145,7 +145,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
 });
 
 onEachBackend(
-  'of very many sessions of one person the oldest ends',
+  'a user’s oldest session ends when the limit is exceeded',
   WANTED,
   async (one, two, t) => {
     const oldest = await one.ask(sessions).signIn(attempt());
@@ -160,7 +160,7 @@ onEachBackend(
   },
 );
 
-onEachBackend('one attempt makes one session', WANTED, async (one, two, t) => {
+onEachBackend('one sign-in attempt creates one session', WANTED, async (one, two, t) => {
   const same = attempt();
   const codes = await Promise.all(
     [one, two, one, two].map(({ ask }) => codeOf(ask(sessions).signIn(same))),
@@ -171,7 +171,7 @@ onEachBackend('one attempt makes one session', WANTED, async (one, two, t) => {
 });
 
 onEachBackend(
-  'a sign-out at the provider ends what it vouched for',
+  'a sign-out at the provider ends the matching sessions',
   WANTED,
   async (one, two, t) => {
     const here = await one.ask(sessions).signIn(attempt(from()));
@@ -195,7 +195,7 @@ onEachBackend(
   },
 );
 
-onEachBackend('what is not used ends, and leaves its place', WANTED, async (one, two, t) => {
+onEachBackend('an idle session expires, and its slot is reused', WANTED, async (one, two, t) => {
   const { secret, session } = await one.ask(sessions).signIn(attempt());
   const idle = await one.ask(sessions).signIn(attempt());
   for (const past of [1.5, 3]) {
@@ -224,7 +224,7 @@ onEachBackend('what is not used ends, and leaves its place', WANTED, async (one,
   t.equal(keys.size, 2, 'a new session takes the place of one that was over for a day');
 });
 
-/** Until the last use of a session is stored for the other replicas. */
+/** Waits until the session's last use is stored for the other replicas. */
 async function written(store: Store, id: string, sinceMs: number): Promise<void> {
   const key = useKvKey(id);
   await until('the use is written', async () => {
@@ -232,7 +232,7 @@ async function written(store: Store, id: string, sinceMs: number): Promise<void>
   });
 }
 
-t.test('front threads hear of it when other roles come into force', async (t) => {
+t.test('HTTP threads are notified when the role settings change', async (t) => {
   const clock = manualClock();
   const random = seededRandom(1);
   const store = new ModelStore(new ModelDatabase(clock, random));

@@ -1,4 +1,4 @@
-/** `halo leader`: what it prints of leases and terms, and what it asks for. */
+/** Requests and output of `halo leader`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -35,7 +35,7 @@ async function leader(
   return { exitCode, out, err };
 }
 
-t.test('leases are listed with what is left of them', async (t) => {
+t.test('leases are listed with their remaining time', async (t) => {
   for (const args of [[], ['list']]) {
     const { exitCode, out } = await leader(t, {}, ...args);
     t.equal(exitCode, 0);
@@ -59,7 +59,7 @@ t.test('the terms of a lease are listed, the newest first', async (t) => {
   t.equal(out, 'TOKEN  HOLDER  BEGAN\n7      r1.1    2026-01-31T12:00:00.000Z\n');
 });
 
-t.test('who has a lease is asked to give it back', async (t) => {
+t.test('step-down asks the holder to release the lease', async (t) => {
   const asked: unknown[] = [];
   const setup: FrontSetup = {
     leader: ({ kind, payload }) => {
@@ -73,7 +73,7 @@ t.test('who has a lease is asked to give it back', async (t) => {
   t.same(asked, [['stepDown', { lease: 'controller', by: ROOT }]]);
 });
 
-t.test('a lease that there is not is refused by its code, and a name by its form', async (t) => {
+t.test('an unknown lease and a malformed name have their own errors', async (t) => {
   const setup: FrontSetup = { leader: () => ({ answer: failure('lease_unknown', 'm') }) };
   for (const args of [
     ['step-down', 'nothing'],

@@ -6,7 +6,7 @@ import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { idOf, led, TTL } from '../fixtures/leases.js';
 
 t.test(
-  'goauthentik/authentik#23876: behind a transaction pooler leaders change without hints',
+  'goauthentik/authentik#23876: failover works behind a transaction pooler',
   async (t) => {
     if (!requireInstalled(t, 'pgbouncer', hasPgbouncer())) return;
     const halo = await startHaloCluster(0);

@@ -4,7 +4,7 @@ import t from 'tap';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { controllerOf, idOf, type LeaseView, led, sides, termsOf } from '../fixtures/leases.js';
 
-t.test('every replica says the same of leases, and a step-down hands one over', async (t) => {
+t.test('all replicas report the same leases, and a step-down hands one over', async (t) => {
   // The default TTL: a stall would end a short term and add one to the history.
   const { leader, other, held } = await sides(t, []);
   for (const server of [leader, other]) {
@@ -38,7 +38,7 @@ t.test('every replica says the same of leases, and a step-down hands one over', 
 });
 
 t.test(
-  'on files the process leads from the start, and asking it to step down says so',
+  'a file backend server leads from the start, and again after a step-down',
   async (t) => {
     const installation = newInstallation();
     const storage = ['--data-dir', join(installation.directory, 'data')];

@@ -1,4 +1,4 @@
-/** Whose failures count together: what one host controls, and never what a header merely says. */
+/** Failures are grouped by the addresses one host controls, never by an untrusted header. */
 import t from 'tap';
 import type { FailedAttempt } from '../../../../src/http/callers/failure-classes.js';
 import { addressCounted } from '../../../../src/http/request/client-address.js';
@@ -17,7 +17,7 @@ function lastAddress(front: Front): string {
   return (front.limiter.asked.at(-1)!.payload as FailedAttempt).address;
 }
 
-t.test('IPv6 addresses of one /64 count as one, and IPv4 however it is written', (t) => {
+t.test('an IPv6 /64 counts as one address, as do all spellings of an IPv4 address', (t) => {
   const same: [string, string][] = [
     ['2001:db8:1:2::', '2001:db8:1:2::/64'],
     ['2001:db8:1:2:ffff:ffff:ffff:ffff', '2001:db8:1:2::/64'],
@@ -35,7 +35,7 @@ t.test('IPv6 addresses of one /64 count as one, and IPv4 however it is written',
   t.end();
 });
 
-t.test('without trusted proxies no header changes whose failure it is', async (t) => {
+t.test('without trusted proxies, no header changes the counted address', async (t) => {
   const front = await startLimitedFront();
   t.teardown(() => front.close());
   const statuses: number[] = [];
@@ -51,7 +51,7 @@ t.test('without trusted proxies no header changes whose failure it is', async (t
   t.equal(lastAddress(front), '127.0.0.1');
 });
 
-t.test('a proxy that is not trusted is as any client', async (t) => {
+t.test('an untrusted proxy counts as an ordinary client', async (t) => {
   const front = await startFront({ options: { trustedProxies: ['10.0.0.0/8', '::1'] } });
   t.teardown(() => front.close());
   await failFrom(front, { 'x-forwarded-for': '203.0.113.9' });
@@ -70,7 +70,7 @@ t.test('behind a trusted proxy each client has its own budget', async (t) => {
   t.equal(await failFrom(front, { 'x-forwarded-for': '203.0.113.1' }), 401);
 });
 
-t.test('what a client puts before what the proxy says is not believed', async (t) => {
+t.test('addresses that a client prepends to the proxy’s header are ignored', async (t) => {
   const front = await startLimitedFront({ options: { trustedProxies: ['127.0.0.1'] } });
   t.teardown(() => front.close());
   const statuses: number[] = [];
@@ -88,11 +88,11 @@ t.test('what a client puts before what the proxy says is not believed', async (t
   t.equal(lastAddress(front), '2001:db8:9::/64', 'on the other routes too');
 });
 
-t.test('a header that the proxy does not write buys nobody another budget', async (t) => {
+t.test('a header that the proxy does not set gains no extra budget', async (t) => {
   const front = await startLimitedFront({ options: { trustedProxies: ['127.0.0.1'] } });
   t.teardown(() => front.close());
   const asked: ((index: number) => Record<string, string>)[] = [
-    // The proxy writes the one, the client invents the other, and nobody here can know which.
+    // The proxy sets one header and the client forges the other; the server cannot tell which.
     (i) => ({ 'x-forwarded-for': '203.0.113.7', forwarded: `for=198.51.100.${i}` }),
     (i) => ({ 'x-forwarded-for': `198.51.100.${i}`, forwarded: 'for=203.0.113.7' }),
   ];

@@ -1,4 +1,4 @@
-/** The map behind the limiter's memory, compared with a plain list, and its cost when full. */
+/** The limiter's map, compared with a plain list, and its cost when full. */
 import t from 'tap';
 import { type Aging, AgingMap } from '../../../../src/actors/replicas/limiter/aging-map.js';
 import { LocalBudget, TRACKED_MAX } from '../../../../src/actors/replicas/limiter/state.js';
@@ -7,7 +7,7 @@ import { seededRandom } from '../../../../src/runtime/random.js';
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const LIFE_MS = 100;
 
-t.test(`it holds what a list would hold, seed ${SEED}`, (t) => {
+t.test(`the map matches a plain list, seed ${SEED}`, (t) => {
   const random = seededRandom(SEED);
   const map = new AgingMap<Aging>();
   let list: Aging[] = [];
@@ -38,7 +38,7 @@ t.test(`it holds what a list would hold, seed ${SEED}`, (t) => {
   t.end();
 });
 
-t.test('entries that come and go leave nothing behind', (t) => {
+t.test('removed entries do not accumulate in the queue', (t) => {
   const map = new AgingMap<Aging>();
   map.add({ key: 'stays', endsAtMs: 1 });
   for (let i = 0; i < 100_000; i += 1) {
@@ -52,12 +52,12 @@ t.test('entries that come and go leave nothing behind', (t) => {
   t.end();
 });
 
-t.test('a full memory costs no more than an empty one', (t) => {
+t.test('a full map costs no more than an empty one', (t) => {
   const budget = new LocalBudget();
   const before = process.cpuUsage();
   for (let i = 0; i < TRACKED_MAX * 4; i += 1) budget.fail(`device/${i}`, i / 1_000);
   t.match(budget, { tracked: TRACKED_MAX, evicted: TRACKED_MAX * 3 });
-  // About a second; with a walk over what was deleted it is half a minute.
+  // Takes about a second, or half a minute if eviction scans deleted entries.
   t.ok(process.cpuUsage(before).user / 1_000 < 15_000);
   t.end();
 });

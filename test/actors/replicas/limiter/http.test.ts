@@ -1,4 +1,4 @@
-/** What clients see of the limiter: which failures count, and whom it never stops. */
+/** The limiter over HTTP: which failures count, and which requests it never blocks. */
 import { connect } from 'node:net';
 import t from 'tap';
 import type { FailedAttempt } from '../../../../src/http/callers/failure-classes.js';
@@ -25,7 +25,7 @@ function enrolment(token: string): Sent {
   return { body: { token, name: 'laptop', platform: 'linux' } };
 }
 
-/** One way to fail for each class that there is a way for. */
+/** A failing request for each failure class that has one. */
 const FAILING: Readonly<Record<string, (front: Front) => Promise<Received>>> = {
   device: ({ url }) => call(url, 'GET', AUTH, { bearer: freshSecret('device') }),
   enrolment: ({ url }) => call(url, 'POST', ENROLL, enrolment(freshSecret('enroll'))),
@@ -40,7 +40,7 @@ async function fail(front: Front, failureClass: string, times: number): Promise<
   return statuses;
 }
 
-/** The classes and addresses that the limiter was asked about. */
+/** The classes and addresses sent to the limiter. */
 function counted(front: Front): FailedAttempt[] {
   return front.limiter.asked.map(({ payload }) => payload as FailedAttempt);
 }
@@ -79,7 +79,7 @@ for (const failureClass of Object.keys(FAILING)) {
   });
 }
 
-t.test('whatever is valid passes from an address that is blocked for everything', async (t) => {
+t.test('valid requests pass from an address that is blocked in every class', async (t) => {
   const front = await startLimitedFront();
   t.teardown(() => front.close());
   const { url } = front;
@@ -98,7 +98,7 @@ t.test('whatever is valid passes from an address that is blocked for everything'
   t.equal(front.limiter.asked.length, asked, 'none of them even asks the limiter');
 });
 
-t.test('what is no failed attempt never counts', async (t) => {
+t.test('errors other than failed attempts are not counted', async (t) => {
   const front = await startFront({
     respond: (asked) => {
       if (asked.kind === 'authenticate' && unavailable) return { answer: failure('overloaded') };
@@ -160,7 +160,7 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   t.same(counted(front), [{ class: 'device', address: '127.0.0.1' }]);
 });
 
-t.test('a limiter that cannot be asked makes a failure a 503, and nobody else', async (t) => {
+t.test('an unavailable limiter turns only failed attempts into 503', async (t) => {
   const codes = ['overloaded', 'deadline_exceeded', 'actor_restarted', 'store_unavailable'];
   const front = await startFront({ limit: () => ({ answer: failure(codes[0]!, 'x', 2) }) });
   t.teardown(() => front.close());
@@ -178,7 +178,7 @@ t.test('a limiter that cannot be asked makes a failure a 503, and nobody else', 
   t.equal((await call(front.url, 'GET', AUTH, { bearer: REVOKED_CREDENTIAL })).status, 403);
 });
 
-t.test('a refusal is the same after it was counted: HEAD, detail, connection', async (t) => {
+t.test('counting a failure preserves HEAD, detail and connection handling', async (t) => {
   const front = await startLimitedFront();
   t.teardown(() => front.close());
   const { url, port } = front;
@@ -208,7 +208,7 @@ t.test('a refusal is the same after it was counted: HEAD, detail, connection', a
   t.match((await rawRequest(port, part)).text, / 401 /, 'a long body is not waited for');
 });
 
-t.test('a client that goes away while its failure is counted hurts nobody', async (t) => {
+t.test('a client that disconnects while its failure is counted affects no other', async (t) => {
   const front = await startFront({ limit: () => undefined });
   t.teardown(() => front.close());
   const requests = [

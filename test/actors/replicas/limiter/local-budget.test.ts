@@ -1,4 +1,4 @@
-/** What one replica remembers of failures: bounded, and forgotten in the right order. */
+/** One replica's failure counts: their bound and eviction order. */
 import t from 'tap';
 import {
   BLOCK_MS,
@@ -37,7 +37,7 @@ t.test('failures count for a window that begins with the first', (t) => {
   t.end();
 });
 
-t.test('a block is not made longer by being told of again', (t) => {
+t.test('blocking again does not extend a block', (t) => {
   const budget = new LocalBudget();
   budget.block('a', 0);
   budget.block('a', 30_000);
@@ -47,7 +47,7 @@ t.test('a block is not made longer by being told of again', (t) => {
   t.end();
 });
 
-t.test('what is over is forgotten', (t) => {
+t.test('expired entries are removed', (t) => {
   const budget = new LocalBudget();
   budget.fail('a', 0);
   useUp(budget, 'b', 10);
@@ -62,7 +62,7 @@ t.test('what is over is forgotten', (t) => {
   t.end();
 });
 
-t.test('when there are too many, the oldest that is not blocked is forgotten first', (t) => {
+t.test('when full, the oldest unblocked entry is evicted first', (t) => {
   const budget = new LocalBudget(4);
   budget.fail('old', 0);
   useUp(budget, 'blocked', 1);
@@ -77,7 +77,7 @@ t.test('when there are too many, the oldest that is not blocked is forgotten fir
   t.end();
 });
 
-t.test('when all are blocked, the oldest block is forgotten', (t) => {
+t.test('when all entries are blocked, the oldest block is evicted', (t) => {
   const budget = new LocalBudget(3);
   for (const [at, key] of ['a', 'b', 'c', 'd'].entries()) budget.block(key, at);
   t.match(budget, { tracked: 3, blocked: 3, evicted: 1 });

@@ -1,4 +1,4 @@
-/** The limiters of three replicas on a real PostgreSQL, without threads between. */
+/** The limiters of three replicas on a real PostgreSQL, in one thread. */
 import t, { type Test } from 'tap';
 import { limiterActor } from '../../../../src/actors/replicas/limiter/actor.js';
 import type { LimiterFacts } from '../../../../src/actors/replicas/limiter/contract.js';
@@ -19,14 +19,14 @@ const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
 const ADDRESS = '2001:db8::/64';
-/** Meanwhile a store that a busy machine makes slow does not look as if it were away. */
+/** Stretches timeouts while `isPatient`, so that a busy machine is not taken for an outage. */
 const patientWhile = (isPatient: () => boolean): Clock => ({
   ...systemClock,
   schedule: (callback, delayMs) =>
     systemClock.schedule(callback, isPatient() ? delayMs * 50 : delayMs),
 });
 const PATIENT = patientWhile(() => true);
-/** Who waits for a lock gives up after so long. */
+/** The lock timeout. */
 const LOCK_WAIT_MS = 3_000;
 
 interface Limiter {
@@ -59,7 +59,7 @@ function withinOf(outcomes: readonly string[]): number {
   return outcomes.filter((outcome) => outcome === 'within_budget').length;
 }
 
-t.test('one address that fails on three replicas at once has one budget', async (t) => {
+t.test('one address that fails on three replicas concurrently has one budget', async (t) => {
   const { url, sql } = await cluster.database();
   const limiters = await Promise.all([1, 2, 3].map(() => openLimiter(t, url, PATIENT)));
   const one = async (limiter: Limiter): Promise<string[]> => {
@@ -79,7 +79,7 @@ t.test('one address that fails on three replicas at once has one budget', async 
   t.ok(limiters.every((limiter) => limiter.facts().storeErrors === 0));
 });
 
-t.test('many addresses on three replicas at once neither deadlock nor mix', async (t) => {
+t.test('concurrent failures of many addresses neither deadlock nor mix counts', async (t) => {
   const { url } = await cluster.database();
   const limiters = await Promise.all([1, 2, 3].map(() => openLimiter(t, url, PATIENT)));
   const addresses = Array.from({ length: 40 }, (_, i) => `192.0.2.${i}`);
@@ -99,7 +99,7 @@ t.test('many addresses on three replicas at once neither deadlock nor mix', asyn
   t.ok(limiters.every((limiter) => limiter.facts().storeErrors === 0));
 });
 
-t.test('a lock on the counters holds no refusal up, and what it counted late counts', async (t) => {
+t.test('a lock on the counters delays no response, and the late count applies', async (t) => {
   const { url } = await cluster.database();
   let isPatient = true;
   const [a, b] = await Promise.all([
@@ -125,7 +125,7 @@ t.test('a lock on the counters holds no refusal up, and what it counted late cou
   t.equal(await b!.fail(), 'too_many_failures');
 });
 
-t.test('what had to wait for a lock lives as long as what did not', async (t) => {
+t.test('waiting for a lock does not shorten a row’s lifetime', async (t) => {
   const { url, sql } = await cluster.database();
   const store = openStore(t, url);
   await sql("INSERT INTO halo_counters VALUES ('k', 7, now())");

@@ -1,4 +1,4 @@
-/** Real replicas under guesses: one address on three of them, ten thousand at once on one. */
+/** Brute-force attempts on real replicas: one address on three, and 10,000 addresses on one. */
 import { Agent, request } from 'node:http';
 import t, { type Test } from 'tap';
 import type { LimiterFacts } from '../../../../src/actors/replicas/limiter/contract.js';
@@ -20,7 +20,7 @@ async function factsOf(server: HaloServer): Promise<LimiterFacts> {
   return status.json.actors.find(({ name }: { name: string }) => name === 'limiter');
 }
 
-/** A sample of the moment; the status page is half a second behind. */
+/** Reads a current metric value. The status page lags by half a second. */
 async function metric(server: HaloServer, sample: string): Promise<number> {
   const text = await (await fetch(`${server.metricsUrl}/metrics`)).text();
   const line = text.split('\n').find((candidate) => candidate.startsWith(`${sample} `));
@@ -32,7 +32,7 @@ async function storeErrors(halo: HaloCluster): Promise<number> {
   return (await Promise.all(each)).reduce((sum, errors) => sum + errors, 0);
 }
 
-/** The statuses of guesses from one address on all replicas at once. */
+/** The statuses of concurrent failed attempts from one address on all replicas. */
 async function guessEverywhere(halo: HaloCluster, times: number): Promise<number[]> {
   const headers = fromAnotherAddress();
   const each = async (server: HaloServer): Promise<number[]> => {
@@ -43,10 +43,10 @@ async function guessEverywhere(halo: HaloCluster, times: number): Promise<number
   return (await Promise.all(halo.servers.map(each))).flat();
 }
 
-/** On a machine so busy that the store does not answer in time, only local budgets hold: again. */
+/** Repeats the run if storage timed out under load, because only local budgets apply then. */
 async function guessWhileStoreAnswers(t: Test, halo: HaloCluster): Promise<number[]> {
   for (let attempt = 1; ; attempt += 1) {
-    // The first failure opens a connection to the database, which may take its time.
+    // The first failure opens a database connection, which may be slow.
     await Promise.all(halo.servers.map((server) => guess(server, fromAnotherAddress())));
     const before = await storeErrors(halo);
     const statuses = await guessEverywhere(halo, 20);
@@ -59,14 +59,14 @@ async function guessWhileStoreAnswers(t: Test, halo: HaloCluster): Promise<numbe
 const halo = await startHaloCluster(3, {}, [...TRUST_LOOPBACK, '--front-threads', '1']);
 t.teardown(() => halo.stop());
 
-t.test('one address that guesses on three replicas gets one budget', async (t) => {
+t.test('one address that brute-forces three replicas gets one budget', async (t) => {
   const statuses = await guessWhileStoreAnswers(t, halo);
   const refused = statuses.filter((status) => status === 401).length;
   t.ok(refused >= 10 && refused <= 10 + 3, `${refused} times 401`);
   t.equal(statuses.filter((status) => status === 429).length, statuses.length - refused);
 });
 
-t.test('a device, a token and an administrator at a blocked address get in', async (t) => {
+t.test('a device, a token and an administrator work from a blocked address', async (t) => {
   const [server] = halo.servers as [HaloServer];
   const headers = fromAnotherAddress();
   const device = await server.enrol();
@@ -84,7 +84,7 @@ t.test('a device, a token and an administrator at a blocked address get in', asy
   t.equal((await server.call('POST', '/api/v1/enroll', { headers, body })).status, 201);
 });
 
-t.test('ten thousand addresses that guess at once stop no device', async (t) => {
+t.test('brute force from 10,000 addresses blocks no device', async (t) => {
   const [server] = halo.servers as [HaloServer];
   const device = await server.enrol();
   const agent = new Agent({ keepAlive: true, maxSockets: 64 });
@@ -113,7 +113,7 @@ t.test('ten thousand addresses that guess at once stop no device', async (t) => 
   t.equal((await failures()) - before, rejected, 'the metric counts each 401 exactly once');
 });
 
-t.test('what it counts is in the metrics and on the status page', async (t) => {
+t.test('the limiter’s counts appear in the metrics and on the status page', async (t) => {
   const [server] = halo.servers as [HaloServer];
   await server.call('GET', '/v1/status', { token: 'x', headers: fromAnotherAddress() });
   const value = (sample: string): Promise<number> => metric(server, `halo_${sample}`);

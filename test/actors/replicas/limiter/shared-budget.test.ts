@@ -1,4 +1,4 @@
-/** N replicas on one store grant one budget, whatever the store does never more than N. */
+/** N replicas on one store grant one budget, and at most N budgets if storage fails. */
 import t from 'tap';
 import {
   SHARED_KEYS_PER_SECOND_MAX,
@@ -64,7 +64,7 @@ t.test('one address on three replicas has one budget, and costs few writes', asy
   t.ok(replicas.every(({ facts }) => facts.blocked === 1));
 });
 
-t.test('failures that arrive together are one statement, and get ten places', async (t) => {
+t.test('simultaneous failures use one statement, and ten are within the budget', async (t) => {
   const { replicas, close } = await openLimiters(3);
   t.teardown(close);
   const [a, b, c] = replicas as Three;
@@ -80,7 +80,7 @@ t.test('failures that arrive together are one statement, and get ten places', as
   }
 });
 
-t.test('of a batch only as many are within the budget as others have left', async (t) => {
+t.test('a batch gets only the budget that other replicas have left', async (t) => {
   const { replicas, close } = await openLimiters(2);
   t.teardown(close);
   const [a, b] = replicas as Two;
@@ -101,7 +101,7 @@ t.test('a replica that has not seen the address blocks it at its next failure', 
   t.equal(await a.fail(), 'in budget', 'the window is over where it was used up first');
 });
 
-t.test('whoever is blocked is answered from memory, also while the store hangs', async (t) => {
+t.test('a blocked address is rejected from memory, even while storage hangs', async (t) => {
   const { clock, replicas, close } = await openLimiters(1);
   t.teardown(close);
   const [replica] = replicas as [LimiterReplica];
@@ -133,7 +133,7 @@ t.test('failures at the end of a window are not erased by those of the next', as
   t.equal(await c.withinBudget(20), 4, 'and four more');
 });
 
-t.test('while the store is away each replica holds its own budget, and says so once', async (t) => {
+t.test('in a storage outage, each replica uses its own budget and logs it once', async (t) => {
   const { clock, replicas, close } = await openLimiters(2);
   t.teardown(close);
   const [a, b] = replicas as Two;
@@ -158,7 +158,7 @@ t.test('while the store is away each replica holds its own budget, and says so o
   t.equal(a.log.lines.filter(({ level }) => level === 'info').length, 1);
 });
 
-t.test('a slow store holds nobody up for long, and its late answer still blocks', async (t) => {
+t.test('slow storage causes only a short delay, and its late response still blocks', async (t) => {
   const { clock, replicas, close } = await openLimiters(2);
   t.teardown(close);
   const [a, b] = replicas as Two;
@@ -179,7 +179,7 @@ t.test('a slow store holds nobody up for long, and its late answer still blocks'
   t.match(b.facts, { storeErrors: 1, writesDropped: 2, blocked: 1 });
 });
 
-t.test('a call that is given up and then fails is one error', async (t) => {
+t.test('a call that times out and then fails counts as one error', async (t) => {
   const { clock, replicas, close } = await openLimiters(1);
   t.teardown(close);
   const [replica] = replicas as [LimiterReplica];
@@ -194,7 +194,7 @@ t.test('a call that is given up and then fails is one error', async (t) => {
   t.equal(replica.written.length, 2, 'it is asked again');
 });
 
-t.test('ever new addresses cost the store no more than the cap', async (t) => {
+t.test('storage writes for a flood of new addresses are capped', async (t) => {
   const { clock, replicas, close } = await openLimiters(1);
   t.teardown(close);
   const [replica] = replicas as [LimiterReplica];
@@ -226,7 +226,7 @@ t.test('above the cap one address still has no more than its local budget', asyn
   t.equal(withinOf(outcomes.slice(flood.length)), 10);
 });
 
-t.test('a restart forgets what one replica saw, and not what all of them did', async (t) => {
+t.test('a restart loses the local counts but not the shared ones', async (t) => {
   const { clock, replicas, close } = await openLimiters(1);
   t.teardown(close);
   const [replica] = replicas as [LimiterReplica];

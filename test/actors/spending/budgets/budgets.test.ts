@@ -1,4 +1,4 @@
-/** Budgets on both backends, with a store's clock that can be moved on. */
+/** Budgets on both backends, with an adjustable storage clock. */
 
 import { budgetAuditEvents } from '../../../../src/actors/spending/budgets/audit-events.js';
 import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
@@ -18,7 +18,7 @@ const BUDGETS = `budgets:
 `;
 const WANTED = { actors: ['budgets'], policy: { 'budgets.yaml': BUDGETS } } as const;
 
-onEachBackend('of 200 holds at once exactly as many as fit', WANTED, async (one, two, t) => {
+onEachBackend('of 200 concurrent holds, exactly as many as fit are granted', WANTED, async (one, two, t) => {
   const replicas = [one, two, await one.another()];
   const made = await Promise.all(
     Array.from({ length: 200 }, (_, i) =>
@@ -27,7 +27,7 @@ onEachBackend('of 200 holds at once exactly as many as fit', WANTED, async (one,
   );
   t.equal(made.filter(({ allowed }) => allowed).length, 10);
   t.same(await useOf(two, 'calls'), [10, 10]);
-  // All of one turn are one batch, whose later ones see what the first ones were given.
+  // Calls in one event-loop iteration form a batch, in which each sees the earlier holds.
   await one.ask(budgets).hold(holdOf('most', item('spend', 98)));
   const three = ['a', 'b', 'c'].map((id) => one.ask(budgets).hold(holdOf(id, item('spend', 1))));
   t.same(
@@ -36,7 +36,7 @@ onEachBackend('of 200 holds at once exactly as many as fit', WANTED, async (one,
   );
 });
 
-onEachBackend('a hold is made with all of its items or none', WANTED, async (one, two, t) => {
+onEachBackend('a hold reserves all of its items or none', WANTED, async (one, two, t) => {
   await one.ask(budgets).hold(holdOf('full', item('calls', 10)));
   const both = holdOf('both', item('spend', 5), item('calls', 1));
   const [refused, again] = [await one.ask(budgets).hold(both), await two.ask(budgets).hold(both)];
@@ -64,7 +64,7 @@ onEachBackend('a hold is made with all of its items or none', WANTED, async (one
   t.same(await useOf(one, 'spend'), [11, 11]);
 });
 
-onEachBackend('usage settles what was held, in its slot', WANTED, async (one, two, t) => {
+onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, two, t) => {
   let batches = 0;
   const use = async (hold: string, amount: number, budget = 'calls') => {
     batches += 1;
@@ -97,7 +97,7 @@ onEachBackend('usage settles what was held, in its slot', WANTED, async (one, tw
 });
 
 onEachBackend(
-  'a hold is settled whatever the clock and the policy say',
+  'a hold is settled regardless of clock skew or policy changes',
   WANTED,
   async (one, _, t) => {
     const { atMs } = await one.ask(budgets).check(item('spend', 1));
@@ -164,7 +164,7 @@ onEachBackend('a batch of usage counts once, wherever it is sent', WANTED, async
   t.same(await useOf(one, 'team/a'), [11, 0]);
 });
 
-onEachBackend('many looks of one turn are one read', WANTED, async (one, _, t) => {
+onEachBackend('checks in one event-loop iteration share one read', WANTED, async (one, _, t) => {
   const { store } = one;
   const documents = store.documents.bind(store);
   const read: number[] = [];
@@ -182,7 +182,7 @@ onEachBackend('many looks of one turn are one read', WANTED, async (one, _, t) =
   t.equal(checked.filter(({ allowed }) => !allowed).length, 10);
 });
 
-onEachBackend('one subject can have another limit, for a while', WANTED, async (one, two, t) => {
+onEachBackend('one subject can have a temporary limit override', WANTED, async (one, two, t) => {
   const ann = { budget: 'spend', subject: 'ann', by: adminParty('root') };
   const hold = async (replica: BackendReplica, id: string, subject = 'ann') =>
     (await replica.ask(budgets).hold(holdOf(id, item('spend', 10, subject)))).allowed;
@@ -211,7 +211,7 @@ onEachBackend('one subject can have another limit, for a while', WANTED, async (
   t.same(kinds, [set, set, set, 'budget.limit-removed']);
 });
 
-onEachBackend('a limit of one’s own holds in its unit only', WANTED, async (one, _, t) => {
+onEachBackend('a limit override applies only in its own unit', WANTED, async (one, _, t) => {
   const ann = { budget: 'spend', subject: 'ann', by: adminParty('root'), reason: 'a demo' };
   await one.ask(budgets).setLimit({ ...ann, limit: 5_000_000 });
   const requests = {
@@ -227,7 +227,7 @@ onEachBackend('a limit of one’s own holds in its unit only', WANTED, async (on
   t.match(await newer.ask(budgets).explain(ann), { limit: 0 }, 'nothing is nothing in each');
 });
 
-onEachBackend('use is corrected from the newest slot on', WANTED, async (one, two, t) => {
+onEachBackend('adjustments apply to the newest slot first', WANTED, async (one, two, t) => {
   const ann = { budget: 'spend', subject: 'ann', by: adminParty('root'), reason: 'a refund' };
   t.same(await one.ask(budgets).adjust({ ...ann, amount: 10 }), { applied: 10, used: 10 });
   await one.pass(3_600_000);
@@ -242,7 +242,7 @@ onEachBackend('use is corrected from the newest slot on', WANTED, async (one, tw
   t.same(await two.ask(budgets).adjust({ ...ann, amount: -70 }), { applied: -8, used: 0 });
 });
 
-onEachBackend('what was corrected of a hold is not given back', WANTED, async (one, two, t) => {
+onEachBackend('the adjusted part of a hold is not refunded again', WANTED, async (one, two, t) => {
   const correct = (amount: number) =>
     one
       .ask(budgets)
@@ -266,7 +266,7 @@ onEachBackend('what was corrected of a hold is not given back', WANTED, async (o
 });
 
 onEachBackend(
-  'amounts beyond all measure are counted as far as numbers go',
+  'huge amounts saturate at the maximum safe integer',
   WANTED,
   async (one, _, t) => {
     const amount = 999_999_999_999_999;
@@ -290,7 +290,7 @@ onEachBackend(
   },
 );
 
-onEachBackend('somebody is told once in a period', WANTED, async (one, two, t) => {
+onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t) => {
   const fill = (round: string) =>
     Promise.all(
       Array.from({ length: 30 }, (_, i) =>
@@ -315,12 +315,12 @@ onEachBackend('somebody is told once in a period', WANTED, async (one, two, t) =
   }
 });
 
-onEachBackend('counters outlive policies, and age', WANTED, async (one, two, t) => {
+onEachBackend('counters survive policy changes, and expire', WANTED, async (one, two, t) => {
   const of = (period: string) => ({ 'budgets.yaml': BUDGETS.replace('1d', period) });
   const newer = await one.another(of('7d'));
   const hold = async (replica: BackendReplica, id: string) =>
     (await replica.ask(budgets).hold(holdOf(id, item('spend', 20)))).allowed;
-  // While a new policy reaches replicas one after another, neither count starts over again.
+  // While a new policy rolls out across replicas, neither count resets.
   const made: boolean[] = [];
   for (let i = 0; i < 16; i += 1) made.push(await hold([two, newer][i % 2]!, `h${i}`));
   t.equal(made.filter(Boolean).length, 10);

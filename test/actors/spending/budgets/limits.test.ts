@@ -65,7 +65,7 @@ onEachBackend('an expired override uncovers earlier ones', WANTED, async (one, t
   t.equal(await limit(), 100);
 });
 
-onEachBackend('an alert on a hold leaves room for one on usage', WANTED, async (one, two, t) => {
+onEachBackend('an alert on a hold does not suppress one on usage', WANTED, async (one, two, t) => {
   for (const id of ['a', 'b']) {
     await one.ask(budgets).hold(holdOf(id, item('spend', 85)));
     await one.ask(budgets).hold(holdOf(`denied-${id}`, item('spend', 85)));

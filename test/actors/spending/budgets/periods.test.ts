@@ -1,4 +1,4 @@
-/** In which slot a use counts, beside a model that looks at each moment by itself. */
+/** Assignment of usage to slots, compared with a model that evaluates each instant separately. */
 import fc from 'fast-check';
 import t from 'tap';
 import {
@@ -14,21 +14,21 @@ import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Clocks that change at midnight, by half an hour, twice a year or never. */
+/** Time zones whose clocks change at midnight, by half an hour, twice a year or never. */
 const ZONES = [
   ...['UTC', 'Europe/Berlin', 'America/Santiago', 'Australia/Lord_Howe', 'Asia/Kathmandu'],
   ...['America/Havana', 'Africa/Cairo', 'Pacific/Kiritimati', 'America/New_York'],
 ];
 const zone = fc.constantFrom(...ZONES);
 const weekStart = fc.constantFrom(...WEEKDAYS);
-/** The changes of clocks are within an hour of these days more often than chance would have it. */
+/** Times that overlap adjacent days, so that clock changes are hit more often than by chance. */
 const atMs = fc
   .tuple(fc.integer({ min: 0, max: 366 * 2 }), fc.integer({ min: -2 * 60, max: 26 * 60 }))
   .map(([day, minute]) => Date.UTC(2026, 0, 1 + day) + minute * 60_000);
 
 const dates = new Map<string, Intl.DateTimeFormat>();
 
-/** The local date, as the system says it. */
+/** The local date according to `Intl`. */
 function dateOf(zone: string, ms: number): string {
   let format = dates.get(zone);
   if (format === undefined) {
@@ -38,7 +38,7 @@ function dateOf(zone: string, ms: number): string {
   return format.format(ms);
 }
 
-/** The first local date of the period in which that moment is. */
+/** The first local date of the period that contains `ms`. */
 function firstDate({ period, zone, weekStart }: Period, ms: number): string {
   const date = dateOf(zone, ms);
   if (period === 'month') return `${date.slice(0, 8)}01`;
@@ -85,7 +85,7 @@ t.test('calendar slots are those of local dates, and end when the date does', (t
   t.end();
 });
 
-t.test('what is used counts for the period, and a thirtieth of it longer at most', (t) => {
+t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
   const lengths = {
     '1m': 60_000,
     '1h': HOUR_MS,
@@ -95,7 +95,7 @@ t.test('what is used counts for the period, and a thirtieth of it longer at most
     '90d': 90 * DAY_MS,
   };
   const period = fc.constantFrom(...(Object.keys(lengths) as (keyof typeof lengths)[]));
-  /** After which part of the period, in thousandths, how much was used. */
+  /** Pairs of elapsed time, in thousandths of the period, and amount used. */
   const uses = fc.array(fc.tuple(fc.nat(600), fc.nat(9)), { minLength: 1, maxLength: 30 });
   fc.assert(
     fc.property(period, uses, (period, uses) => {

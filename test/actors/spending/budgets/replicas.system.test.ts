@@ -56,7 +56,7 @@ async function usedOf(budget: string, subject: string): Promise<number> {
   return (await answered(1, `budgets/${budget}/check`, { subject })).used;
 }
 
-/** Until so many transactions that write documents wait for that. */
+/** Waits until `count` transactions that write documents are blocked on this wait event. */
 function waiting(count: number, what: 'Lock' | 'SyncRep'): Promise<number> {
   const query = `SELECT pid FROM pg_stat_activity JOIN pg_locks USING (pid)
     WHERE '${what}' IN (wait_event_type, wait_event)
@@ -64,7 +64,7 @@ function waiting(count: number, what: 'Lock' | 'SyncRep'): Promise<number> {
   return eventually(async () => (await database.sql(query)).length >= count, WITHIN_MS, what);
 }
 
-/** The replicas begin at the same moment, however the machine shares out its cores. */
+/** Holds a lock until the replicas wait for it, so that they race regardless of scheduling. */
 async function atOnce<Answer>(count: number, ask: (number: number) => Promise<Answer>) {
   const letGo = await holdLocks(t, database.ownerUrl, 'LOCK halo_documents IN SHARE MODE');
   const [answers] = await Promise.all([
@@ -74,7 +74,7 @@ async function atOnce<Answer>(count: number, ask: (number: number) => Promise<An
   return answers;
 }
 
-t.test('of 200 holds at once on three replicas a limit of 10 allows 10', async (t) => {
+t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', async (t) => {
   const beforeMs = Date.now();
   const answers = await atOnce(200, (number) => hold(number, 'many', 'spend', 'ten'));
   const made = answers.filter(({ allowed }) => allowed);
@@ -87,14 +87,14 @@ t.test('of 200 holds at once on three replicas a limit of 10 allows 10', async (
   t.ok(beforeMs <= madeMs && madeMs <= Date.now(), 'a hold lasts 900 s unless it is said');
 });
 
-t.test('a batch that is sent to two replicas at once counts once', async (t) => {
+t.test('a batch sent to two replicas concurrently counts once', async (t) => {
   const records = [{ budget: 'spend', subject: 'twice', amount: 7, at: new Date().toISOString() }];
   const answers = await atOnce(2, (at) => answered(at, 'usage', { batchId: 'twice', records }));
   t.strictSame(answers.map(({ applied }) => applied).sort(), [false, true]);
   t.equal(await usedOf('spend', 'twice'), 7);
 });
 
-t.test('rows are locked in one order, whatever that of the items', async (t) => {
+t.test('rows are locked in a fixed order, regardless of item order', async (t) => {
   await hold(0, 'order', 'spend', 'ten');
   const lock = (budget: string): string => `SELECT id FROM halo_documents
     WHERE kind = 'budget-use/${budget}' AND id = 'order' FOR UPDATE SKIP LOCKED`;
@@ -106,7 +106,7 @@ t.test('rows are locked in one order, whatever that of the items', async (t) => 
   t.match(await made, { allowed: true });
 });
 
-t.test('a limit that is lowered under load holds on every replica at once', async (t) => {
+t.test('a limit lowered under load applies on every replica immediately', async (t) => {
   let [asked, allowed, askedSince] = [0, 0, 0];
   let isLowered = false;
   const load = Array.from({ length: 12 }, async () => {
@@ -126,7 +126,7 @@ t.test('a limit that is lowered under load holds on every replica at once', asyn
   t.match(checked, { allowed: false, limit: 20, used: allowed, remaining: 0, resetAt: /Z$/ });
 });
 
-t.test('a gateway that is killed while it holds stays charged', async (t) => {
+t.test('a gateway killed with an open hold stays charged', async (t) => {
   const subject = 'killed';
   const gateway = spawn(process.execPath, [GATEWAY, first.url, token, subject]);
   t.teardown(() => gateway.kill('SIGKILL'));
@@ -144,7 +144,7 @@ t.test('a gateway that is killed while it holds stays charged', async (t) => {
   t.equal(await usedOf('ten', subject), 4);
 });
 
-t.test('usage is exact though the database dies, and nothing is granted without it', async (t) => {
+t.test('usage stays exact across a database crash, and outages grant nothing', async (t) => {
   const subject = 'ann';
   const at = new Date().toISOString();
   const batch = (number: number) => {
@@ -156,10 +156,10 @@ t.test('usage is exact though the database dies, and nothing is granted without 
     Promise.all(Array.from({ length }, (_, i) => answered(i, 'usage', batch(from + i))));
   await report(0, 100);
   hasOutage = true;
-  // A commit that waits for a standby is on the disk, and nobody has been told: the worst moment.
+  // The worst moment: a commit waiting for a standby is on disk but unacknowledged.
   await database.sql("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
   await database.sql('SELECT pg_reload_conf()');
-  // The checkpointer tells the others of that setting, before it does this.
+  // The checkpointer publishes that setting to the backends before it runs a checkpoint.
   await database.sql('CHECKPOINT');
   const rest = report(100, 100);
   await waiting(1, 'SyncRep');

@@ -1,5 +1,6 @@
 /**
- * The numbers and rules of docs/guides/budgets.md, each from both of its sides, on both backends.
+ * The limits and rules of docs/guides/budgets.md, on both sides of each boundary and on both
+ * backends.
  */
 import root from 'tap';
 import { budgetCleanupRoutes } from '../../../../src/actors/spending/budgets/admin/cleanup-routes.js';
@@ -28,7 +29,7 @@ const BUDGETS = `budgets:
 `;
 const WANTED = { actors: ['budgets'], policy: { 'budgets.yaml': BUDGETS } } as const;
 
-/** Moves the store's clock to that time of the next day, and says what it is then. */
+/** Advances the storage clock to that time of the next day, and returns the new time. */
 async function passTo({ ask, pass }: BackendReplica, ofDayMs: number): Promise<number> {
   const { atMs } = await ask(budgets).check(item('all', 0));
   const thenMs = Math.ceil(atMs / DAY_MS) * DAY_MS + ofDayMs;
@@ -44,7 +45,7 @@ async function rowOf({ store }: BackendReplica, budget: string) {
   return (await store.documents([useKey(budget, 'ann')]))[0];
 }
 
-root.test('gateways spend, viewers look, and administrators alone change limits', async (t) => {
+root.test('gateways spend, viewers read, and only administrators change limits', async (t) => {
   const routes = [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes];
   t.strictSame(Object.fromEntries(routes.map((one) => [one.operationId, one.callers.join()])), {
     checkBudget: 'gateway,admin',
@@ -65,7 +66,7 @@ root.test('gateways spend, viewers look, and administrators alone change limits'
   });
 });
 
-onEachBackend('three holds of 1 with 2 left are two, in one write', WANTED, async (one, _, t) => {
+onEachBackend('with 2 left, two of three holds of 1 are granted in one write', WANTED, async (one, _, t) => {
   await one.ask(budgets).hold(holdOf('most', item('all', 98)));
   const { version } = (await rowOf(one, 'all'))!;
   const three = ['c', 'b', 'a'].map((id) => one.ask(budgets).hold(holdOf(id, item('all', 1))));
@@ -73,7 +74,7 @@ onEachBackend('three holds of 1 with 2 left are two, in one write', WANTED, asyn
   t.equal((await rowOf(one, 'all'))?.version, version + 1);
 });
 
-onEachBackend('what is given back after midnight frees nothing', WANTED, async (one, two, t) => {
+onEachBackend('a release after midnight frees nothing in the new day', WANTED, async (one, two, t) => {
   const atMs = (await passTo(one, DAY_MS - MINUTE_MS)) + 2 * MINUTE_MS;
   await one.ask(budgets).hold(holdOf('settled', item('daily', 6)));
   await one.ask(budgets).hold(holdOf('released', item('daily', 4)));
@@ -116,7 +117,7 @@ onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async 
   await report(one, 'b', record);
   await giveBack(one, 'released');
   let passedMs = 0;
-  /** The ids that are still taken at that age. What asks for too much is not stored. */
+  /** The IDs still reserved at that age. The probing holds exceed the limit, so are not stored. */
   const keptAt = async (ageMs: number): Promise<string[]> => {
     await one.pass(ageMs - passedMs);
     passedMs = ageMs;
@@ -154,34 +155,34 @@ onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (on
   t.same(await useOf(one, 'daily', 'Ann'), [0, 0]);
 });
 
-onEachBackend('alertAt is told once in a rolling period’s length', WANTED, async (one, two, t) => {
+onEachBackend('alertAt fires once per length of a rolling period', WANTED, async (one, two, t) => {
   let holds = 0;
   let seen = 0;
-  /** The kinds of evidence that have come since the hold before. */
-  const toldBy = async (budget: string, amount: number): Promise<string[]> => {
+  /** Requests a hold, and returns the kinds of audit events since the previous one. */
+  const eventsAfterHold = async (budget: string, amount: number): Promise<string[]> => {
     holds += 1;
     await [one, two][holds % 2]!.ask(budgets).hold(holdOf(`h${holds}`, item(budget, amount)));
     const events = (await one.recorded()).slice(seen);
     seen += events.length;
     return events.map(({ kind }) => kind);
   };
-  t.same(await toldBy('all', 49), []);
-  t.same(await toldBy('all', 1), ['budget.nearly-used']);
-  t.same(await toldBy('hourly', 79), []);
-  t.same(await toldBy('hourly', 1), ['budget.nearly-used'], 'at 0.8 unless it is said');
-  t.same(await toldBy('hourly', 21), ['budget.refused']);
+  t.same(await eventsAfterHold('all', 49), []);
+  t.same(await eventsAfterHold('all', 1), ['budget.nearly-used']);
+  t.same(await eventsAfterHold('hourly', 79), []);
+  t.same(await eventsAfterHold('hourly', 1), ['budget.nearly-used'], 'at 0.8 unless it is said');
+  t.same(await eventsAfterHold('hourly', 21), ['budget.refused']);
   await one.pass(58 * MINUTE_MS);
-  t.same(await toldBy('hourly', 21), []);
+  t.same(await eventsAfterHold('hourly', 21), []);
   await one.pass(5 * MINUTE_MS);
-  t.same(await toldBy('hourly', 80), ['budget.nearly-used']);
-  t.same(await toldBy('hourly', 21), ['budget.refused']);
+  t.same(await eventsAfterHold('hourly', 80), ['budget.nearly-used']);
+  t.same(await eventsAfterHold('hourly', 21), ['budget.refused']);
   await report(one, 'b', { ...item('all', 1), atMs: await passTo(one, 0) });
   await one.ask(budgets).adjust({ ...item('all', -60), by: adminParty('root'), reason: 'r' });
   const adjusted = { kind: 'budget.adjusted', data: { amount: -60, applied: -51, used: 0 } };
   t.match((await one.recorded())[seen], adjusted, 'a correction is evidence, and usage is not');
 });
 
-onEachBackend('a hold is known again where its budget is not', WANTED, async (one, _, t) => {
+onEachBackend('a replica without the budget still recognizes a hold', WANTED, async (one, _, t) => {
   const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
   const asked = holdOf('h', item('all', 20, ' Ann'), item('all', 30, 'Ann'));
   const made = await one.ask(budgets).hold(asked);
@@ -225,11 +226,11 @@ onEachBackend(
   },
 );
 
-root.test('a page may end at a name that its one spelling makes longer', async (t) => {
+root.test('a cursor fits a name that grows when it is canonicalized', async (t) => {
   t.ok(BY_KEY.write(canonicalUser('\u{1d160}'.repeat(256))).length <= BY_KEY.lengthMax);
 });
 
-root.test('budgets.yaml tells of what it reads otherwise than people mean it', async (t) => {
+root.test('budgets.yaml reports values that are likely to be misread', async (t) => {
   const said = (fields: string): string => {
     const issues: PolicyIssue[] = [];
     const text = `budgets: [{name: b, unit: tokens, ${fields}}]`;

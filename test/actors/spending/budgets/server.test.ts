@@ -18,12 +18,12 @@ const BUDGETS = `budgets:
   - {name: team/ä, unit: tokens, period: total, limit: 10}
 `;
 
-/** A directory that has only this file. */
+/** Options for a policy directory with only `budgets.yaml`. */
 function policy(t: Test): string[] {
   return ['--policy-dir', t.testdir({ 'budgets.yaml': BUDGETS })];
 }
 
-/** Calls of a gateway of its own. */
+/** Creates a gateway and returns a client for it. */
 async function newGateway(server: HaloServer) {
   const { id, token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
   const call = (method: string, path: string, body?: unknown): Promise<HaloAnswer> =>
@@ -31,7 +31,7 @@ async function newGateway(server: HaloServer) {
   return { id, call };
 }
 
-/** While 8 of 10 are held by `h/1`. */
+/** Runs while `h/1` holds 8 of 10. */
 async function holdsTogether(
   t: Test,
   { call }: Awaited<ReturnType<typeof newGateway>>,
@@ -54,13 +54,13 @@ async function holdsTogether(
   t.strictSame((await call('DELETE', 'holds/h3')).json, { released: true });
 }
 
-/** The status of each hold that the log tells of. */
+/** The status of each logged hold request. */
 function holdsLogged({ output }: HaloServer): string[] {
   const lines = /"route":"\/api\/v1\/holds","method":"POST","status":(\d+)/g;
   return [...output.matchAll(lines)].map(([, status = '']) => status);
 }
 
-t.test('a gateway holds, settles and checks; people look and correct', async (t) => {
+t.test('a gateway holds, settles and checks, and users inspect and adjust', async (t) => {
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];
   const server = await HaloServer.start(installation, storage, policy(t));

@@ -1,4 +1,4 @@
-/** What budgets store expires or can be purged, without counting anything twice. */
+/** Budget rows expire or can be purged, without counting anything twice. */
 import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom } from '../../../../src/runtime/random.js';

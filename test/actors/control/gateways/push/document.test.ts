@@ -1,4 +1,4 @@
-/** The document that pollers get: written once for each version, of one moment. */
+/** The kill list document for polling clients: consistent, and serialized once per version. */
 import t from 'tap';
 import { KillListDocument } from '../../../../../src/actors/control/gateways/push/kill-list-document.js';
 import { KillListMirror } from '../../../../../src/actors/control/gateways/push/kill-list-mirror.js';
@@ -14,13 +14,13 @@ function at(version: number, ...ids: string[]) {
   return { epoch: EPOCH, version, asOfMs: 1_790_000_000_000 + version, entries: ids.map(entry) };
 }
 
-/** A feed whose mirror is caught up as it is. */
+/** A feed that treats the mirror as up to date. */
 function feedOf(mirror: KillListMirror) {
   return { mirror, caughtUp: async () => ({ epoch: EPOCH, version: mirror.version }) };
 }
 
 t.test(
-  'tag, version and entries are of one moment, whatever comes before they are used',
+  'ETag, version and entries stay consistent when the list changes later',
   async (t) => {
     const mirror = new KillListMirror();
     mirror.replace(at(1, 'one'));
@@ -35,7 +35,7 @@ t.test(
   },
 );
 
-t.test('a version is written down once, however many ask, and says how fresh it is', async (t) => {
+t.test('each version is serialized once, with a current asOf', async (t) => {
   const mirror = new KillListMirror();
   mirror.replace(at(1, 'one'));
   let listed = 0;

@@ -1,4 +1,4 @@
-/** What becomes of streams whose client, or whose replica, does not do its part. */
+/** Gateway connections with a faulty client or replica. */
 import t from 'tap';
 import { TICK_MS } from '../../../../../src/actors/control/gateways/push/kill-streams.js';
 import { type Clock, systemClock } from '../../../../../src/runtime/time/clock.js';
@@ -42,7 +42,7 @@ function confirming(push: PushFront): () => void {
   return () => clearInterval(timer);
 }
 
-t.test('a client that never reads is closed with 4408, and nobody waits for it', async (t) => {
+t.test('a client that never reads is closed with 4408 and blocks no other', async (t) => {
   const push = await start();
   const [slow, other] = [await push.open(), await push.open({ acks: true })];
   await until(() => slow.frames.length > 0);
@@ -66,7 +66,7 @@ t.test('a client that never reads is closed with 4408, and nobody waits for it',
   t.equal(other.closed, undefined);
 });
 
-t.test('a client that takes no page of its snapshot is closed with 4408', async (t) => {
+t.test('a client that reads no page of its snapshot is closed with 4408', async (t) => {
   const push = await start(tickClock());
   confirming(push);
   for (let part = 0; part < 60; part += 1) {
@@ -81,7 +81,7 @@ t.test('a client that takes no page of its snapshot is closed with 4408', async 
   slow.destroy();
 });
 
-t.test('a peer that gives no sign of life is dropped, one that answers pings stays', async (t) => {
+t.test('a silent peer is dropped, and one that responds to pings stays', async (t) => {
   const push = await start(tickClock());
   confirming(push);
   const [dead, alive] = [await push.open(), await push.open()];
@@ -90,13 +90,13 @@ t.test('a peer that gives no sign of life is dropped, one that answers pings sta
   await until(() => dead.closed !== undefined);
   t.ok(dead.pings >= 2, 'it was asked');
   t.equal(alive.closed, undefined);
-  // However late a busy machine is with both: with every third of them comes a ping.
+  // Every third heartbeat comes with a ping, however late a busy machine sends them.
   const heartbeats = alive.ofType('heartbeat').length;
   t.ok(heartbeats >= 3 * alive.pings - 2, `${heartbeats} heartbeats, ${alive.pings} pings`);
 });
 
 t.test(
-  'a replica that hears nothing for 10 s closes its streams and takes no others',
+  'after 10 s without updates, a replica closes and rejects connections',
   async (t) => {
     const push = await start(tickClock());
     const stop = confirming(push);
@@ -114,7 +114,7 @@ t.test(
   },
 );
 
-t.test('a process that stood still hears its news before it judges them too old', async (t) => {
+t.test('a stalled process handles pending updates before it checks staleness', async (t) => {
   let aheadMs = 0;
   const push = await start({
     ...systemClock,
@@ -135,7 +135,7 @@ t.test('a process that stood still hears its news before it judges them too old'
   await until(() => kept.frames.length > 0);
   aheadMs = 40_000;
   const reports = other.reports.length;
-  // The first tick after the standstill reports; a tick later it would be too late for the news.
+  // The first tick after the stall sends a report. The update must arrive before the next.
   await until(() => other.reports.length > reports);
   other.confirm();
   const seen = kept.frames.length;

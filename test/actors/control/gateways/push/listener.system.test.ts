@@ -1,6 +1,4 @@
-/**
- * How changes by other replicas get here: by a hint on a listener that proves itself, or a poll.
- */
+/** Changes from other replicas arrive through a self-checking LISTEN connection, or by polling. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -10,17 +8,17 @@ import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-
 import { kill, newGateway, proxyOf } from '../../../../fixtures/programs/push-cluster.js';
 import { quickEnough } from '../../../../fixtures/quick-enough.js';
 
-/** So often a listener speaks to itself, and so long it waits to hear that. */
+/** How often the listener notifies itself, and how long it waits for the echo. */
 const BEAT_PERIOD_MS = 3_000;
 const ECHO_MAX_MS = 4_000;
-/** Twice what it may take to notice, and to connect again. */
+/** Twice the time allowed to detect a dead listener and reconnect. */
 const REPLACED_WITHIN_MS = 2 * (BEAT_PERIOD_MS + ECHO_MAX_MS + 1_000);
 
 async function pushOf(server: HaloServer): Promise<string> {
   return (await server.admin('GET', '/v1/status')).json.push;
 }
 
-t.test('a listener that hears nothing is replaced while the poll delivers', async (t) => {
+t.test('a silent listener is replaced while polling delivers changes', async (t) => {
   const cluster = await startHaloCluster(1);
   t.teardown(() => cluster.stop());
   const proxy = await proxyOf(cluster);
@@ -53,12 +51,12 @@ t.test('a listener that hears nothing is replaced while the poll delivers', asyn
     if (Date.now() - startMs > 2 * REPLACED_WITHIN_MS) break;
   }
   t.ok(replacedMs > 0 && replacedMs < REPLACED_WITHIN_MS, `replaced after ${replacedMs} ms`);
-  // Without the poll the first kill would wait until the listener is missed.
+  // Without polling, the first kill would wait until the dead listener is detected.
   t.ok(slowestMs < BEAT_PERIOD_MS, `meanwhile a kill took at most ${slowestMs} ms`);
   t.same(client.list.faults, []);
 });
 
-t.test('without a direct connection it polls, and says so', async (t) => {
+t.test('without a direct connection, a replica polls and reports that', async (t) => {
   const cluster = await startHaloCluster(1);
   t.teardown(() => cluster.stop());
   const [near] = cluster.servers as [HaloServer];

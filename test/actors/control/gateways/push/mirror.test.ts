@@ -20,7 +20,7 @@ function entry(id: string, at: number): KillEntry {
   return { kind: 'agent', id, reason: `r${at}`, by: 'root', atMs: at };
 }
 
-/** The list at every version that a history goes through. */
+/** The kill list at every version of a sequence of changes. */
 class History {
   readonly views: KillListView[] = [{ epoch: EPOCH, version: 0, asOfMs: 0, entries: [] }];
   readonly changes: KillListChange[] = [];
@@ -48,7 +48,7 @@ class History {
   }
 }
 
-/** What a gateway holds after what the mirror would send to one that comes with `since`. */
+/** A gateway's list after it resumes from `since` and applies the mirror's response. */
 function served(mirror: KillListMirror, since: KillListView): GatewayList {
   const list = new GatewayList();
   for (const page of snapshotOf(since, since.entries).pages) list.take(JSON.parse(`${page}`));
@@ -69,7 +69,7 @@ const acts = fc.array(fc.record({ id: fc.integer({ min: 0, max: 4 }), kill: fc.b
   maxLength: 40,
 });
 
-t.test('whatever is told, lost or repeated, every gateway ends with the list', async (t) => {
+t.test('every gateway converges despite lost and repeated broadcasts', async (t) => {
   t.comment(`seed ${SEED}`);
   const steps = fc.array(
     fc.record({
@@ -123,7 +123,7 @@ t.test('whatever is told, lost or repeated, every gateway ends with the list', a
   );
 });
 
-t.test('a delta is the net change: what undid itself is not in it', async (t) => {
+t.test('a delta contains only the net change', async (t) => {
   const history = new History([
     { id: 1, kill: true },
     { id: 2, kill: true },
@@ -144,7 +144,7 @@ t.test('a delta is the net change: what undid itself is not in it', async (t) =>
   t.equal(mirror.deltaFrom(6), undefined, 'nor to whoever is ahead');
 });
 
-t.test('the changes that are kept are bounded, and older versions are not known', async (t) => {
+t.test('the change history is bounded, and older versions get no delta', async (t) => {
   const acts = Array.from({ length: CHANGES_KEPT_MAX + 50 }, (_, id) => ({ id, kill: true }));
   const history = new History(acts);
   const mirror = new KillListMirror();
@@ -154,7 +154,7 @@ t.test('the changes that are kept are bounded, and older versions are not known'
   t.equal(mirror.deltaFrom(50)?.set.length, CHANGES_KEPT_MAX);
 });
 
-t.test('another epoch empties it until its list is there', async (t) => {
+t.test('a new epoch empties the mirror until its list arrives', async (t) => {
   const history = new History([{ id: 1, kill: true }]);
   const mirror = new KillListMirror();
   mirror.replace(history.views[1]!);
@@ -166,7 +166,7 @@ t.test('another epoch empties it until its list is there', async (t) => {
   t.same(mirror.list(), []);
 });
 
-t.test('how fresh it is follows the store’s clock, also when that was put right', async (t) => {
+t.test('asOf follows the storage clock, even when it is set back', async (t) => {
   const mirror = new KillListMirror();
   mirror.replace({ epoch: EPOCH, version: 0, asOfMs: 90_000, entries: [] });
   const confirm = (asOfMs: number) =>

@@ -1,4 +1,4 @@
-/** The words of `halo.kill-list.v1`, spoken over real sockets with a front server of its own. */
+/** The `halo.kill-list.v1` protocol, over real sockets to a dedicated HTTP server. */
 
 import t from 'tap';
 import { pushFamilies } from '../../../../../src/actors/control/gateways/push/metrics.js';
@@ -29,7 +29,7 @@ async function refusal(opened: Promise<StreamClient>): Promise<NotUpgraded> {
   throw new Error('it was upgraded');
 }
 
-t.test('without since comes a snapshot, then each change as a delta', async (t) => {
+t.test('without since, a client gets a snapshot and then deltas', async (t) => {
   const push = await start(t);
   push.kill('a');
   const client = await push.open();
@@ -51,7 +51,7 @@ t.test('without since comes a snapshot, then each change as a delta', async (t) 
   ]);
 });
 
-t.test('at the current version comes a heartbeat at once, behind it one delta', async (t) => {
+t.test('a current client gets a heartbeat immediately, and a stale one a delta', async (t) => {
   const push = await start(t);
   push.kill('a');
   push.kill('b');
@@ -69,7 +69,7 @@ t.test('at the current version comes a heartbeat at once, behind it one delta', 
 });
 
 t.test(
-  'a since of another epoch, or of none, gets a snapshot, one of the future is told to try later',
+  'a foreign or invalid since gets a snapshot, and a future one must retry',
   async (t) => {
     const push = await start(t);
     push.kill('a');
@@ -96,7 +96,7 @@ t.test(
 );
 
 t.test(
-  'whoever comes is served only after a catch-up, which those of one turn share',
+  'new connections wait for a catch-up read, shared per event-loop iteration',
   async (t) => {
     const push = await start(t);
     const before = push.asked.length;
@@ -108,7 +108,7 @@ t.test(
     await until(() => clients.every(({ frames }) => frames.length > 0));
     for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
     const asked = push.asked.slice(before);
-    // The portable server is given one connection in each turn when its clients are so near.
+    // With in-process clients, the portable server accepts one connection per iteration.
     if (!IS_PORTABLE) t.ok(asked.length < 30, `${asked.length} asks for 50 streams`);
   },
 );
@@ -138,7 +138,7 @@ const UPGRADE = {
   'sec-websocket-protocol': 'halo.kill-list.v1',
 };
 
-t.test('it is refused before the upgrade, with the problems of any route', async (t) => {
+t.test('a request is rejected before the upgrade with the usual error responses', async (t) => {
   const push = await start(t);
   const { url } = push.front;
   const open = (options: object) => refusal(StreamClient.open(url, options));
@@ -158,7 +158,7 @@ t.test('it is refused before the upgrade, with the problems of any route', async
   await until(() => several.frames.length > 0);
 });
 
-t.test('without a list nobody is let in', async (t) => {
+t.test('connections are rejected until the list is loaded', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   push.failing = failure('store_unavailable');
@@ -169,7 +169,7 @@ t.test('without a list nobody is let in', async (t) => {
   await until(() => client.frames.length > 0);
 });
 
-t.test('an ack of the future, and whatever is no ack, ends the stream', async (t) => {
+t.test('a future ack or any other message closes the connection', async (t) => {
   const push = await start(t);
   push.kill('a');
   for (const [text, reason] of [
@@ -203,7 +203,7 @@ t.test('an ack of the future, and whatever is no ack, ends the stream', async (t
   t.same(pinger.closed, { code: 1008, reason: 'too many pings' });
 });
 
-t.test('acknowledgements are reported as the least of a gateway, once a second', async (t) => {
+t.test('a gateway’s lowest acknowledged version is reported once a second', async (t) => {
   const push = await start(t);
   push.kill('a');
   const [one, other] = [await push.open(), await push.open()];
@@ -225,7 +225,7 @@ t.test('acknowledgements are reported as the least of a gateway, once a second',
   t.match(push.front.server.snapshot().push, { streams: 0, opened: 2 });
 });
 
-t.test('a token that ends closes its streams and no others', async (t) => {
+t.test('an invalidated token closes only its own connections', async (t) => {
   const push = await start(t);
   const token = freshSecret('gateway');
   push.tokens.set(digestOf(token), 'gw_2');
@@ -242,7 +242,7 @@ t.test('a token that ends closes its streams and no others', async (t) => {
   t.equal(kept.closed, undefined);
 });
 
-t.test('a token has a bounded number of streams', async (t) => {
+t.test('connections per token are limited', async (t) => {
   const push = await start(t);
   await Promise.all(Array.from({ length: 100 }, () => push.open()));
   t.match(await refusal(push.open()), { status: 429, code: 'too_many_streams' });
@@ -251,7 +251,7 @@ t.test('a token has a bounded number of streams', async (t) => {
   await push.open();
 });
 
-t.test('another epoch ends all streams, and they begin anew', async (t) => {
+t.test('a new epoch closes all connections, which restart with a snapshot', async (t) => {
   const push = await start(t);
   push.kill('a');
   const client = await push.open();
@@ -267,13 +267,13 @@ t.test('another epoch ends all streams, and they begin anew', async (t) => {
   t.match(again.frames, [{ type: 'snapshot', epoch: push.epoch, version: 1, entries: [] }]);
 });
 
-t.test('at shutdown every stream is told when to come back', async (t) => {
+t.test('shutdown sends every connection a retry delay', async (t) => {
   const push = await start(t);
   const clients = await Promise.all(Array.from({ length: 20 }, () => push.open()));
   await until(() => clients.every(({ frames }) => frames.length > 0));
   push.front.server.stopAccepting();
   await push.front.server.drain(1_000);
-  // Only a shutdown closes them: a stream that is served stays for minutes.
+  // Only a shutdown can close them: a healthy connection stays open for minutes.
   await until(() => clients.every(({ closed }) => closed !== undefined), 20_000);
   const waits = clients.map(({ closed }) => {
     t.equal(closed?.code, 1012);
@@ -284,7 +284,7 @@ t.test('at shutdown every stream is told when to come back', async (t) => {
 });
 
 t.test(
-  'news that were missed are made up for by one list, for open streams as a delta',
+  'missed broadcasts cause one list reload and a delta to open connections',
   async (t) => {
     const push = await start(t);
     const client = await push.open({ list: new GatewayList() });
@@ -305,7 +305,7 @@ t.test(
   },
 );
 
-t.test('what was pushed is told as metrics', async (t) => {
+t.test('push activity is exported as metrics', async (t) => {
   const push = await start(t);
   push.kill('a');
   const client = await push.open();
@@ -329,7 +329,7 @@ t.test('what was pushed is told as metrics', async (t) => {
   }
 });
 
-t.test('whoever asks for the stream and does not upgrade is told to', async (t) => {
+t.test('a request without an upgrade gets 426', async (t) => {
   const push = await start(t);
   const path = '/api/v1/kill-list/stream';
   for (const sent of [{}, { bearer: GATEWAY_TOKEN }, { headers: { upgrade: 'websocket' } }]) {
@@ -346,7 +346,7 @@ t.test('whoever asks for the stream and does not upgrade is told to', async (t) 
   });
 });
 
-t.test('only what is an upgrade by all its headers becomes a stream', async (t) => {
+t.test('only a request with all upgrade headers becomes a WebSocket connection', async (t) => {
   const push = await start(t);
   const ask = async (...lines: string[]): Promise<string | undefined> => {
     const head = [
@@ -377,7 +377,7 @@ t.test('only what is an upgrade by all its headers becomes a stream', async (t) 
     [version, 'Upgrade: websocket, h2c', 'Connection: Upgrade'],
     [websocket, 'Connection: Upgrade'],
     [websocket, 'Connection: Upgrade', 'Sec-WebSocket-Version: 8'],
-    // The library takes any first one of five bytes for `close`, and crashes when it upgrades that.
+    // The library treats any five-byte first value as `close`, and crashes on upgrading it.
     ...[
       'close',
       'Close',

@@ -1,4 +1,4 @@
-/** What gateways see of two real replicas on one database. */
+/** Gateway connections to two real replicas on one database. */
 import t from 'tap';
 import { seededRandom } from '../../../../../src/runtime/random.js';
 import { StreamClient } from '../../../../fixtures/http/stream-client.js';
@@ -14,7 +14,7 @@ import {
 
 const SEED = Number(process.env['SEED'] ?? 11);
 
-t.test('two replicas say the same to every gateway', async (t) => {
+t.test('two replicas send every gateway the same list', async (t) => {
   const cluster = await startHaloCluster(2);
   t.teardown(() => cluster.stop());
   const [a, b] = cluster.servers as [HaloServer, HaloServer];
@@ -33,7 +33,7 @@ t.test('two replicas say the same to every gateway', async (t) => {
     for (const { list } of clients) t.same(list.faults, []);
   });
 
-  t.test('an expiry is one version for all, and comes by itself', async (t) => {
+  t.test('an expiry is pushed automatically, as one version on all replicas', async (t) => {
     const client = await StreamClient.open(b.url, { token: gateway.token });
     t.teardown(() => client.destroy());
     const expiresAt = new Date(Date.now() + 3_000).toISOString();
@@ -44,7 +44,7 @@ t.test('two replicas say the same to every gateway', async (t) => {
     t.equal((await listed(a)).version, json.version + 1);
   });
 
-  t.test('a removed gateway is shut out on both, with 4403', async (t) => {
+  t.test('a removed gateway is disconnected from both with 4403', async (t) => {
     const removed = await newGateway(a);
     const { token } = removed;
     const clients = await Promise.all([a, b].map(({ url }) => StreamClient.open(url, { token })));
@@ -56,7 +56,7 @@ t.test('two replicas say the same to every gateway', async (t) => {
     await t.rejects(StreamClient.open(b.url, { token }));
   });
 
-  t.test('kills and lifts racing from both, and all gateways end with one list', async (t) => {
+  t.test('all gateways converge when kills and lifts race on both replicas', async (t) => {
     t.comment(`seed ${SEED}`);
     const random = seededRandom(SEED);
     const followers = [a, a, b, b].map((server) => new Follower(gateway.token, () => server));
@@ -82,13 +82,13 @@ t.test('two replicas say the same to every gateway', async (t) => {
   });
 });
 
-/** The issue's number; each gateway may have a hundred on one front thread. */
+/** Spread over several gateways, because each may open 100 connections per HTTP thread. */
 const STREAMS = 1_000;
 const GATEWAYS = 12;
-/** Each kill is a thousand frames that this process reads beside the replicas. */
+/** Each kill is 1,000 frames, which this process reads while sharing CPU with the replicas. */
 const KILL_EVERY_MS = 40;
 
-t.test('both replicas restart in turn under 1,000 streams, and no kill is lost', async (t) => {
+t.test('a rolling restart under 1,000 connections loses no kill', async (t) => {
   const cluster = await startHaloCluster(2);
   t.teardown(() => cluster.stop());
   const gateways = await Promise.all(

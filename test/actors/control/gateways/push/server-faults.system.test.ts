@@ -1,4 +1,4 @@
-/** Replicas whose network fails: what is late is said, what is cut off lets go. */
+/** Gateway connections to replicas with a slow or lost database connection. */
 import t from 'tap';
 import { SILENT_MAX_MS } from '../../../../../src/actors/control/gateways/push/push-server.js';
 import { StreamClient } from '../../../../fixtures/http/stream-client.js';
@@ -6,7 +6,7 @@ import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js'
 import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-server.js';
 import { Follower, kill, newGateway, proxyOf } from '../../../../fixtures/programs/push-cluster.js';
 
-t.test('one replica is far from the database', async (t) => {
+t.test('one replica has high latency to the database', async (t) => {
   const cluster = await startHaloCluster(1);
   t.teardown(() => cluster.stop());
   const proxy = await proxyOf(cluster);
@@ -42,8 +42,8 @@ t.test('one replica is far from the database', async (t) => {
     proxy.heal();
   });
 
-  t.test('cut off from the database, it closes its streams with 1013 within seconds', async (t) => {
-    // The way to the database was healed a moment ago: until it is used again it answers 503.
+  t.test('a replica without its database closes connections with 1013 within seconds', async (t) => {
+    // The network has only just recovered, and the replica returns 503 until it reconnects.
     let opened: StreamClient | undefined;
     await eventually(async () => {
       opened = await StreamClient.open(far.url, { token }).catch(() => undefined);

@@ -1,6 +1,7 @@
 /**
- * How streams are upgraded: never inside a cork of their own response, which in this build of the
- * library closes a few of them at once (src/actors/control/gateways/push/upgrade-batch.ts).
+ * A WebSocket upgrade never runs inside the cork of its own response, because this build of the
+ * library then closes some connections immediately
+ * (src/actors/control/gateways/push/upgrade-batch.ts).
  */
 import type { HttpResponse, us_socket_context_t, WebSocket } from 'uWebSockets.js';
 import t from 'tap';
@@ -14,7 +15,7 @@ import { type Asked, startFront, until } from '../../../../fixtures/http/http-fr
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { type NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
 
-/** Of one token on one front thread (`STREAMS_PER_TOKEN_MAX`). */
+/** The limit per token and HTTP thread (`STREAMS_PER_TOKEN_MAX`). */
 const STREAMS = 100;
 const WAVES = 10;
 
@@ -22,7 +23,7 @@ const HANDSHAKE = { key: 'k', extensions: '', context: {} as us_socket_context_t
 const DATA: StreamSocketData = { stream: { credential: 'c' } as KillStream };
 
 t.test(
-  'a response is upgraded outside its cork, within a callback of another stream',
+  'a response is upgraded outside its cork, in another connection’s callback',
   async (t) => {
     const events: string[] = [];
     const noted = (name: string): HttpResponse => {
@@ -73,7 +74,7 @@ t.test(
   },
 );
 
-t.test('of a thousand streams opened in waves of a hundred not one is lost', async (t) => {
+t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   await until(() => push.front.server.snapshot().push?.version === 0);
@@ -107,7 +108,7 @@ t.test('of a thousand streams opened in waves of a hundred not one is lost', asy
 });
 
 t.test(
-  'of several hundred admitted in one turn, one token gets as many as it may have',
+  'the per-token limit holds for hundreds of simultaneous upgrades',
   async (t) => {
     const asked: Asked[] = [];
     const front = await startFront({
@@ -123,7 +124,7 @@ t.test(
     );
     const opened = Promise.allSettled(opening);
     await until(() => asked.length === opening.length);
-    // As the channel does: all answers of one message in one turn.
+    // Like the channel, deliver all responses of one message in one event-loop iteration.
     for (const { sink } of asked) sink.answered('gw_1', systemClock.monotonicMs());
     const clients: StreamClient[] = [];
     const codes: string[] = [];

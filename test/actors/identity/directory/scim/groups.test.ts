@@ -1,4 +1,4 @@
-/** Groups of the directory count for who is signed in, at once and on every replica. */
+/** SCIM groups apply to signed-in users immediately, on every replica. */
 import t from 'tap';
 import { directory } from '../../../../../src/actors/identity/directory/contract.js';
 import { personIn, sessions } from '../../../../../src/actors/identity/sessions/contract.js';
@@ -17,8 +17,8 @@ const WANTED = {
   policy: { 'roles.yaml': 'admin: {groups: [ops, 5c1e]}\nviewer: {groups: [staff]}' },
 } as const;
 
-/** What is said of somebody who is signed in: `groups > roles`, or the code of the refusal. */
-function saidOf(ask: Ask, secret: string): Promise<string> {
+/** Returns the session's `groups > roles`, or the error code. */
+function groupsAndRoles(ask: Ask, secret: string): Promise<string> {
   return new Promise((resolve) => {
     ask(sessions).authenticate(digestOf(secret), {
       answered: (answer) => {
@@ -42,36 +42,36 @@ async function signIn(ask: Ask, groups: readonly string[]): Promise<string> {
   return secret;
 }
 
-onEachBackend('a group that the directory knows counts as it says', WANTED, async (one, two, t) => {
+onEachBackend('the directory decides membership of the groups that it knows', WANTED, async (one, two, t) => {
   const service = one.ask(directory);
   const secret = await signIn(one.ask, ['ops', 'staff', '5c1e']);
-  const bothSay = async (expected: string, why: string): Promise<void> => {
-    for (const { ask } of [two, one]) t.equal(await saidOf(ask, secret), expected, why);
+  const assertOnBoth = async (expected: string, why: string): Promise<void> => {
+    for (const { ask } of [two, one]) t.equal(await groupsAndRoles(ask, secret), expected, why);
   };
-  await bothSay('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
+  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
   const person = { userName: 'Ann', attributes: '{}' };
   const ann = await service.createPerson({ id: 'ann-1', person, by: BY });
-  await bothSay('5c1e,ops,staff > viewer,admin', 'no group is known yet');
+  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'no group is known yet');
 
   const made = { group: { displayName: 'ops', externalId: '5c1e' }, withMembers: true, by: BY };
   const group = await service.createGroup({ id: 'ops-1', ...made });
-  await bothSay('staff > viewer', 'the directory knows the group by both names, and nobody in it');
+  await assertOnBoth('staff > viewer', 'the directory knows the group by both names, and nobody in it');
   const members = (op: 'add' | 'remove') =>
     service.changeGroup({
       ...{ id: group.id, withMembers: false, by: BY },
       change: { members: [{ op, ids: [ann.id] }] },
     });
   await members('add');
-  await bothSay('5c1e,ops,staff > viewer,admin', 'she was put into it');
+  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'she was put into it');
   t.same((await two.ask(directory).get('ann')).groups, ['ops']);
   await members('remove');
-  await bothSay('staff > viewer', 'and taken out');
+  await assertOnBoth('staff > viewer', 'and taken out');
 
   await service.deleteGroup({ id: group.id, by: BY });
-  await bothSay('staff > viewer', 'what an old sign-in said does not bring her back');
+  await assertOnBoth('staff > viewer', 'what an old sign-in said does not bring her back');
   await one.pass(1_000);
   const later = await signIn(two.ask, ['ops']);
-  t.equal(await saidOf(one.ask, later), 'ops > admin', 'what a new one says counts again');
+  t.equal(await groupsAndRoles(one.ask, later), 'ops > admin', 'what a new one says counts again');
 
   await service.createGroup({ id: 'ops-2', ...made });
   await two.ask(directory).changeGroup({
@@ -83,11 +83,11 @@ onEachBackend('a group that the directory knows counts as it says', WANTED, asyn
     },
   });
   t.equal(
-    await saidOf(one.ask, later),
+    await groupsAndRoles(one.ask, later),
     'operations > ',
     'renamed, it gives what the new name does',
   );
   const fresh = await one.another();
-  t.equal(await saidOf(fresh.ask, later), 'operations > ', 'so it is after a replay');
-  t.equal(await saidOf(fresh.ask, secret), 'operations,staff > viewer');
+  t.equal(await groupsAndRoles(fresh.ask, later), 'operations > ', 'so it is after a replay');
+  t.equal(await groupsAndRoles(fresh.ask, secret), 'operations,staff > viewer');
 });

@@ -1,7 +1,7 @@
 /**
- * Whole conversations, as identity providers lead them: from the specification test of Okta and its
- * protocol reference, the tutorial of Entra, the client of authentik, and what others have seen of
- * JumpCloud and OneLogin.
+ * Complete request sequences of identity providers, taken from Okta's specification test and
+ * protocol reference, Entra's tutorial, authentik's client, and third-party reports on JumpCloud
+ * and OneLogin.
  */
 import t from 'tap';
 import { SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
@@ -29,7 +29,7 @@ function patch(path: string, ...Operations: readonly object[]): ReturnType<Scim>
   return scim('PATCH', path, { schemas: [PATCH], Operations });
 }
 
-/** As most of them describe somebody. */
+/** A user resource as most providers send it. */
 function profile(userName: string, givenName = 'Test'): Record<string, unknown> {
   return {
     schemas: [CORE],
@@ -81,7 +81,7 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
   t.same((await scim('GET', group)).json.members, [], '“Push now” of an empty group');
 });
 
-t.test('Entra: a test of the connection, a cycle of people, and one of groups', async (t) => {
+t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => {
   const nobody = await found('Users', 'userName eq "5c1e0d5e-0000-4000-8000-000000000000"');
   t.match(nobody, { status: 200, json: { totalResults: 0, Resources: [] } });
   const userName = 'ann@entra.example';
@@ -133,7 +133,7 @@ t.test('Entra: a test of the connection, a cycle of people, and one of groups', 
   t.equal((await scim('GET', path)).status, 404);
 });
 
-t.test('authentik: what is there is taken over, and members follow the group', async (t) => {
+t.test('authentik: existing resources are adopted, and members are added later', async (t) => {
   const { json: config } = await scim('GET', '/ServiceProviderConfig');
   t.match(config, { patch: { supported: true }, filter: { supported: true } });
   const userName = 'ann+scim@authentik.example';
@@ -154,7 +154,7 @@ t.test('authentik: what is there is taken over, and members follow the group', a
   t.equal((await scim('PUT', path, { ...group, id: json.id })).json.members.length, 1, 'they stay');
 });
 
-t.test('JumpCloud: a trial with a person and a group, and then the real ones', async (t) => {
+t.test('JumpCloud: a trial user and group, and then the real ones', async (t) => {
   t.equal((await scim('GET', '/Users?count=1')).json.itemsPerPage, 1);
   t.equal((await scim('GET', '/Groups')).status, 200);
   const trial = profile('trial@jumpcloud.example');
@@ -173,7 +173,7 @@ t.test('JumpCloud: a trial with a person and a group, and then the real ones', a
   t.match(anew, { status: 201, json: { active: true } }, 'the same address, for good');
 });
 
-t.test('OneLogin: one address that is no list, and members by a filter', async (t) => {
+t.test('OneLogin: a single email instead of a list, and member filters', async (t) => {
   const userName = 'ann@onelogin.example';
   const created = await scim('POST', '/Users', {
     ...profile(userName),

@@ -1,4 +1,4 @@
-/** Whatever directory services do at once, each replica knows the same of it, a new one as well. */
+/** After random concurrent SCIM writes, all replicas have the same state, including a new one. */
 import { directory } from '../../../../../src/actors/identity/directory/contract.js';
 import { CodedError } from '../../../../../src/runtime/failure.js';
 import { type BackendReplica, onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
@@ -12,7 +12,7 @@ const BY = { type: 'directory-service', id: 'okta' };
 const NAMES = ['ann', 'Ann', 'bob', 'eve', 'kim', 'leo', 'mia', 'Mia', 'noa', 'tom'];
 const ALL = { conditions: [], skip: 0, limit: 1_000 };
 
-/** All that can be asked, by every way that leads to it. */
+/** The results of all directory queries, through every lookup path. */
 async function known({ ask }: BackendReplica): Promise<unknown> {
   const asked = ask(directory);
   const by = (attribute: string, equals: string) => ({
@@ -28,7 +28,7 @@ async function known({ ask }: BackendReplica): Promise<unknown> {
       asked.get(name.toLowerCase()),
     ]),
   ]);
-  // Members, and the groups of a person, are in no order.
+  // Members, and a user's groups, are unordered.
   const text = JSON.stringify(answers, (key, value) =>
     key === 'members' || key === 'groups'
       ? value.map((one: unknown) => JSON.stringify(one)).sort()
@@ -37,7 +37,7 @@ async function known({ ask }: BackendReplica): Promise<unknown> {
   return JSON.parse(text);
 }
 
-/** Of whom there are, and somebody who is not. */
+/** The existing IDs, plus a nonexistent one. */
 async function idsIn({ ask }: BackendReplica): Promise<{ people: string[]; groups: string[] }> {
   const people = await ask(directory).findPeople(ALL);
   const groups = await ask(directory).findGroups({ ...ALL, withMembers: false });
@@ -45,7 +45,7 @@ async function idsIn({ ask }: BackendReplica): Promise<{ people: string[]; group
   return { people: ['nobody', ...idsOf(people)], groups: ['nothing', ...idsOf(groups)] };
 }
 
-/** One call of a service; it may well be refused. */
+/** One random SCIM call, which may be rejected. */
 function act(
   { ask }: BackendReplica,
   dice: Dice,
@@ -80,7 +80,7 @@ function act(
 const TEST = `every replica has the same directory, seed ${SEED}`;
 onEachBackend(TEST, { actors: ['directory'] }, async (one, two, t) => {
   const dice = new Dice(SEED);
-  // It is asked so rarely that it misses what was replaced in between.
+  // This replica is read so rarely that it misses superseded records.
   const late = await one.another();
   let done = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {

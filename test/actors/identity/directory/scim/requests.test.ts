@@ -1,4 +1,4 @@
-/** What identity providers really send, one by one, and what comes of it. */
+/** Individual requests that identity providers send in practice. */
 import t from 'tap';
 import { ADMIN_TOKEN, SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
@@ -30,14 +30,14 @@ function patch(path: string, ...Operations: readonly object[]): ReturnType<Scim>
   return scim('PATCH', path, { Operations });
 }
 
-/** What the interface for administrators says of somebody. */
-async function standing(userName: string): Promise<any> {
+/** The user as the admin API returns it. */
+async function userStatus(userName: string): Promise<any> {
   const headers = { authorization: `Bearer ${ADMIN_TOKEN}` };
   const answer = await fetch(`${url}/api/v1/users/${encodeURIComponent(userName)}`, { headers });
   return answer.json();
 }
 
-t.test('every way to deactivate somebody is one, and has a receipt', async (t) => {
+t.test('all ways to deactivate a user are equivalent and return a receipt', async (t) => {
   const ways: Readonly<Record<string, (one: any) => ReturnType<Scim>>> = {
     'Entra’s text': ({ id }) =>
       patch(`/Users/${id}`, { op: 'Replace', path: 'active', value: 'False' }),
@@ -50,22 +50,22 @@ t.test('every way to deactivate somebody is one, and has a receipt', async (t) =
   };
   for (const [way, send] of Object.entries(ways)) {
     const one = await person();
-    t.match(await standing(one.userName), { active: true, generation: 0 });
+    t.match(await userStatus(one.userName), { active: true, generation: 0 });
     const { status, json } = await send(one);
     t.equal(status, way === 'a DELETE' ? 204 : 200, way);
     t.equal(json?.active, way === 'a DELETE' ? undefined : false);
     const by = { active: false, generation: 1, by: 'okta', ref: /^ev_/ };
-    t.match(await standing(one.userName), by, way);
+    t.match(await userStatus(one.userName), by, way);
     if (way === 'a DELETE') continue;
     const { id, userName } = one;
     const later = await scim('PUT', `/Users/${id}`, { userName, title: 'Dr.' });
     t.match(later.json, { active: false, title: 'Dr.' }, 'without `active` nobody comes back');
     t.match((await scim('PUT', `/Users/${id}`, { userName, active: true })).json, { active: true });
-    t.match(await standing(userName), { active: true, generation: 1 });
+    t.match(await userStatus(userName), { active: true, generation: 1 });
   }
 });
 
-t.test('attributes are kept as they are sent, and secrets are not', async (t) => {
+t.test('attributes are stored as sent, and secrets are not stored', async (t) => {
   const sent = {
     password: 'secret',
     displayName: 'Ann',
@@ -123,7 +123,7 @@ t.test('attributes are kept as they are sent, and secrets are not', async (t) =>
   });
 });
 
-t.test('what is looked for is found, with right totals', async (t) => {
+t.test('filters find resources and report correct totals', async (t) => {
   const emails = { value: 'A+b@work.example', type: 'work' };
   const one = await person({ externalId: 'e-1', emails });
   const found = async (filter: string, more = ''): Promise<any> =>
@@ -160,7 +160,7 @@ t.test('what is looked for is found, with right totals', async (t) => {
   t.match((await scim('GET', '/Users?startIndex=5000')).json, { itemsPerPage: 0 });
 });
 
-t.test('members come and go, whatever the others are', async (t) => {
+t.test('members are added and removed independently of each other', async (t) => {
   const [a, b, c] = [await person(), await person(), await person()];
   const members = [{ value: a.id }, { value: b.id }];
   const made = await scim('POST', '/Groups', { displayName: 'Ops', externalId: 'g-1', members });
@@ -206,7 +206,7 @@ t.test('members come and go, whatever the others are', async (t) => {
   const put = await scim('PUT', path, { displayName: 'Ops 2' });
   t.match(put.json, { displayName: 'Ops 2', externalId: 'g-1', members: [{ value: a.id }] });
   t.same((await scim('GET', `/Users/${a.id}`)).json.groups[0].display, 'Ops 2');
-  t.same((await standing(a.userName)).groups, ['Ops 2']);
+  t.same((await userStatus(a.userName)).groups, ['Ops 2']);
 
   const short = (
     await scim('GET', `/Groups?excludedAttributes=members&${filterBy('displayName eq "ops 2"')}`)
@@ -222,7 +222,7 @@ t.test('members come and go, whatever the others are', async (t) => {
   t.equal((await scim('GET', path)).status, 404);
 });
 
-t.test('what cannot be done is refused in SCIM’s words', async (t) => {
+t.test('invalid requests get SCIM error responses', async (t) => {
   const one = await person();
   const path = `/Users/${one.id}`;
   const op = (name: string, value?: unknown) => patch(path, { op: 'replace', path: name, value });

@@ -1,4 +1,4 @@
-/** Attributes are known by their schema too: those of other schemas are nobody's here. */
+/** Attributes are qualified by schema, so an extension's are never taken for core attributes. */
 import t from 'tap';
 import { SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
@@ -20,7 +20,7 @@ function patch(path: string, ...Operations: readonly object[]): ReturnType<Scim>
   return scim('PATCH', path, { Operations });
 }
 
-t.test('an extension may call its attributes as the core does', async (t) => {
+t.test('an extension may reuse the names of core attributes', async (t) => {
   const department = { [ENTERPRISE]: { department: 'Sales' } };
   const sent = { userName: 'ann@example.com', externalId: 'e-1', active: true, ...department };
   const { id } = (await scim('POST', '/Users', sent)).json;
@@ -62,7 +62,7 @@ t.test('an extension may call its attributes as the core does', async (t) => {
   t.equal((await scim('GET', `/Users/${id}`)).json.active, false);
 });
 
-t.test('an extension is asked for, left out and removed by its name', async (t) => {
+t.test('an extension is selected, excluded and removed by its name', async (t) => {
   const own = { department: 'Sales', employeeNumber: '7' };
   const sent = { userName: 'bob@example.com', name: { givenName: 'Bob' }, [ENTERPRISE]: own };
   const path = `/Users/${(await scim('POST', '/Users', sent)).json.id}`;

@@ -1,4 +1,4 @@
-/** Directory services on three replicas: races, tokens, limits, and a database that is away. */
+/** SCIM on three replicas: races, tokens, limits and a database outage. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -25,7 +25,7 @@ t.before(async () => {
 });
 t.teardown(() => halo.stop());
 
-t.test('of 50 who create one user at once one does', async (t) => {
+t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   const spellings = ['ann@example.com', 'Ann@Example.com', ' ANN@example.com '];
   const answers = await Promise.all(
     Array.from({ length: 50 }, (_, at) =>
@@ -44,7 +44,7 @@ t.test('of 50 who create one user at once one does', async (t) => {
   );
 });
 
-t.test('a group of 20,000 is sent whole, and one leaves it', async (t) => {
+t.test('a group of 20,000 members is accepted, and one can be removed', async (t) => {
   const [one, two] = services;
   const ids: string[] = [];
   const create = async (): Promise<void> => {
@@ -54,7 +54,7 @@ t.test('a group of 20,000 is sent whole, and one leaves it', async (t) => {
     }
   };
   await Promise.all(Array.from({ length: 30 }, create));
-  // Each is named many times: what counts is the size of what is sent.
+  // Each user is listed many times, because only the request size matters.
   const members = Array.from({ length: 20_000 }, (_, at) => ({
     value: ids[at % ids.length],
     $ref: `https://halo.example.com/scim/v2/Users/${ids[at % ids.length]}`,
@@ -71,7 +71,7 @@ t.test('a group of 20,000 is sent whole, and one leaves it', async (t) => {
   t.notMatch(await shownUser('member-0'), /^groups/m);
 });
 
-/** What an administrator reads of that user. */
+/** The CLI's output for that user. */
 async function shownUser(user: string): Promise<string> {
   let shown = '';
   const environment = {
@@ -85,7 +85,7 @@ async function shownUser(user: string): Promise<string> {
   return shown;
 }
 
-t.test('a good token is let in from an address that guesses, and can be replaced', async (t) => {
+t.test('a valid token works from a rate-limited address, and can be replaced', async (t) => {
   const [server] = halo.servers as [HaloServer];
   const guess = (): Promise<number> =>
     scimAt(server.url, 'halo_scim_guess')('GET', '/Users').then(({ status }) => status);
@@ -106,7 +106,7 @@ t.test('a good token is let in from an address that guesses, and can be replaced
   await eventually(async () => (await nextUser('GET', '/Users')).status !== 200, SOON_MS);
 });
 
-t.test('a missing file is made with a token, and without one nobody is let in', async (t) => {
+t.test('a missing token file is created, and without the option SCIM gets 401', async (t) => {
   const installation = newInstallation();
   const file = join(installation.directory, 'scim-token');
   const storage = ['--data-dir', join(installation.directory, 'data')];
@@ -125,8 +125,8 @@ t.test('a missing file is made with a token, and without one nobody is let in', 
   t.match((await without.admin('GET', '/api/v1/users/ann')).json, { active: true });
 });
 
-// Last: the others need the database.
-t.test('without the database the service is told to come back', async (t) => {
+// Runs last, because the other tests need the database.
+t.test('without the database, a SCIM client is asked to retry', async (t) => {
   const [one] = services;
   const sent = async (): Promise<void> => {
     const answers = await Promise.all([

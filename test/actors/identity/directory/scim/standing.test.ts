@@ -1,4 +1,4 @@
-/** Who is let in when a directory service renames, deletes and creates people; on both backends. */
+/** User access after SCIM renames, deletions and creations, on both backends. */
 import t from 'tap';
 import { devices } from '../../../../../src/actors/identity/devices/contract.js';
 import { directory } from '../../../../../src/actors/identity/directory/contract.js';
@@ -17,7 +17,7 @@ const WANTED = { actors: ['devices', 'directory', 'kill-list'] } as const;
 const BY = { type: 'directory-service', id: 'okta' };
 const ROOT = { by: adminParty('root') };
 
-/** Enrols a device, and asks with it: 'in', or the code of the refusal. */
+/** Enrolls a device. The returned function authenticates it: 'in' or the error code. */
 async function enrol(ask: Ask, user: string): Promise<(ask: Ask) => Promise<string>> {
   const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, ...ROOT });
   const shape = { name: 'laptop', platform: 'linux' };
@@ -62,7 +62,7 @@ onEachBackend('a changed user name is another user', WANTED, async (one, two, t)
   t.equal(await old(two.ask), 'device_revoked');
 });
 
-onEachBackend('whom an administrator shut out no service lets in', WANTED, async (one, two, t) => {
+onEachBackend('SCIM cannot restore access that an administrator revoked', WANTED, async (one, two, t) => {
   const { id } = await create(one.ask, 'ann');
   await two.ask(directory).deprovision({ user: 'ann', reason: 'stolen', ...ROOT });
   t.match(await change(one.ask, id, { active: true }), { active: false });
@@ -76,7 +76,7 @@ onEachBackend('whom an administrator shut out no service lets in', WANTED, async
   t.equal(await (await enrol(two.ask, 'anna'))(one.ask), 'in');
 });
 
-onEachBackend('who was deactivated comes back under the same id', WANTED, async (one, two, t) => {
+onEachBackend('a deactivated user returns under the same ID', WANTED, async (one, two, t) => {
   const { id } = await create(one.ask, 'ann');
   const old = await enrol(one.ask, 'ann');
   t.equal(await codeOf(create(two.ask, 'Ann')), 'user_name_taken');

@@ -1,4 +1,4 @@
-/** Parts of a sign-in that are plain functions: addresses, seals, claims, options, secret files. */
+/** The pure parts of sign-in: return URLs, seals, claims, options and secret files. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -17,7 +17,7 @@ import { declareOptions, gatherOptions } from '../../../../../src/command-line/o
 import { isSameOrigin } from '../../../../../src/http/request/same-origin.js';
 import { systemRandom } from '../../../../../src/runtime/random.js';
 
-t.test('a sign-in leads to a path here or to a neighbour, and nowhere else', (t) => {
+t.test('a sign-in returns only to a local path or a sibling host', (t) => {
   for (const [asked, leadsTo] of [
     ['/', '/'],
     ['/a/b?c=d&e=%2F#f', '/a/b?c=d&e=%2F#f'],
@@ -65,7 +65,7 @@ t.test('a sign-in leads to a path here or to a neighbour, and nowhere else', (t)
   t.end();
 });
 
-t.test('however an address is written, a browser stays at this host', (t) => {
+t.test('no spelling of a return URL leads to another origin', (t) => {
   const part = fc.constantFrom(
     '/',
     '\\',
@@ -91,7 +91,7 @@ t.test('however an address is written, a browser stays at this host', (t) => {
   t.end();
 });
 
-t.test('what is sealed is read by whoever has the key, for the same purpose', (t) => {
+t.test('a sealed value opens only with its key and purpose', (t) => {
   const [old, fresh] = [systemRandom.bytes(32), systemRandom.bytes(32)];
   const sealed = new Seal([old], systemRandom).seal('state', { a: ['é'] });
   t.same(new Seal([fresh, old], systemRandom).open('state', sealed), { a: ['é'] });
@@ -142,7 +142,7 @@ t.test('user and groups come in the forms that providers send', (t) => {
   t.end();
 });
 
-t.test('a secret is read as people save it, and a slip is named', async (t) => {
+t.test('a secret file is read as editors save it, and mistakes are named', async (t) => {
   const file = join(t.testdir(), 'secret');
   for (const text of ['#a;b~C', '#a;b~C\n', '\uFEFF#a;b~C\r\n\r\n', '  #a;b~C  ']) {
     writeFileSync(file, text);
@@ -171,7 +171,7 @@ function read(line: string, listen = '127.0.0.1'): SignInOptions {
   return readSignInOptions(given, { dev: true, listen: { host: listen, port: 1 } });
 }
 
-t.test('options that contradict each other say what to type', (t) => {
+t.test('conflicting options are rejected with the fix', (t) => {
   const provider = '--oidc-issuer https://a.example --oidc-client-id h';
   const here = '--public-url https://halo.example.com';
   for (const [line, said] of [
@@ -216,7 +216,7 @@ t.test('options that contradict each other say what to type', (t) => {
   t.end();
 });
 
-t.test('a browser’s own word says whether a page of this host sent a request', (t) => {
+t.test('Sec-Fetch-Site and Origin determine whether a request is same-origin', (t) => {
   const own = 'https://halo.example.com';
   for (const [secFetchSite, origin, isOwn] of [
     ['same-origin', undefined, true],

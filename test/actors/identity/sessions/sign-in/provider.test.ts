@@ -1,4 +1,4 @@
-/** The identity provider is away, slow, has new keys, or ends sessions by itself. */
+/** The identity provider is down or slow, rotates its keys, or sends back-channel logouts. */
 import { rmSync, writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import type { SignIn } from '../../../../../src/actors/identity/sessions/contract.js';
@@ -17,14 +17,14 @@ const LOGIN = `${HOME}/auth/login`;
 const CALLBACK = `${HOME}/auth/callback`;
 const EVENTS = { 'http://schemas.openid.net/event/backchannel-logout': {} };
 
-function tell({ fronts }: SignInFronts, token: string): Promise<Received> {
+function postLogoutToken({ fronts }: SignInFronts, token: string): Promise<Received> {
   return call(fronts[0]?.url ?? '', 'POST', '/auth/backchannel-logout', {
     headers: { 'content-type': 'application/x-www-form-urlencoded' },
     body: `more=1&logout_token=${token}`,
   });
 }
 
-t.test('a provider that is away ends no session, and is used when it is back', async (t) => {
+t.test('a provider outage ends no session, and sign-in recovers afterward', async (t) => {
   const found = await startSignIn(t);
   const { browser, provider, userOf } = found;
   const { port, issuer } = provider;
@@ -48,7 +48,7 @@ t.test('a provider that is away ends no session, and is used when it is back', a
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
 });
 
-t.test('a front that starts without its provider finds it later', async (t) => {
+t.test('a server that starts without its provider discovers it later', async (t) => {
   const { browser, provider } = await startSignIn(t);
   const { port } = provider;
   await provider.stop();
@@ -59,7 +59,7 @@ t.test('a front that starts without its provider finds it later', async (t) => {
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
 });
 
-t.test('a provider that hangs is asked once, and nobody waits for ten seconds', async (t) => {
+t.test('a hanging provider is called once, and sign-ins fail within ten seconds', async (t) => {
   const { browser, provider } = await startSignIn(t);
   let letGo = (): void => undefined;
   const held = new Promise<void>((resolve) => {
@@ -74,7 +74,7 @@ t.test('a provider that hangs is asked once, and nobody waits for ten seconds', 
   letGo();
 });
 
-t.test('a provider with new keys is believed at once', async (t) => {
+t.test('a provider’s new keys are accepted immediately', async (t) => {
   const found = await startSignIn(t);
   const { browser, provider, userOf } = found;
   await browser().open(LOGIN);
@@ -84,7 +84,7 @@ t.test('a provider with new keys is believed at once', async (t) => {
   t.equal(await userOf(ann), 'ann@example.com');
 });
 
-t.test('an ID token with the signature of somebody else signs nobody in', async (t) => {
+t.test('an ID token signed with another key is rejected', async (t) => {
   const { browser, provider, userOf } = await startSignIn(t);
   provider.keys = provider.forgedKeys();
   const ann = browser();
@@ -92,7 +92,7 @@ t.test('an ID token with the signature of somebody else signs nobody in', async 
   t.equal(await userOf(ann), undefined);
 });
 
-t.test('the secret goes as the provider takes it, and may be replaced', async (t) => {
+t.test('the client secret uses the provider’s method and can be replaced', async (t) => {
   const authentication = 'client_secret_post' as const;
   const found = await startSignIn(t, { provider: { authentication } });
   const { browser, fronts } = found;
@@ -109,7 +109,7 @@ t.test('the secret goes as the provider takes it, and may be replaced', async (t
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`, 'the last one may still do');
 });
 
-/** Sessions whose sign-ins a test looks at before they are made. */
+/** A sessions actor with a hook that runs before each sign-in. */
 function watchedSessions(t: Test): {
   readonly sessions: ActorRef;
   signingIn: (asked: SignIn) => Promise<void>;
@@ -130,14 +130,14 @@ function watchedSessions(t: Test): {
   return watched;
 }
 
-/** As a provider that knows sessions says that one of them is over. */
-function endOf({ provider }: SignInFronts, { provider: of }: SignIn): Promise<string> {
+/** A logout token for the provider's session of this sign-in. */
+function logoutTokenFor({ provider }: SignInFronts, { provider: of }: SignIn): Promise<string> {
   const iat = Math.floor(Date.now() / 1_000);
   const claims = { iss: of?.issuer, aud: CLIENT_ID, iat, exp: iat + 120, jti: 'a', events: EVENTS };
   return provider.sign({ ...claims, sub: of?.subject, sid: of?.session });
 }
 
-t.test('who signs out at the provider is signed out here', async (t) => {
+t.test('a sign-out at the provider ends the Halos session', async (t) => {
   const watched = watchedSessions(t);
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
   const { browser, userOf } = found;
@@ -148,12 +148,12 @@ t.test('who signs out at the provider is signed out here', async (t) => {
   await other.open(LOGIN);
   const [first] = asked as [SignIn];
   t.ok(first.provider?.session, 'the provider names its session');
-  t.equal((await tell(found, await endOf(found, first))).status, 200);
+  t.equal((await postLogoutToken(found, await logoutTokenFor(found, first))).status, 200);
   t.equal(await userOf(ann), undefined);
   t.equal(await userOf(other), 'ann@example.com', 'her other browser has another session there');
 });
 
-t.test('a logout token counts as providers of today and of yesterday make it', async (t) => {
+t.test('logout tokens in current and older formats are accepted', async (t) => {
   const watched = watchedSessions(t);
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
   const { browser, provider, userOf } = found;
@@ -171,23 +171,23 @@ t.test('a logout token counts as providers of today and of yesterday make it', a
     const ann = browser();
     await ann.open(LOGIN);
     const token = await provider.sign({ ...said, ...names() }, { typ: 'JWT' });
-    t.equal((await tell(found, token)).status, 200, whose);
+    t.equal((await postLogoutToken(found, token)).status, 200, whose);
     t.equal(await userOf(ann), undefined, whose);
   }
 });
 
-t.test('a sign-out at the provider beats the sign-in that is under way', async (t) => {
+t.test('a sign-out at the provider cancels a sign-in in progress', async (t) => {
   const watched = watchedSessions(t);
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
   watched.signingIn = async (asked) => {
-    t.equal((await tell(found, await endOf(found, asked))).status, 200);
+    t.equal((await postLogoutToken(found, await logoutTokenFor(found, asked))).status, 200);
   };
   const ann = found.browser();
   t.equal((await ann.open(LOGIN)).status, 400);
   t.equal(await found.userOf(ann), undefined);
 });
 
-t.test('only a logout token of the provider ends anything', async (t) => {
+t.test('only a valid logout token from the provider ends sessions', async (t) => {
   const found = await startSignIn(t);
   const { browser, provider, userOf } = found;
   const ann = browser();
@@ -221,18 +221,18 @@ t.test('only a logout token of the provider ends anything', async (t) => {
     'of another type': await provider.sign(good, { typ: 'at+jwt' }),
   };
   for (const [what, token] of Object.entries(bad)) {
-    const { status, headers } = await tell(found, token);
+    const { status, headers } = await postLogoutToken(found, token);
     t.equal(status, 400, what);
     t.equal(headers['cache-control'], 'no-store');
   }
   t.equal(await userOf(ann), 'ann@example.com');
-  const { status, headers } = await tell(found, await provider.sign(good));
+  const { status, headers } = await postLogoutToken(found, await provider.sign(good));
   t.equal(status, 200);
   t.equal(headers['cache-control'], 'no-store');
   t.equal(await userOf(ann), undefined, 'all sessions of that person have ended');
 });
 
-t.test('nobody is signed in whom the provider does not vouch for', async (t) => {
+t.test('an unverified email is rejected unless it is trusted', async (t) => {
   const claims = (): Record<string, unknown> => ({ email: 'ann@example.com' });
   const { browser } = await startSignIn(t, { provider: { claims } });
   const page = await browser().open(LOGIN);

@@ -1,4 +1,4 @@
-/** Real servers: two replicas before one identity provider, and one in dev mode without any. */
+/** Real servers: two replicas with one identity provider, and one in dev mode without any. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -15,16 +15,16 @@ import {
 } from '../../../../fixtures/programs/halo-server.js';
 
 const HOME = 'https://halo.example.com';
-/** Far above what a server needs to notice that its database went or came. */
+/** Far longer than a server needs to notice a database outage or recovery. */
 const SOON_MS = 30_000;
 
-/** Who is signed in there, as an administrator sees it. */
+/** The signed-in users, from the admin API. */
 async function signedIn(server: HaloServer | undefined): Promise<string[]> {
   const answer = await server?.admin('GET', '/api/v1/sessions');
   return (answer?.json.items ?? []).map(({ user }: { user: string }) => user);
 }
 
-/** What a server says to 15 KB of headers whose halves it reads apart. */
+/** The response to 15 KB of headers that arrive in two separate reads. */
 async function answerToHalves(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1').setNoDelay(true);
   const head = `GET /healthz HTTP/1.1\r\nHost: a\r\nCookie: ${'x'.repeat(15_000)}\r\n\r\n`;
@@ -36,7 +36,7 @@ async function answerToHalves(port: number): Promise<string> {
   return answer.toString('latin1');
 }
 
-t.test('any replica finishes what another began, and hears of its end', async (t) => {
+t.test('a sign-in can span replicas, and its end applies on all', async (t) => {
   const provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
   const cluster = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
@@ -67,7 +67,7 @@ t.test('any replica finishes what another began, and hears of its end', async (t
   t.notMatch(one?.output, CLIENT_SECRET);
 });
 
-t.test('a database that is stopped signs nobody out', async (t) => {
+t.test('a stopped database signs no user out', async (t) => {
   const provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
   const halo = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
@@ -98,7 +98,7 @@ t.test('a database that is stopped signs nobody out', async (t) => {
       ['/api/v1/sessions', {}],
       ['/auth/logout', post],
     ] as const) {
-      // What was known a moment ago holds for as long as a lease of it.
+      // A cached authentication stays valid until its read lease expires.
       await eventually(async () => {
         const { status, headers } = await browser.open(`${HOME}${path}`, visit);
         t.ok([200, 503].includes(status), `${path}: ${status}`);
@@ -133,7 +133,7 @@ t.test('a database that is stopped signs nobody out', async (t) => {
   t.equal(status, 200);
 });
 
-t.test('in dev mode a printed address signs a person in, once', async (t) => {
+t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   const installation = newInstallation();
   const data = ['--data-dir', join(installation.directory, 'data')];
   const server = await HaloServer.start(installation, data, ['--dev']);

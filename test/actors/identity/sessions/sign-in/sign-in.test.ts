@@ -10,7 +10,7 @@ const LOGIN = `${HOME}/auth/login`;
 const CALLBACK = `${HOME}/auth/callback`;
 const SAME_ORIGIN = { method: 'POST', headers: { 'sec-fetch-site': 'same-origin' } };
 
-t.test('a person signs in, and comes to where they wanted to go', async (t) => {
+t.test('a user signs in and returns to the requested page', async (t) => {
   const { browser, userOf, provider, fronts } = await startSignIn(t);
   const ann = browser();
   const page = await ann.open(`${LOGIN}?return=/healthz%3Fa=1`);
@@ -39,7 +39,7 @@ t.test('a sign-in begins on one replica and ends on another', async (t) => {
   t.equal(await found.userOf(ann), 'ann@example.com');
 });
 
-t.test('two tabs that begin at once both come in', async (t) => {
+t.test('two tabs can sign in concurrently', async (t) => {
   const { browser, userOf, provider } = await startSignIn(t);
   const ann = browser();
   const [one, two] = await Promise.all(
@@ -56,7 +56,7 @@ t.test('two tabs that begin at once both come in', async (t) => {
   t.equal(page.names.length, 1, 'what scripts ask for leaves one cookie');
 });
 
-t.test('a callback that comes again leads on, and makes no second session', async (t) => {
+t.test('a repeated OIDC callback redirects without creating a second session', async (t) => {
   const { browser, userOf, provider } = await startSignIn(t);
   const ann = browser();
   const { url } = await ann.open(`${LOGIN}?return=/healthz`, { until: CALLBACK });
@@ -75,7 +75,7 @@ t.test('a callback that comes again leads on, and makes no second session', asyn
   t.match(late.text, 'login_state_invalid');
 });
 
-t.test('a tab that stood open for long leads on once another has signed in', async (t) => {
+t.test('a stale tab’s callback redirects once another tab has signed in', async (t) => {
   const { browser } = await startSignIn(t);
   const ann = browser();
   const { url } = await ann.open(`${LOGIN}?return=/healthz`, { until: CALLBACK });
@@ -88,7 +88,7 @@ t.test('a tab that stood open for long leads on once another has signed in', asy
   t.equal(ann.cookie(SESSION_COOKIE), secret, 'with the session that is there');
 });
 
-t.test('a state of another browser, or of none, signs nobody in', async (t) => {
+t.test('a state from another browser, or an invalid one, is rejected', async (t) => {
   const { browser, fronts } = await startSignIn(t);
   const { url } = await browser().open(LOGIN, { until: CALLBACK });
   const eve = browser();
@@ -109,7 +109,7 @@ t.test('a state of another browser, or of none, signs nobody in', async (t) => {
   t.equal(program.json.code, 'login_state_invalid', 'programs get JSON');
 });
 
-t.test('a state is good for ten minutes, by clocks that may differ by one', async (t) => {
+t.test('a state is valid for ten minutes, plus one of clock skew', async (t) => {
   let laterMs = 0;
   const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + laterMs };
   const { browser, userOf } = await startSignIn(t, { clock });
@@ -122,7 +122,7 @@ t.test('a state is good for ten minutes, by clocks that may differ by one', asyn
   t.equal((await ann.open(url)).url, `${HOME}/`);
 });
 
-t.test('an answer in the name of another provider is refused', async (t) => {
+t.test('a callback with another or no issuer is rejected', async (t) => {
   const { browser } = await startSignIn(t);
   const ann = browser();
   const { url } = await ann.open(LOGIN, { until: CALLBACK });
@@ -135,7 +135,7 @@ t.test('an answer in the name of another provider is refused', async (t) => {
   t.equal((await ann.open(url)).url, `${HOME}/`, 'the code was not spent');
 });
 
-t.test('who was deprovisioned is not let in by the provider', async (t) => {
+t.test('a deprovisioned user cannot sign in through the provider', async (t) => {
   const { browser, fronts } = await startSignIn(t);
   const path = '/api/v1/users/Ann@example.com/deprovision';
   const sent = { bearer: ADMIN_TOKEN, body: { reason: 'r' } };
@@ -145,7 +145,7 @@ t.test('who was deprovisioned is not let in by the provider', async (t) => {
   t.match(page.text, 'user_inactive');
 });
 
-t.test('who cancels at the provider is told so', async (t) => {
+t.test('canceling at the provider shows an error page', async (t) => {
   const { browser, provider } = await startSignIn(t);
   provider.account = undefined;
   const page = await browser().open(`${LOGIN}?return=/a?b=%26&c`);
@@ -155,7 +155,7 @@ t.test('who cancels at the provider is told so', async (t) => {
   t.match(page.text, `href="${again}"`, 'and may begin again');
 });
 
-t.test('whoever is not let in can sign in with another account', async (t) => {
+t.test('a rejected user can sign in with another account', async (t) => {
   const { browser, provider, fronts } = await startSignIn(t);
   const reason = { reason: 'left' };
   const headers = { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json' };
@@ -203,7 +203,7 @@ t.test('a sign-out ends the session here and at the provider', async (t) => {
   t.equal(again.url, `${HOME}/`, 'without a session there is nothing to end');
 });
 
-t.test('neighbours get a secret of their own, and may be returned to', async (t) => {
+t.test('sibling hosts get a separate secret and are valid return targets', async (t) => {
   const settings = { cookieDomain: 'example.com' };
   const { browser } = await startSignIn(t, { settings });
   const ann = browser();
@@ -218,7 +218,7 @@ t.test('neighbours get a secret of their own, and may be returned to', async (t)
 });
 
 t.test(
-  'a sign-in that a neighbour sends people to at its own host begins at this one',
+  'a sign-in requested at a sibling host starts at the Halos host',
   async (t) => {
     const { fronts } = await startSignIn(t, { settings: { cookieDomain: 'example.com' } });
     const from = async (host: string, query: string): Promise<string> => {
@@ -246,7 +246,7 @@ t.test(
   },
 );
 
-t.test('at a neighbour’s host too a sign-out ends the session', async (t) => {
+t.test('a sign-out at a sibling host also ends the session', async (t) => {
   const { browser, userOf, fronts } = await startSignIn(t, {
     settings: { cookieDomain: 'example.com' },
   });
@@ -263,7 +263,7 @@ t.test('at a neighbour’s host too a sign-out ends the session', async (t) => {
   t.equal(await userOf(ann), undefined);
 });
 
-t.test('a store that is away signs nobody out', async (t) => {
+t.test('a storage outage signs no user out', async (t) => {
   const away = new FakeActor(() => ({ answer: failure('store_unavailable', 'Away.', 1) }));
   const { browser } = await startSignIn(t, { actors: { sessions: away } });
   const page = await browser().open(`${HOME}/auth/logout`, {
