@@ -42,14 +42,14 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   t.ok(
     (await get('/budgets/llm-spend/history')).days.filter(({ used }: any) => used > 0).length >= 7,
   );
-  const standing = () => get(`/budgets/agent-spend?explain=${AGENT}`);
-  const used = async (): Promise<number> => (await standing()).used;
+  const budgetState = () => get(`/budgets/agent-spend?explain=${AGENT}`);
+  const used = async (): Promise<number> => (await budgetState()).used;
   const before = await used();
   await eventually(async () => (await used()) > before, 30_000);
   await admin('PUT', `/kill-list/agent/${AGENT}`, { reason: 'overspending' });
   await eventually(async () => (await get('/gateways?behind=true')).items.length === 0, 20_000);
   // Usage includes the hold of the last call until the gateway settles it.
-  await eventually(async () => (await standing()).held === 0, 30_000);
+  await eventually(async () => (await budgetState()).held === 0, 30_000);
   const stopped = await used();
   await pause(2_500);
   t.equal(await used(), stopped);

@@ -28,9 +28,9 @@ const device = (index: number, extra: object = {}): object => ({
 });
 
 /** A server that records requests and returns scripted responses in order. */
-async function mockServer(t: Test, answers: readonly Answer[]) {
+async function mockServer(t: Test, responses: readonly Answer[]) {
   const calls: Call[] = [];
-  const rest = [...answers];
+  const rest = [...responses];
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
     let body = '';
     request.on('data', (chunk: Buffer) => {

@@ -56,9 +56,14 @@ function fingerprint(dataDir: string): string {
 }
 
 /** Asserts that the import exits with code 3 and the reason, and leaves the directory unchanged. */
-async function assertRejected(t: Test, dataDir: string, said: RegExp, ...more: string[]): Promise<void> {
+async function assertRejected(
+  t: Test,
+  dataDir: string,
+  expectedMessage: RegExp,
+  ...more: string[]
+): Promise<void> {
   const before = fingerprint(dataDir);
-  t.match(await importFrom(dataDir, ...more), { exitCode: 3, out: '', err: said });
+  t.match(await importFrom(dataDir, ...more), { exitCode: 3, out: '', err: expectedMessage });
   t.equal(fingerprint(dataDir), before, 'nothing in the directory has changed');
 }
 
@@ -152,7 +157,13 @@ t.test('a damaged audit log or a missing signing key is rejected', async (t) => 
 
 t.test('a database that is unmigrated, not empty or behind in time is rejected', async (t) => {
   const bare = urlFileOf((await databases.emptyDatabase()).ownerUrl);
-  await assertRejected(t, whole, /run halo-server migrate.*schema_behind/, '--database-url-file', bare);
+  await assertRejected(
+    t,
+    whole,
+    /run halo-server migrate.*schema_behind/,
+    '--database-url-file',
+    bare,
+  );
   const full = await databases.database();
   await full.sql("INSERT INTO halo_leases VALUES ('controller', 'rep', 1, now())");
   const used = ['--database-url-file', urlFileOf(full.ownerUrl)];

@@ -65,9 +65,9 @@ t.test('all data from files reads the same after an import into a database', asy
   const storage = ['--database-url-file', urlFileOf(database.url)];
   const after = await HaloServer.start(installation, storage, options);
   t.teardown(() => after.stop());
-  const sinkGoesOn = async (): Promise<boolean> =>
+  const sinkResumed = async (): Promise<boolean> =>
     (await after.admin('GET', '/api/v1/audit/sinks')).json.items[0].cursor > lastSeq;
-  await eventually(sinkGoesOn, 20_000, 'a sink that goes on');
+  await eventually(sinkResumed, 20_000, 'a sink that goes on');
   for (const [path, answer] of await readEverything(after, made)) {
     const expected = answers.get(path);
     t.equal(answer.status, 200, path);

@@ -16,9 +16,9 @@ const program = (name: string): string =>
 async function unread(output: 'stdout' | 'stderr', name: string, ...args: readonly string[]) {
   const child = spawn(process.execPath, [program(name), ...args]);
   child[output].destroy();
-  const said = text(output === 'stdout' ? child.stderr : child.stdout);
+  const printed = text(output === 'stdout' ? child.stderr : child.stdout);
   const [code] = (await once(child, 'close')) as [number | null];
-  return [code, await said];
+  return [code, await printed];
 }
 
 t.test('a closed output pipe does not change the exit code', async (t) => {
@@ -36,9 +36,9 @@ t.test('a closed output pipe does not change the exit code', async (t) => {
 t.test('a command fails if its output hits a full disk', async (t) => {
   const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
   const child = spawn(process.execPath, [program('halo'), '--help'], { stdio: [...stdio] });
-  const said = text(child.stderr as NonNullable<typeof child.stderr>);
+  const output = text(child.stderr as NonNullable<typeof child.stderr>);
   t.same(await once(child, 'close'), [1, null]);
-  t.equal(await said, 'Cannot write the output: ENOSPC.\n');
+  t.equal(await output, 'Cannot write the output: ENOSPC.\n');
 });
 
 t.test('a command with endless output exits when its reader does', async (t) => {

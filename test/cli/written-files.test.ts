@@ -85,27 +85,27 @@ for (const [what, [text, read]] of Object.entries(FILES)) {
 }
 
 t.test('an obvious mistake in a secret is rejected with its line', async (t) => {
-  const slips = [
+  const mistakes = [
     ...[`"${SECRET}"`, `'${SECRET}'`, `TOKEN=${SECRET}`, `TOKEN="${SECRET}"`, `ann,${SECRET}`],
     ...[`${SECRET},`, `${SECRET};`, `<${SECRET}>`, `ann|${SECRET}`, `${SECRET}=,`],
   ];
-  for (const slip of slips) {
+  for (const mistake of mistakes) {
     const expected = { message: /^line 2 contains quotes, NAME=, a comma or similar/ };
-    t.throws(() => onlySecret(`\n${slip}`), expected, slip);
-    t.throws(() => firstToken(`\n${slip}`), expected, slip);
-    t.throws(() => firstToken(`\nann: ${slip}`), expected, slip);
+    t.throws(() => onlySecret(`\n${mistake}`), expected, mistake);
+    t.throws(() => firstToken(`\n${mistake}`), expected, mistake);
+    t.throws(() => firstToken(`\nann: ${mistake}`), expected, mistake);
   }
   for (const comment of [`;bob:${SECRET}`, `//bob:${SECRET}`, `--${SECRET}`]) {
     t.throws(() => firstToken(comment), { message: /^line 1 looks like a comment/ }, comment);
   }
   t.throws(() => onlySecret(`${SECRET}\n${SECRET}`), { message: /^line 2 is an extra line/ });
   // Generated secrets: padded base64, and arbitrary punctuation.
-  for (const sound of [
+  for (const valid of [
     SECRET,
     'q83vEjRWeJCrze8SNFZ4kKvN7xI0VniQ/+8=',
     'x"K=;!v&9#Pz$,q*L^7(mW@2)eR%',
   ]) {
-    t.equal(onlySecret(`${sound} # since May\n`), sound);
-    t.equal(firstToken(`#${SECRET}\nann:${sound}`), sound);
+    t.equal(onlySecret(`${valid} # since May\n`), valid);
+    t.equal(firstToken(`#${SECRET}\nann:${valid}`), valid);
   }
 });

@@ -84,9 +84,9 @@ t.test('every hold is settled or released, and counts once', async (t) => {
     'allowed without an answer',
     'refused without an answer',
   ]);
-  const standing = async () =>
+  const budgetState = async () =>
     (await server.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
-  await eventually(async () => (await standing()).held === 0, 10_000, 'nothing is held');
-  t.equal((await standing()).used, used);
+  await eventually(async () => (await budgetState()).held === 0, 10_000, 'nothing is held');
+  t.equal((await budgetState()).used, used);
   t.same(events, []);
 });

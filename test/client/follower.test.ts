@@ -117,8 +117,8 @@ t.test('the reconnect delay depends on the close code', async (t) => {
     const before = events.length;
     connection.socket.close(code, reason);
     await until(() => events.length > before);
-    const told = events[before];
-    return { type: told?.type, ms: told && 'retryInMs' in told ? told.retryInMs : -1 };
+    const event = events[before];
+    return { type: event?.type, ms: event && 'retryInMs' in event ? event.retryInMs : -1 };
   };
   const restart = await paused(0, 1012, '{"retryAfterMs":5000}');
   t.ok(restart.ms >= 5_000 && restart.ms <= 5_250, `1012 when it was told: ${restart.ms}`);
@@ -142,9 +142,9 @@ t.test('a rejected upgrade is retried, and a rejected token rarely', async (t) =
   server.refusal = { status: 503, headers: { 'retry-after': '2' } };
   first.socket.terminate();
   await until(() => server.refused > 1);
-  const told = last('disconnected') as { code: number; retryInMs: number };
-  t.equal(told.code, 503);
-  t.ok(told.retryInMs >= 2_000 && told.retryInMs <= 2_250, `${told.retryInMs}`);
+  const event = last('disconnected') as { code: number; retryInMs: number };
+  t.equal(event.code, 503);
+  t.ok(event.retryInMs >= 2_000 && event.retryInMs <= 2_250, `${event.retryInMs}`);
   server.refusal = { status: 401 };
   await until(() => last('refused') !== undefined);
   t.ok((last('refused') as { retryInMs: number }).retryInMs >= 60_000);
@@ -195,8 +195,8 @@ t.test('after a system sleep it reconnects immediately, despite any backoff', as
   sleptMs += 3_600_000;
   t.ok((follower.copy.ageMs(momentOf(clock)) ?? 0) >= 3_600_000, 'the list is as old as it is');
   const second = await server.connection(1);
-  const told = events.find(({ type }) => type === 'disconnected');
-  t.match(told, { reason: 'the machine resumed from sleep', retryInMs: 0 });
+  const event = events.find(({ type }) => type === 'disconnected');
+  t.match(event, { reason: 'the machine resumed from sleep', retryInMs: 0 });
   second.socket.close(1013, '{"retryAfterMs":60000}');
   await until(() => !follower.isConnected);
   sleptMs += 3_600_000;
@@ -246,13 +246,13 @@ t.test('it disconnects from a silent server, but not from a slow one', async (t)
 
 t.test('servers are tried in turn, and the token is read for each attempt', async (t) => {
   const servers = [await startScripted(), await startScripted()];
-  let asked = 0;
+  let callCount = 0;
   const { follower } = follow(
     servers.map(({ url }) => url),
     async () => {
-      asked += 1;
-      if (asked === 2) throw new Error('the file is being replaced');
-      return `token-${asked}`;
+      callCount += 1;
+      if (callCount === 2) throw new Error('the file is being replaced');
+      return `token-${callCount}`;
     },
   );
   t.teardown(async () => {
@@ -313,10 +313,10 @@ t.test('it uses the given agent, and a silent server does not delay close', asyn
   await list.ready();
   t.equal(list.version, 3);
   first.socket.pause();
-  const isOver = once(sockets[0] as Socket, 'close');
+  const closed = once(sockets[0] as Socket, 'close');
   const beganAtMs = systemClock.monotonicMs();
   list.close();
-  await isOver;
+  await closed;
   t.ok(systemClock.monotonicMs() - beganAtMs < 10_000);
 });
 

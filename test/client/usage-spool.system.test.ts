@@ -269,9 +269,9 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
     if (chance < 0.2) return 'lost';
     return chance < 0.3 ? 'cut' : undefined;
   };
-  let said = 0;
+  let printedCount = 0;
   for (let round = 0; round < 4; round += 1) {
-    const args = [GATEWAY, server.url, folder, 'secret', String(said + 1), '1000000'];
+    const args = [GATEWAY, server.url, folder, 'secret', String(printedCount + 1), '1000000'];
     const gateway = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(gateway, 'close');
     let out = '';
@@ -283,20 +283,20 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
     gateway.kill('SIGKILL');
     await ended;
     t.notMatch(out, /\{/, 'no event');
-    said = Number(out.trimEnd().split('\n').at(-1));
+    printedCount = Number(out.trimEnd().split('\n').at(-1));
   }
   const { budgets } = open(t, server.url, folder);
-  await until(() => server.used() >= said && filesIn(folder).length === 0);
+  await until(() => server.used() >= printedCount && filesIn(folder).length === 0);
   await budgets.close();
   const uses = [...server.batches.values()].flat().map(({ subject }) => subject);
-  t.ok(said > 500, `${said} uses`);
+  t.ok(printedCount > 500, `${printedCount} uses`);
   const counted = new Set(uses);
-  const all = Array.from({ length: said }, (_, index) => `use-${index + 1}`);
+  const all = Array.from({ length: printedCount }, (_, index) => `use-${index + 1}`);
   t.same(
     all.filter((subject) => !counted.has(subject)),
     [],
   );
-  t.ok(uses.length - said <= 4, 'at most the one that was being said, each time');
+  t.ok(uses.length - printedCount <= 4, 'at most the one that was being said, each time');
 });
 
 t.test('a batch is reloaded from disk as sent, including its invalid records', async (t) => {

@@ -181,7 +181,7 @@ async function settleDecisions(t: Test, { server, admin }: Scene): Promise<void>
 
 async function manageBudgets(t: Test, { server, admin }: Scene): Promise<void> {
   await spend(server, 'agents', '=cmd()', 12.5);
-  const standing = async (): Promise<object> =>
+  const budgetState = async (): Promise<object> =>
     (await server.admin('GET', '/api/v1/budgets/agents?explain=%3Dcmd()')).json;
   await admin.load('/budgets/agents');
   await admin.sees('$12.50 reported in 30 days');
@@ -196,16 +196,16 @@ async function manageBudgets(t: Test, { server, admin }: Scene): Promise<void> {
   await admin.page.getByRole('heading', { name: '=cmd()' }).waitFor();
   await admin.act('Set limit', { 'New limit': '20.07', ...REASON });
   await admin.act('Adjust', { Amount: '-2.5', ...REASON });
-  t.match(await standing(), { limit: 20_070_000, used: 10_000_000 });
+  t.match(await budgetState(), { limit: 20_070_000, used: 10_000_000 });
   await admin.act('Remove override');
-  t.match(await standing(), { limit: 100_000_000 });
+  t.match(await budgetState(), { limit: 100_000_000 });
   const items = [{ budget: 'agents', subject: '=cmd()', amount: 3_000_000 }];
   await server.admin('POST', '/api/v1/holds', { id: 'stuck', items });
   await admin.load('/budgets/agents');
   await admin.page.getByRole('link', { name: '$3.00' }).click();
   await admin.act('Release', REASON, admin.row('stuck'));
   await admin.sees('No open holds');
-  t.match(await standing(), { used: 10_000_000, held: 0 });
+  t.match(await budgetState(), { used: 10_000_000, held: 0 });
 }
 
 async function manageGateways(t: Test, { server, admin }: Scene): Promise<void> {

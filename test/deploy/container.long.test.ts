@@ -166,15 +166,15 @@ async function startInstalled(t: Test, port: number, data: string) {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   t.teardown(() => child.kill('SIGKILL'));
-  const said = outputOf(child);
+  const output = outputOf(child);
   const url = `http://127.0.0.1:${port}`;
   const isReady = async (): Promise<boolean> => {
-    if (child.exitCode !== null) throw new Error(`The server ended: ${said()}`);
+    if (child.exitCode !== null) throw new Error(`The server ended: ${output()}`);
     return (await call(url, 'GET', '/readyz').catch(() => ({ status: 0 }))).status === 200;
   };
   await eventually(isReady, 30_000, 'readiness');
-  await eventually(() => said().includes('"Ready."'), 30_000, 'the log line');
-  return { child, said, url };
+  await eventually(() => output().includes('"Ready."'), 30_000, 'the log line');
+  return { child, said: output, url };
 }
 
 t.test('the installed server writes only to its data directory', async (t) => {
@@ -184,7 +184,7 @@ t.test('the installed server writes only to its data directory', async (t) => {
   t.notOk(isHealthy(port), 'nobody answers yet');
   const { child, url } = await startInstalled(t, port, data);
   t.ok(isHealthy(port));
-  const enrolled = await enrolWithProof(url, readFileSync(join(data, 'admin-token'), 'utf8'));
+  const enrolled = await enrollWithProof(url, readFileSync(join(data, 'admin-token'), 'utf8'));
   t.equal(enrolled.status, 201, 'a proof is verified, in a thread of the pool');
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
@@ -224,7 +224,7 @@ t.test('without the native HTTP library, a server logs that and still serves', a
   const metricsUrl = /"metricsUrl":"([^"]+)"/.exec(said())?.[1] ?? '';
   const metrics = await call(metricsUrl, 'GET', '/metrics');
   t.match(metrics.text, 'halo_http_threads{front="portable"} 1');
-  const enrolled = await enrolWithProof(url, admin);
+  const enrolled = await enrollWithProof(url, admin);
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
   const ended = once(child, 'exit');
@@ -260,10 +260,10 @@ async function startContained(
     { cwd: '/', env: environment(0), stdio: ['ignore', 'pipe', 'pipe'] },
   );
   t.teardown(() => child.kill('SIGKILL'));
-  const said = outputOf(child);
+  const output = outputOf(child);
   const isReady = (): boolean => {
-    if (child.exitCode !== null) throw new Error(`It ended: ${said()}`);
-    return said().includes('"Ready."');
+    if (child.exitCode !== null) throw new Error(`It ended: ${output()}`);
+    return output().includes('"Ready."');
   };
   await eventually(isReady, 30_000, 'readiness');
   const init = childOf(child.pid);
@@ -303,16 +303,16 @@ t.test('the same image runs halo-gateway and halo-shadow', async (t) => {
 });
 
 function outputOf(child: ChildProcess): () => string {
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (chunk: Buffer) => {
-      said += chunk.toString();
+      output += chunk.toString();
     });
   }
-  return () => said;
+  return () => output;
 }
 
-async function enrolWithProof(url: string, adminToken: string): ReturnType<typeof call> {
+async function enrollWithProof(url: string, adminToken: string): ReturnType<typeof call> {
   const minted = await call(url, 'POST', '/api/v1/enrollment-tokens', {
     bearer: adminToken.trim(),
     body: { user: 'ann' },

@@ -15,7 +15,7 @@ const root = readPackage('package.json');
 const page = readFileSync('docs/internals/dependencies.md', 'utf8');
 
 /** Packages whose license field is missing or wrong. These values are from their license files. */
-const CORRECTED_LICENCES: Readonly<Record<string, string>> = {
+const CORRECTED_LICENSES: Readonly<Record<string, string>> = {
   '@openfeature/ofrep-provider': 'Apache-2.0',
   'uWebSockets.js': 'Apache-2.0',
 };
@@ -50,9 +50,9 @@ for (const [heading, wanted] of [
       Object.keys(wanted).sort(),
       'in the same order',
     );
-    for (const [name, purpose = '', licence = '', reason = ''] of rows) {
+    for (const [name, purpose = '', license = '', reason = ''] of rows) {
       const stated = readPackage(`node_modules/${nameIn(name)}/package.json`).license;
-      t.equal(licence, CORRECTED_LICENCES[nameIn(name)] ?? stated, `${name} has that licence`);
+      t.equal(license, CORRECTED_LICENSES[nameIn(name)] ?? stated, `${name} has that licence`);
       t.ok(purpose.length > 10 && reason.length > 10, `${name} says what for and why`);
     }
   });
@@ -73,8 +73,11 @@ t.test('versions are exact and overrides are explained', async (t) => {
 
 t.test('the npm package contains only the native libraries that it needs', async (t) => {
   const args = ['pack', '--dry-run', '--ignore-scripts', '--json'];
-  const said = execFileSync('npm', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
-  const [{ files, unpackedSize }] = JSON.parse(said) as [
+  const output = execFileSync('npm', args, {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const [{ files, unpackedSize }] = JSON.parse(output) as [
     { files: { path: string }[]; unpackedSize: number },
   ];
   const known = readFileSync('scripts/native-files.sha256', 'utf8').trim().split('\n');

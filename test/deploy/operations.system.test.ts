@@ -55,8 +55,10 @@ async function haloOptions(words: readonly string[]): Promise<string[]> {
   await runHalo([...words, '--help'], { environment: {}, out, err: () => undefined });
   const commands = [...(help.split('\nCommands:\n')[1] ?? '').matchAll(/^ {2}([a-z][a-z-]+)/gm)];
   const below = commands.map(([, name = '']) => name).filter((name) => name !== 'help');
-  const theirs = await Promise.all(below.map((name) => haloOptions([...words, name])));
-  return [...help.matchAll(/^ .*? --([a-z-]+)/gm)].map(([, name = '']) => name).concat(...theirs);
+  const nestedOptions = await Promise.all(below.map((name) => haloOptions([...words, name])));
+  return [...help.matchAll(/^ .*? --([a-z-]+)/gm)]
+    .map(([, name = '']) => name)
+    .concat(...nestedOptions);
 }
 
 t.test('every metric is documented, and every documented metric exists', async (t) => {
@@ -138,11 +140,11 @@ t.test('every documented option, file and example address exists', async (t) => 
       t.ok(options.includes(name), name);
   }
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
-  const ofHalo = await haloOptions([]);
-  const ofHelm = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
+  const haloFlags = await haloOptions([]);
+  const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
   // Options of the container engine, `halo-verify` and `halo-shadow`.
-  const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...ofHelm];
-  const known = new Set([...options, ...ofHalo, ...elsewhere]);
+  const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...helmFlags];
+  const known = new Set([...options, ...haloFlags, ...elsewhere]);
   for (const name of inline) t.ok(known.has(name), `--${name}`);
   for (const [, path = ''] of PAGE.matchAll(/`((?:deploy|docs|test|src)\/[\w./-]+)`/g)) {
     t.ok(existsSync(join(ROOT, path)), path);

@@ -59,8 +59,8 @@ async function signedIn(context: BrowserContext, address = `${APPLICATION}/`): P
 const userOn = (page: Page): Promise<string | null> => page.textContent('#user');
 
 async function sessionsOf(server: HaloServer | undefined): Promise<number> {
-  const answer = await server?.admin('GET', `/api/v1/sessions?user=${USER}`);
-  return answer?.json.items.length ?? -1;
+  const response = await server?.admin('GET', `/api/v1/sessions?user=${USER}`);
+  return response?.json.items.length ?? -1;
 }
 
 if (!hasChromium() || !hasNginx()) {
@@ -81,13 +81,13 @@ if (!hasChromium() || !hasNginx()) {
     const reason = { reason: 'as a test wants it' };
     const { json } = await two.admin('POST', `${path}/deprovision`, reason);
     t.match(json, { active: false, ended: { sessions: 1 } });
-    const asked = application.noted.length;
+    const callCount = application.noted.length;
     for (const _ of halo.servers) {
       await page.goto(`${APPLICATION}/next`);
       t.match(page.url(), `${HOME}/auth/callback`, 'the provider still knows them');
       t.match(await page.textContent('body'), /user_inactive/);
     }
-    t.equal(application.noted.length, asked, 'the application hears nothing');
+    t.equal(application.noted.length, callCount, 'the application hears nothing');
     provider.account = 'bob';
     await page.click('text=another account');
     await page.waitForURL(`${APPLICATION}/next`);

@@ -20,24 +20,24 @@ if (!hasHaproxy()) {
       one.close();
       two.close();
     });
-    const look = (headers = {}) =>
+    const getDevice = (headers = {}) =>
       call(proxy.url, 'GET', `/api/v1/devices/${DEVICE_ID}`, { bearer: ADMIN_TOKEN, headers });
-    const asked = () => [one, two].map(({ actor }) => actor.asked.length);
+    const callCount = () => [one, two].map(({ actor }) => actor.asked.length);
     // Both count as up until the first health checks.
     await eventually(() => proxy.errors().includes('halos/two is DOWN'), 30_000, 'a failed check');
-    const before = asked();
-    for (let looks = 0; looks < 10; looks += 1) t.equal((await look()).status, 200);
-    t.strictSame(asked(), [(before[0] ?? 0) + 10, before[1]]);
+    const before = callCount();
+    for (let count = 0; count < 10; count += 1) t.equal((await getDevice()).status, 200);
+    t.strictSame(callCount(), [(before[0] ?? 0) + 10, before[1]]);
 
-    t.equal((await look({ a_b: 'c', 'x.y': 'z' })).status, 200, 'odd names are left out');
+    t.equal((await getDevice({ a_b: 'c', 'x.y': 'z' })).status, 200, 'odd names are left out');
     const many = (count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, index) => [`x-${index}`, 'a']));
-    t.equal((await look(many(80))).status, 200);
-    t.equal((await look(many(120))).status, 400, 'and not for ever without an answer');
+    t.equal((await getDevice(many(80))).status, 200);
+    t.equal((await getDevice(many(120))).status, 400, 'and not for ever without an answer');
     const old = await rawRequest(proxy.port, 'GET /healthz HTTP/1.0\r\n\r\n');
     t.match(old.text, /^HTTP\/1\.1 400 /, 'Halos cannot parse HTTP/1.0');
     const forged = { 'x-forwarded-for': '10.9.9.9', forwarded: 'for=10.9.9.9' };
-    await look(forged);
+    await getDevice(forged);
     t.match(one.log.lines.at(-1), { client: '127.0.0.1' });
 
     const stream = await StreamClient.open(proxy.url, { token: GATEWAY_TOKEN });

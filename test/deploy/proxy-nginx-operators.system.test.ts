@@ -27,8 +27,8 @@ if (!hasNginx()) {
     const many = Object.fromEntries(Array.from({ length: 120 }, (_, n) => [`x-${n}`, 'a']));
     const headers = { ...many, 'x-forwarded-for': '10.9.9.9', 'x-request-id': 'r-1' };
     const path = `/api/v1/devices/${DEVICE_ID}`;
-    const looked = await visit(nginx, path, { bearer: ADMIN_TOKEN, headers });
-    t.match(looked, { status: 200, headers: { 'x-request-id': 'r-1' } });
+    const readResponse = await visit(nginx, path, { bearer: ADMIN_TOKEN, headers });
+    t.match(readResponse, { status: 200, headers: { 'x-request-id': 'r-1' } });
     t.match(front.log.lines.at(-1), { client: '127.0.0.1' });
     const revoked = await visit(nginx, `${path}/revoke`, {
       method: 'POST',

@@ -60,14 +60,14 @@ if (!hasNginx()) {
     const device = await first.enrol('Ünï %');
     const lost = await first.enrol('bob');
     for (let index = 0; index < 6; index += 1) {
-      const answer = await visit(nginx, `/${'p'.repeat(6_000)}`, {
+      const response = await visit(nginx, `/${'p'.repeat(6_000)}`, {
         method: 'POST',
         bearer: device.credential,
         from: '127.0.0.5',
         headers: { 'x-halo-user': 'root', 'x-forwarded-for': '192.0.2.1' },
         body: Buffer.alloc(200_000),
       });
-      t.equal(answer.status, 200);
+      t.equal(response.status, 200);
     }
     t.same(application.last('x-halo-device'), [device.id]);
     t.same(application.last('x-halo-user'), ['%C3%BCn%C3%AF%20%25']);
@@ -79,18 +79,18 @@ if (!hasNginx()) {
     t.equal((await visit(nginx, '/', { bearer: lost.credential })).status, 200);
     await second.admin('POST', `/api/v1/devices/${lost.id}/revoke`, { reason: 'lost' });
     for (let index = 0; index < 6; index += 1) {
-      const refused = await visit(nginx, '/', { bearer: lost.credential, from: '127.0.0.6' });
-      t.equal(refused.status, 403);
+      const rejected = await visit(nginx, '/', { bearer: lost.credential, from: '127.0.0.6' });
+      t.equal(rejected.status, 403);
     }
   });
 
   t.test('Halos logs the client address and request ID from nginx', async (t) => {
     const { halo, nginx } = await startSite(t);
-    const answer = await visit(nginx, '/', {
+    const response = await visit(nginx, '/', {
       from: '127.0.0.7',
       headers: { 'x-forwarded-for': '192.0.2.1', forwarded: 'for=192.0.2.2' },
     });
-    const id = answer.headers['x-request-id'] ?? '';
+    const id = response.headers['x-request-id'] ?? '';
     t.match(id, /^[0-9a-f]{32}$/);
     const lines = (): string[] =>
       halo.servers.flatMap(({ output }) => output.split('\n').filter((line) => line.includes(id)));
@@ -127,23 +127,24 @@ if (!hasNginx()) {
     }
   });
 
-  t.test(
-    'clients get 503 during a storage outage, and are allowed afterward',
-    async (t) => {
-      const { halo, nginx } = await startSite(t);
-      const { credential } = await halo.servers[0]!.enrol();
-      const status = async (): Promise<number> =>
-        (await visit(nginx, '/', { bearer: credential })).status;
-      t.equal(await status(), 200);
-      await halo.cluster.server.kill();
-      // Outlasts the read lease of the request above.
-      await pause(COMMIT_WAIT_MS);
-      const away = await visit(nginx, '/', { bearer: credential });
-      t.match(away, { status: 503, headers: { 'retry-after': '1' }, json: { retryable: true } });
-      await halo.cluster.server.restart();
-      await eventually(async () => (await status()) === 200, 15_000, 'the store is back');
-    },
-  );
+  t.test('clients get 503 during a storage outage, and are allowed afterward', async (t) => {
+    const { halo, nginx } = await startSite(t);
+    const { credential } = await halo.servers[0]!.enrol();
+    const status = async (): Promise<number> =>
+      (await visit(nginx, '/', { bearer: credential })).status;
+    t.equal(await status(), 200);
+    await halo.cluster.server.kill();
+    // Outlasts the read lease of the request above.
+    await pause(COMMIT_WAIT_MS);
+    const duringOutage = await visit(nginx, '/', { bearer: credential });
+    t.match(duringOutage, {
+      status: 503,
+      headers: { 'retry-after': '1' },
+      json: { retryable: true },
+    });
+    await halo.cluster.server.restart();
+    await eventually(async () => (await status()) === 200, 15_000, 'the store is back');
+  });
 
   t.test('a rolling restart of both replicas under load fails no request', async (t) => {
     const site = await startSite(t);
@@ -153,26 +154,26 @@ if (!hasNginx()) {
     t.teardown(() => agent.destroy());
     const ended: HaloServer[] = [];
     const failed: string[] = [];
-    let letIn = 0;
-    let asking = true;
-    const ask = async (): Promise<void> => {
-      while (asking) {
-        const answer = await visit(nginx, '/', { bearer: credential, agent }).catch(String);
-        if (typeof answer === 'string') failed.push(answer);
-        else if (answer.status === 200) letIn += 1;
-        else failed.push(`${answer.status} ${answer.headers['x-request-id']}`);
+    let allowedCount = 0;
+    let isRunning = true;
+    const poll = async (): Promise<void> => {
+      while (isRunning) {
+        const response = await visit(nginx, '/', { bearer: credential, agent }).catch(String);
+        if (typeof response === 'string') failed.push(response);
+        else if (response.status === 200) allowedCount += 1;
+        else failed.push(`${response.status} ${response.headers['x-request-id']}`);
         await pause(REQUEST_PAUSE_MS);
       }
     };
-    const clients = Array.from({ length: 8 }, ask);
-    await eventually(() => letIn > 100, 60_000, 'load');
+    const clients = Array.from({ length: 8 }, poll);
+    await eventually(() => allowedCount > 100, 60_000, 'load');
     for (const index of [0, 1, 0, 1]) {
-      const before = letIn;
+      const before = allowedCount;
       ended.push(halo.servers[index]!);
       t.equal(await replace(site, index), 0);
-      await eventually(() => letIn > before + 100, 60_000, 'load on the new one');
+      await eventually(() => allowedCount > before + 100, 60_000, 'load on the new one');
     }
-    asking = false;
+    isRunning = false;
     await Promise.all(clients);
     t.same(failed, []);
     if (failed.length > 0) t.comment(traces(failed, [...ended, ...halo.servers], nginx));

@@ -54,7 +54,7 @@ if (!hasNginx()) {
   t.test('the auth request carries only the credential and request metadata', async (t) => {
     const { nginx, halos, application } = await startSite(t);
     const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
-    const answer = await visit(nginx, '/a/page?with=query', {
+    const response = await visit(nginx, '/a/page?with=query', {
       method: 'POST',
       bearer: 'credential',
       from: '127.0.0.9',
@@ -70,7 +70,7 @@ if (!hasNginx()) {
       },
       body: 'a body',
     });
-    t.equal(answer.status, 200);
+    t.equal(response.status, 200);
     t.same(halos[0]?.noted, [
       {
         method: 'HEAD',
@@ -113,13 +113,13 @@ if (!hasNginx()) {
       'x-halo-event-id': '1',
     };
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
-    const told = (): (readonly [string, string])[] =>
+    const identityHeaders = (): (readonly [string, string])[] =>
       application.noted.at(-1)!.headers.filter(([name]) => /halo/.test(name));
-    t.same(told().sort(), Object.entries(IDENTITY).sort());
+    t.same(identityHeaders().sort(), Object.entries(IDENTITY).sort());
     t.same(application.last('authorization'), [], 'and never sees the credential');
     halos[0]!.behaviour = answering(200);
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
-    t.same(told(), [], 'what Halos does not say is not there');
+    t.same(identityHeaders(), [], 'what Halos does not say is not there');
     const hiding = { connection: 'keep-alive, X-Halo-User' };
     t.equal((await visit(nginx, '/', { bearer: 'credential', headers: hiding })).status, 400);
   });
@@ -153,20 +153,24 @@ if (!hasNginx()) {
       [302, { location: 'http://127.0.0.1/' }, 500, undefined],
       [404, {}, 500, undefined],
     ];
-    for (const [said, headers, status, retryAfter] of cases) {
-      halos[0]!.behaviour = answering(said, { ...headers, ...IDENTITY });
+    for (const [upstreamStatus, headers, status, retryAfter] of cases) {
+      halos[0]!.behaviour = answering(upstreamStatus, { ...headers, ...IDENTITY });
       for (const method of ['GET', 'POST', 'HEAD']) {
-        const answer = await visit(nginx, '/', { method, headers: { 'x-request-id': 'mine' } });
-        const label = `${method}: ${said} becomes ${status}`;
-        t.equal(answer.status, status, label);
-        t.equal(answer.headers['retry-after'], retryAfter, label);
-        t.equal(answer.headers['content-type'], 'application/problem+json', label);
-        t.equal(answer.headers['cache-control'], 'no-store', label);
-        t.equal(answer.headers['x-request-id'], 'mine', label);
-        t.equal(answer.headers['www-authenticate'], said === 401 ? 'Bearer' : undefined, label);
+        const response = await visit(nginx, '/', { method, headers: { 'x-request-id': 'mine' } });
+        const label = `${method}: ${upstreamStatus} becomes ${status}`;
+        t.equal(response.status, status, label);
+        t.equal(response.headers['retry-after'], retryAfter, label);
+        t.equal(response.headers['content-type'], 'application/problem+json', label);
+        t.equal(response.headers['cache-control'], 'no-store', label);
+        t.equal(response.headers['x-request-id'], 'mine', label);
+        t.equal(
+          response.headers['www-authenticate'],
+          upstreamStatus === 401 ? 'Bearer' : undefined,
+          label,
+        );
         if (method === 'HEAD') continue;
-        t.match(answer.json, { status, requestId: 'mine', type: 'about:blank' }, label);
-        t.equal(answer.json.retryable, status === 429 || status === 503, label);
+        t.match(response.json, { status, requestId: 'mine', type: 'about:blank' }, label);
+        t.equal(response.json.retryable, status === 429 || status === 503, label);
       }
     }
     t.same(application.noted, [], 'the application was never asked');
@@ -176,9 +180,9 @@ if (!hasNginx()) {
     const { nginx, application } = await startSite(t);
     for (const status of [401, 403, 404, 429, 500, 503]) {
       application.behaviour = answering(status, { 'x-from': 'application' });
-      const answer = await visit(nginx, '/', { bearer: 'credential' });
-      t.match(answer, { status, headers: { 'x-from': 'application' } });
-      t.not(answer.headers['content-type'], 'application/problem+json');
+      const response = await visit(nginx, '/', { bearer: 'credential' });
+      t.match(response, { status, headers: { 'x-from': 'application' } });
+      t.not(response.headers['content-type'], 'application/problem+json');
     }
   });
 
@@ -201,8 +205,8 @@ if (!hasNginx()) {
     const { nginx, halos } = await startSite(t, 2);
     for (const one of halos) one.behaviour = answering(503, { 'retry-after': '9' });
     for (let index = 1; index <= 10; index += 1) {
-      const answer = await visit(nginx, '/', { bearer: 'credential' });
-      t.match(answer, { status: 503, headers: { 'retry-after': '9' } });
+      const response = await visit(nginx, '/', { bearer: 'credential' });
+      t.match(response, { status: 503, headers: { 'retry-after': '9' } });
       t.same(
         halos.map(({ noted }) => noted.length),
         [index, index],
@@ -221,14 +225,14 @@ if (!hasNginx()) {
     const { nginx, halos } = await startSite(t, 2);
     for (const one of halos) one.behaviour = silent;
     const startedMs = Date.now();
-    const answer = await visit(nginx, '/', { bearer: 'credential' });
-    t.match(answer, { status: 503, headers: { 'retry-after': '1' } });
+    const response = await visit(nginx, '/', { bearer: 'credential' });
+    t.match(response, { status: 503, headers: { 'retry-after': '1' } });
     // Each replica gets three seconds (deploy/proxy/nginx); the nginx default is a minute.
     t.ok(Date.now() - startedMs < 30_000);
     halos[1]!.behaviour = allowing;
-    const answers = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
+    const responses = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
     t.same(
-      answers.map(({ status }) => status),
+      responses.map(({ status }) => status),
       [200, 200],
     );
   });
@@ -264,16 +268,16 @@ if (!hasNginx()) {
     const { nginx, halos, application } = await startSite(t);
     const body = Buffer.alloc(3_000_000, 'b');
     for (const headers of [{}, { 'transfer-encoding': 'chunked' }]) {
-      const answer = await visit(nginx, '/', { method: 'PUT', bearer: 'one', headers, body });
-      t.equal(answer.status, 200);
+      const response = await visit(nginx, '/', { method: 'PUT', bearer: 'one', headers, body });
+      t.equal(response.status, 200);
       t.match(application.noted.at(-1), { method: 'PUT', bodyBytes: body.length });
       t.match(halos[0]?.noted.at(-1), { method: 'HEAD', bodyBytes: 0 });
       t.same(halos[0]?.last('content-length'), []);
       t.same(halos[0]?.last('transfer-encoding'), []);
     }
     halos[0]!.behaviour = answering(401);
-    const refused = await visit(nginx, '/', { method: 'PUT', body: Buffer.alloc(200_000) });
-    t.equal(refused.status, 401);
+    const rejected = await visit(nginx, '/', { method: 'PUT', body: Buffer.alloc(200_000) });
+    t.equal(rejected.status, 401);
     t.equal(application.noted.length, 2);
   });
 
@@ -287,21 +291,18 @@ if (!hasNginx()) {
     t.equal((await visit(nginx, path + path)).status, 414, 'there is an end to it');
   });
 
-  t.test(
-    'a duplicate credential is rejected, and an oversized one is not forwarded',
-    async (t) => {
-      const { nginx, halos } = await startSite(t);
-      const twice = { authorization: ['Bearer one', 'Bearer two'] };
-      t.equal((await visit(nginx, '/', { headers: twice })).status, 400);
-      t.same(halos[0]?.noted, []);
-      await visit(nginx, '/', { bearer: 'x'.repeat(6_000) });
-      t.same(halos[0]?.last('authorization'), ['Bearer too-long']);
-      await visit(nginx, '/', { bearer: 'x'.repeat(1_000) });
-      t.same(halos[0]?.last('authorization'), [`Bearer ${'x'.repeat(1_000)}`]);
-      await visit(nginx, '/');
-      t.same(halos[0]?.last('authorization'), [], 'none is none');
-    },
-  );
+  t.test('a duplicate credential is rejected, and an oversized one is not forwarded', async (t) => {
+    const { nginx, halos } = await startSite(t);
+    const twice = { authorization: ['Bearer one', 'Bearer two'] };
+    t.equal((await visit(nginx, '/', { headers: twice })).status, 400);
+    t.same(halos[0]?.noted, []);
+    await visit(nginx, '/', { bearer: 'x'.repeat(6_000) });
+    t.same(halos[0]?.last('authorization'), ['Bearer too-long']);
+    await visit(nginx, '/', { bearer: 'x'.repeat(1_000) });
+    t.same(halos[0]?.last('authorization'), [`Bearer ${'x'.repeat(1_000)}`]);
+    await visit(nginx, '/');
+    t.same(halos[0]?.last('authorization'), [], 'none is none');
+  });
 
   t.test('the internal location and Halos’ other routes are not exposed', async (t) => {
     const { nginx, halos } = await startSite(t);

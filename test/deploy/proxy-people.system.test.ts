@@ -48,11 +48,13 @@ async function checkSite(
   const cookie = `a=1; ${own}; c=${'3'.repeat(5_000)}`;
   const spoofed = { 'x-halo-user': 'root', 'x-halo-groups': 'admins', 'x-halo-device': 'dev_1' };
   for (const method of ['GET', 'POST']) {
-    const answer = await get('/page?group=other', { cookie, ...spoofed }, method);
-    t.equal(answer.status, 200, answer.text);
+    const response = await get('/page?group=other', { cookie, ...spoofed }, method);
+    t.equal(response.status, 200, response.text);
     t.match(application.noted.at(-1), { method, url: '/page?group=other' });
-    const told = application.noted.at(-1)?.headers.filter(([name]) => name.startsWith('x-halo'));
-    t.same(told?.sort(), [
+    const identityHeaders = application.noted
+      .at(-1)
+      ?.headers.filter(([name]) => name.startsWith('x-halo'));
+    t.same(identityHeaders?.sort(), [
       ['x-halo-groups', GROUPS.join(',')],
       ['x-halo-roles', 'viewer'],
       ['x-halo-user', 'j%C3%B6rg'],
@@ -208,7 +210,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     t.match(application.noted, [{ url: '/a%20page?of=x&and=y' }]);
     t.same((await browser.open(address)).trail, [address], 'the next one needs no sign-in');
     await browser.open(`${origin}/auth/logout`, { method: 'POST', headers: { origin } });
-    const away = { until: `${origin}/auth/login` };
-    t.match((await browser.open(address, away)).trail, [address, /auth\/login/]);
+    const untilLogin = { until: `${origin}/auth/login` };
+    t.match((await browser.open(address, untilLogin)).trail, [address, /auth\/login/]);
   });
 }

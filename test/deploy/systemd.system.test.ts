@@ -73,10 +73,14 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
   const dropIn = { 'postgres.conf': shipped('postgres.conf') };
   const units = [installUnit(t), installUnit(t, dropIn), installUnit(t, {}, SHADOW_UNIT)];
   units.push(installUnit(t, {}, DAEMON_UNIT).replace('@', '@ann'));
-  for (const unit of [...units, installUnit(t, {}, GATEWAY_UNIT), installUnit(t, documentedDropIns())]) {
+  for (const unit of [
+    ...units,
+    installUnit(t, {}, GATEWAY_UNIT),
+    installUnit(t, documentedDropIns()),
+  ]) {
     t.same(analyze('verify', unit), { status: 0, said: '' });
-    const judged = analyze('security', '--offline=true', unit).said;
-    const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(judged)?.[1]);
+    const report = analyze('security', '--offline=true', unit).said;
+    const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(report)?.[1]);
     t.ok(exposure <= EXPOSURE_MAX, `exposure ${exposure}`);
   }
   const wrong = installUnit(t, { 'postgres.conf': '[Service]\nLoadCredentials=a:/b\n' });
@@ -89,48 +93,42 @@ t.test('the device daemon runs as its user, and stays stopped once revoked', asy
   t.same(values(unit, 'RestartPreventExitStatus'), [`${EXIT_USAGE} ${EXIT_REVOKED}`]);
 });
 
-t.test(
-  'the service has time to shut down, and is not restarted on exit code 2 or 3',
-  async (t) => {
-    const units = [
-      [shipped(UNIT), shipped(UNIT), SERVE_OPTIONS],
-      [shipped(UNIT), shipped('postgres.conf'), SERVE_OPTIONS],
-      [shipped(SHADOW_UNIT), shipped(SHADOW_UNIT), SHADOW_OPTIONS],
-      [shipped(GATEWAY_UNIT), shipped(GATEWAY_UNIT), GATEWAY_OPTIONS],
-    ] as const;
-    for (const [unit, text, options] of units) {
-      const command = values(text, 'ExecStart').at(-1) ?? '';
-      const graceSeconds = Number(/--shutdown-grace (\d+)s/.exec(command)?.[1]);
-      t.ok(Number.parseInt(values(unit, 'TimeoutStopSec')[0] ?? '', 10) > graceSeconds);
-      const names: string[] = options.map(({ name }) => name);
-      const given = [...command.matchAll(/--([a-z-]+)/g)].map(([, name = '']) => name);
-      t.ok(given.length >= 2 && given.every((name) => names.includes(name)), given.join(', '));
-      t.same(values(unit, 'Restart'), ['on-failure']);
-      t.same(values(unit, 'RestartPreventExitStatus'), ['2 3']);
-    }
-  },
-);
+t.test('the service has time to shut down, and is not restarted on exit code 2 or 3', async (t) => {
+  const units = [
+    [shipped(UNIT), shipped(UNIT), SERVE_OPTIONS],
+    [shipped(UNIT), shipped('postgres.conf'), SERVE_OPTIONS],
+    [shipped(SHADOW_UNIT), shipped(SHADOW_UNIT), SHADOW_OPTIONS],
+    [shipped(GATEWAY_UNIT), shipped(GATEWAY_UNIT), GATEWAY_OPTIONS],
+  ] as const;
+  for (const [unit, text, options] of units) {
+    const command = values(text, 'ExecStart').at(-1) ?? '';
+    const graceSeconds = Number(/--shutdown-grace (\d+)s/.exec(command)?.[1]);
+    t.ok(Number.parseInt(values(unit, 'TimeoutStopSec')[0] ?? '', 10) > graceSeconds);
+    const names: string[] = options.map(({ name }) => name);
+    const given = [...command.matchAll(/--([a-z-]+)/g)].map(([, name = '']) => name);
+    t.ok(given.length >= 2 && given.every((name) => names.includes(name)), given.join(', '));
+    t.same(values(unit, 'Restart'), ['on-failure']);
+    t.same(values(unit, 'RestartPreventExitStatus'), ['2 3']);
+  }
+});
 
-t.test(
-  'the units load exactly the credentials that they use',
-  async (t) => {
-    const files = [
-      [shipped('postgres.conf'), 3],
-      [shipped(SHADOW_UNIT), 3],
-      [shipped(GATEWAY_UNIT), 2],
-    ] as const;
-    for (const [text, count] of files) {
-      const loaded = values(text, 'LoadCredential').map((line) => line.split(':')[0]);
-      const command = values(text, 'ExecStart').at(-1) ?? '';
-      const used = [...command.matchAll(/\$\{CREDENTIALS_DIRECTORY\}\/(\S+)/g)].map(
-        ([, name]) => name,
-      );
-      t.equal(used.length, count);
-      // Configuration files name their keys and prices themselves.
-      t.same(
-        loaded.filter((name) => name !== 'provider.key' && name !== 'prices.yaml').sort(),
-        used.sort(),
-      );
-    }
-  },
-);
+t.test('the units load exactly the credentials that they use', async (t) => {
+  const files = [
+    [shipped('postgres.conf'), 3],
+    [shipped(SHADOW_UNIT), 3],
+    [shipped(GATEWAY_UNIT), 2],
+  ] as const;
+  for (const [text, count] of files) {
+    const loaded = values(text, 'LoadCredential').map((line) => line.split(':')[0]);
+    const command = values(text, 'ExecStart').at(-1) ?? '';
+    const used = [...command.matchAll(/\$\{CREDENTIALS_DIRECTORY\}\/(\S+)/g)].map(
+      ([, name]) => name,
+    );
+    t.equal(used.length, count);
+    // Configuration files name their keys and prices themselves.
+    t.same(
+      loaded.filter((name) => name !== 'provider.key' && name !== 'prices.yaml').sort(),
+      used.sort(),
+    );
+  }
+});

@@ -72,8 +72,8 @@ async function startGateway(t: Test, folder: string, url: string, modelUrl: stri
     headers: Record<string, string> = { 'x-user': 'ann' },
   ): Promise<string> => {
     const options = { method: 'POST', headers, body: prompt };
-    const answer = await fetch(address, options);
-    return `${answer.status} ${(await answer.text()).trim()}`;
+    const response = await fetch(address, options);
+    return `${response.status} ${(await response.text()).trim()}`;
   };
   return { gateway, ask };
 }
@@ -128,7 +128,7 @@ t.test('the documented gateway stays correct during a control plane outage', asy
   await eventually(async () => (await used(server)) === 3_000, 20_000, 'what was given back');
   await model.away(async () => t.match(await first.ask('nobody there'), /^502 /));
   await eventually(async () => (await used(server)) === 3_000, 20_000, 'nobody was paid');
-  const asked = first.ask('three');
+  const result = first.ask('three');
   await until(() => model.calls.length === 3);
   t.match(
     await first.ask('four'),
@@ -138,7 +138,7 @@ t.test('the documented gateway stays correct during a control plane outage', asy
   await server.stop('SIGKILL');
   t.match(await first.ask('five'), /^503 .*Halos is unavailable/);
   await model.answer(2);
-  t.match(await asked, /^200 /, 'what was let through is finished');
+  t.match(await result, /^200 /, 'what was let through is finished');
   t.equal(model.calls.length, 3, 'nothing was paid for without a hold');
   first.gateway.kill('SIGKILL');
   const again = await startServer(t, installation);
@@ -192,7 +192,7 @@ t.test('the documented commands create a token and show the usage', async (t) =>
   };
   const blocks = [...PAGE.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block = '']) => block);
   const starting = blocks.find((block) => block.includes('node gateway.mjs')) ?? '';
-  const asking = blocks.find((block) => block.includes('x-user: ann')) ?? '';
+  const calling = blocks.find((block) => block.includes('x-user: ann')) ?? '';
   const model = await startModel(t);
   // The page's mock model has a fixed port; use a free one here.
   const script = starting
@@ -204,7 +204,7 @@ t.test('the documented commands create a token and show the usage', async (t) =>
   const gateway = spawn('sh', ['-ec', script], { cwd: folder, env, detached: true });
   t.teardown(() => process.kill(-gateway.pid!, 'SIGKILL'));
   const port = await portOf(gateway);
-  const there = asking.replaceAll('127.0.0.1:9090', `127.0.0.1:${port}`);
+  const there = calling.replaceAll('127.0.0.1:9090', `127.0.0.1:${port}`);
   const [curl = '', explain = ''] = there.split('\n');
   const answered = run('sh', ['-c', curl], { cwd: folder, env });
   await model.answer(0);

@@ -31,53 +31,50 @@ function gatewayFolder(t: Test): string {
   return folder;
 }
 
-t.test(
-  'the documented gateway denies killed agents, even without its server',
-  async (t) => {
-    const lines = PROGRAM.split('\n').filter((line) => line !== '').length;
-    t.ok(lines > 10 && lines <= LINES_MAX, `it has ${lines} lines`);
-    const folder = gatewayFolder(t);
-    const server = await startScripted();
-    t.teardown(() => server.close());
-    const gateway = spawn(process.execPath, ['gateway.mjs'], {
-      cwd: folder,
-      env: { HALO_URL: server.url, HALO_TOKEN_FILE: 'token', PATH: process.env['PATH'] },
+t.test('the documented gateway denies killed agents, even without its server', async (t) => {
+  const lines = PROGRAM.split('\n').filter((line) => line !== '').length;
+  t.ok(lines > 10 && lines <= LINES_MAX, `it has ${lines} lines`);
+  const folder = gatewayFolder(t);
+  const server = await startScripted();
+  t.teardown(() => server.close());
+  const gateway = spawn(process.execPath, ['gateway.mjs'], {
+    cwd: folder,
+    env: { HALO_URL: server.url, HALO_TOKEN_FILE: 'token', PATH: process.env['PATH'] },
+  });
+  t.teardown(() => gateway.kill('SIGKILL'));
+  let out = '';
+  let err = '';
+  gateway.stdout.on('data', (chunk: Buffer) => {
+    out += chunk.toString();
+  });
+  gateway.stderr.on('data', (chunk: Buffer) => {
+    err += chunk.toString();
+  });
+  const stream = await server.connection(0);
+  t.equal(stream.request.headers.authorization, 'Bearer halo_gateway_x');
+  t.equal(out, '', 'it lets nobody in before it has a list');
+  stream.send(snapshot(1, ['evil']));
+  await until(() => out !== '', 10_000);
+  const send = async (agent: string) => {
+    const response = await fetch(`http://127.0.0.1:${out.trim()}/`, {
+      headers: { 'x-agent': agent },
     });
-    t.teardown(() => gateway.kill('SIGKILL'));
-    let out = '';
-    let err = '';
-    gateway.stdout.on('data', (chunk: Buffer) => {
-      out += chunk.toString();
-    });
-    gateway.stderr.on('data', (chunk: Buffer) => {
-      err += chunk.toString();
-    });
-    const stream = await server.connection(0);
-    t.equal(stream.request.headers.authorization, 'Bearer halo_gateway_x');
-    t.equal(out, '', 'it lets nobody in before it has a list');
-    stream.send(snapshot(1, ['evil']));
-    await until(() => out !== '', 10_000);
-    const ask = async (agent: string) => {
-      const answer = await fetch(`http://127.0.0.1:${out.trim()}/`, {
-        headers: { 'x-agent': agent },
-      });
-      return `${answer.status} ${(await answer.text()).trim()}`;
-    };
-    t.equal(await ask('evil'), '403 killed: r');
-    t.equal(await ask('good'), '200 let through');
-    stream.send(delta(1, 2, ['good'], ['evil']));
-    await until(() => stream.acked.includes(2));
-    t.same([await ask('evil'), await ask('good')], ['200 let through', '403 killed: r']);
-    server.refusal = { status: 503 };
-    stream.socket.terminate();
-    await until(() => server.refused > 0);
-    t.equal(await ask('good'), '403 killed: r', 'the last list stays in force');
-    t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
-    const exited = once(gateway, 'exit');
-    gateway.kill('SIGTERM');
-    t.same(await exited, [0, null]);
-  },
-);
+    return `${response.status} ${(await response.text()).trim()}`;
+  };
+  t.equal(await send('evil'), '403 killed: r');
+  t.equal(await send('good'), '200 let through');
+  stream.send(delta(1, 2, ['good'], ['evil']));
+  await until(() => stream.acked.includes(2));
+  t.same([await send('evil'), await send('good')], ['200 let through', '403 killed: r']);
+  server.refusal = { status: 503 };
+  stream.socket.terminate();
+  await until(() => server.refused > 0);
+  t.equal(await send('good'), '403 killed: r', 'the last list stays in force');
+  t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
+  const exited = once(gateway, 'exit');
+  gateway.kill('SIGTERM');
+  t.same(await exited, [0, null]);
+});
 
 t.test('the documented commands create a token, kill an agent and see it denied', async (t) => {
   const installation = newInstallation();

@@ -69,15 +69,15 @@ async function startReplica(t: Test, command: string, env: NodeJS.ProcessEnv): P
   const text = `exec ${command.replaceAll(/127\.0\.0\.1:\d+/g, '127.0.0.1:0')}`;
   const child = spawn('sh', ['-ec', text], { env: { ...env, ...free } });
   t.teardown(() => child.kill('SIGKILL'));
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk) => {
-      said += String(chunk);
+      output += String(chunk);
     });
   }
-  await until(() => said.includes('"Ready."'), READY_WITHIN_MS);
+  await until(() => output.includes('"Ready."'), READY_WITHIN_MS);
   return {
-    url: /"url":"([^"]+)"/.exec(said)?.[1] ?? '',
+    url: /"url":"([^"]+)"/.exec(output)?.[1] ?? '',
     stop: async () => {
       const exit = once(child, 'exit');
       child.kill('SIGTERM');

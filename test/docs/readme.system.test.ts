@@ -70,7 +70,7 @@ interface Started {
 }
 
 /** Starts a program and waits until it prints the given text. */
-async function start(t: Test, args: string[], cwd: string, says: string): Promise<Started> {
+async function start(t: Test, args: string[], cwd: string, readyText: string): Promise<Started> {
   const [program = '', ...rest] = args;
   const child = spawn(program, rest, { cwd, env: withNpx(), stdio: ['ignore', 'pipe', 'pipe'] });
   t.teardown(() => child.kill('SIGKILL'));
@@ -80,7 +80,7 @@ async function start(t: Test, args: string[], cwd: string, says: string): Promis
       started.said += chunk.toString();
     });
   }
-  await until(() => started.said.includes(says), READY_WITHIN_MS);
+  await until(() => started.said.includes(readyText), READY_WITHIN_MS);
   return started;
 }
 
@@ -98,7 +98,7 @@ t.test(
     const cwd = t.testdir({});
     const env = withNpx();
     const { commands, printed } = blocksOf('Authorize an agent action');
-    const [policy = '', asking = '', approving = '', proving = ''] = commands;
+    const [policy = '', calling = '', approving = '', proving = ''] = commands;
     const checked = await run('sh', ['-ec', policy], { cwd, env });
     t.equal(checked.stdout, printed[0], 'the digest of the page is that of its policy');
     const program = join(COMPILED, 'src/cli/halo-server.js');
@@ -106,9 +106,9 @@ t.test(
     const args = ['node', program, 'serve', '--dev', ...listen, '--policy-dir', 'policy'];
     const server = await start(t, args, cwd, 'Stop with Ctrl-C');
     const url = /address: +(\S+)/.exec(server.said)?.[1] ?? '';
-    const asked = await run('sh', ['-ec', asking], { cwd, env: { ...env, HALO_URL: url } });
-    t.equal(normalized(asked.stdout), normalized(printed[1] ?? ''));
-    const ref = asked.stdout.match(/\bev_\S+/g)?.at(-1) ?? '';
+    const ran = await run('sh', ['-ec', calling], { cwd, env: { ...env, HALO_URL: url } });
+    t.equal(normalized(ran.stdout), normalized(printed[1] ?? ''));
+    const ref = ran.stdout.match(/\bev_\S+/g)?.at(-1) ?? '';
     const settling = ['-ec', approving.replace(/REF=\S+/, `REF=${ref}`)];
     const approved = await run('sh', settling, { cwd, env: { ...env, HALO_URL: url } });
     t.equal(normalized(approved.stdout), normalized(printed[2] ?? ''));
@@ -135,13 +135,13 @@ t.test(
     t.match(stderr, /^halo: warning: unknown user ann.*\nhalod: reported, posture unknown\..*\n$/);
     t.equal(normalized(stdout), normalized(printed.join('')));
     const [lines = ''] = blocksOf('Use the CLI').commands;
-    const asked = await run('sh', ['-ec', lines], { cwd, env });
-    t.equal(asked.stderr, '');
+    const ran = await run('sh', ['-ec', lines], { cwd, env });
+    t.equal(ran.stderr, '');
     t.match(
-      asked.stdout,
+      ran.stdout,
       /^ready +yes\nreplica [\s\S]*\nID +USER [\s\S]*revoked\ntoken +halo_enroll_\w+\nexpires/,
     );
-    for (const line of asked.stdout.split('\n').slice(0, 12)) t.ok(line.length <= 120, line);
+    for (const line of ran.stdout.split('\n').slice(0, 12)) t.ok(line.length <= 120, line);
     t.equal(await stop(server), 0);
   },
 );
@@ -195,7 +195,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
   const { commands, printed } = blocksOf('Propagate a kill across replicas');
   const places = /^ *ONE=.*$/m.exec(cluster.said)?.[0] ?? '';
   const [, watching = '', killing = ''] = commands.map((command) => `${places}\n${command}`);
-  const [announced = '', killed = '', heard = ''] = printed;
+  const [announced = '', killed = '', watchOutput = ''] = printed;
   t.match(normalized(cluster.said), normalized(announced));
   const exec = watching.replace(/^npx/m, 'exec npx');
   const watch = await start(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
@@ -207,7 +207,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
       .split('\n')
       .filter((line) => /connected|full list|kill|lift/.test(line));
   await until(() => watch.said.includes('lift agent'), READY_WITHIN_MS);
-  t.same(events(watch.said), events(heard));
+  t.same(events(watch.said), events(watchOutput));
   await stop(watch);
   // Under npm, one Ctrl-C delivers several signals.
   const again = setInterval(() => cluster.child.kill('SIGINT'), 1);

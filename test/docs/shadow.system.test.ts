@@ -48,9 +48,9 @@ t.test('the documented commands lead from an empty folder to a comparison', asyn
   environment['HALO_URL'] = worker.url;
   const sent = await sh(block('"id": "request-1"').replace('http://127.0.0.1:8090', worker.url));
   t.match(JSON.parse(sent), { pairs: [{ candidate: 'mini' }] });
-  const looks = block('compare --job-token-file');
-  await eventually(async () => /^mini +1 +0 /m.test(await sh(looks)), 20_000, 'a comparison');
-  t.match(await sh(looks), /^remaining +\$4\.99/m);
+  const inspecting = block('compare --job-token-file');
+  await eventually(async () => /^mini +1 +0 /m.test(await sh(inspecting)), 20_000, 'a comparison');
+  t.match(await sh(inspecting), /^remaining +\$4\.99/m);
   t.equal(provider.calls[0]?.authorization, 'Bearer sk-of-a-newcomer');
   await worker.stop();
   t.match(

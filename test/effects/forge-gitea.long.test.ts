@@ -64,8 +64,8 @@ if (requirePrograms(t, 'gitea', 'git')) {
     const create = async (user: string, kind = 'role', item = 'viewer'): Promise<string> =>
       (await server.admin('POST', '/api/v1/requests', { user, kind, item, reason: 'Ask @ops.' }))
         .json.id;
-    const act = (id: string, word: string) =>
-      server.call('POST', `/api/v1/requests/${id}/${word}`, {
+    const act = (id: string, verb: string) =>
+      server.call('POST', `/api/v1/requests/${id}/${verb}`, {
         token: BOSS,
         body: { reason: 'Agreed.' },
       });

@@ -34,9 +34,9 @@ function send(front: Front, route: Route, sent: Sent = {}): Promise<Received> {
 }
 
 /** Asserts that the response is an error that the route documents, and contains no secret. */
-function assertDocumented(t: Test, route: Route, answer: Received, code: string): void {
+function assertDocumented(t: Test, route: Route, response: Received, code: string): void {
   const documented = problemsOf(route).find((problem) => problem.code === code);
-  const { status, headers, json, text } = answer;
+  const { status, headers, json, text } = response;
   t.strictSame(
     [json?.code, status, headers['content-type'], headers['x-request-id'], secretsIn(text)],
     [code, documented?.status, 'application/problem+json', json?.requestId, []],
@@ -52,11 +52,11 @@ t.test('an unsupported method gets 405 with the allowed methods', async (t) => {
     const allow = have.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method]));
     for (const method of METHODS) {
       if ((allow as string[]).includes(method)) continue;
-      const answer = await call(front.url, method, pathOf({ path }, 'x'), {
+      const response = await call(front.url, method, pathOf({ path }, 'x'), {
         bearer: ADMIN_TOKEN,
       });
-      t.match(answer, { status: 405, json: { code: 'method_not_allowed' } }, `${method} ${path}`);
-      t.equal(answer.headers['allow'], allow.join(', '));
+      t.match(response, { status: 405, json: { code: 'method_not_allowed' } }, `${method} ${path}`);
+      t.equal(response.headers['allow'], allow.join(', '));
     }
   }
 });
@@ -82,8 +82,8 @@ t.test('an unknown path gets 404, with or without a credential', async (t) => {
   ];
   for (const path of paths) {
     for (const sent of [{}, { bearer: ADMIN_TOKEN }]) {
-      const answer = await call(front.url, 'GET', path, sent);
-      t.match(answer, { status: 404, json: { code: 'route_unknown' } }, path);
+      const response = await call(front.url, 'GET', path, sent);
+      t.match(response, { status: 404, json: { code: 'route_unknown' } }, path);
     }
   }
 });
@@ -132,13 +132,13 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
       'If-None-Match: a\r\nIf-None-Match: b',
       'Host: b',
     ]) {
-      const answer = await rawRequest(
+      const response = await rawRequest(
         front.port,
         `${route.method} ${pathOf(route)} HTTP/1.1\r\nHost: a\r\n${twice}\r\n` +
           `Content-Length: ${text.length}\r\n\r\n${text}`,
       );
-      t.match(answer.text, /^HTTP\/1\.1 400 /, `${route.operationId}: ${twice.slice(0, 20)}`);
-      t.match(answer.text, '"headers_invalid"');
+      t.match(response.text, /^HTTP\/1\.1 400 /, `${route.operationId}: ${twice.slice(0, 20)}`);
+      t.match(response.text, '"headers_invalid"');
     }
   }
   t.equal(front.actor.asked.length, 0);
@@ -157,13 +157,13 @@ t.test('a body of another media type is 415', async (t) => {
       'application/json, text/plain',
       '',
     ]) {
-      const answer = await send(front, route, { body, headers: { 'content-type': type } });
-      assertDocumented(t, route, answer, 'media_type_unsupported');
+      const response = await send(front, route, { body, headers: { 'content-type': type } });
+      assertDocumented(t, route, response, 'media_type_unsupported');
     }
     assertDocumented(t, route, await send(front, route, { body }), 'media_type_unsupported');
     for (const type of ['application/json;charset=UTF-8', 'Application/JSON; charset="utf-8"']) {
-      const answer = await send(front, route, { body, headers: { 'content-type': type } });
-      t.ok(answer.status < 300, `${route.operationId} takes ${type}`);
+      const response = await send(front, route, { body, headers: { 'content-type': type } });
+      t.ok(response.status < 300, `${route.operationId} takes ${type}`);
     }
   }
 });
@@ -191,8 +191,8 @@ t.test('a body that is not unambiguous JSON in UTF-8 is 400', async (t) => {
   t.teardown(() => front.close());
   for (const route of withBody) {
     for (const body of NOT_JSON) {
-      const answer = await send(front, route, { body, ...JSON_TYPE });
-      assertDocumented(t, route, answer, 'body_invalid_json');
+      const response = await send(front, route, { body, ...JSON_TYPE });
+      assertDocumented(t, route, response, 'body_invalid_json');
     }
     if (route.body?.optional === true) continue;
     assertDocumented(t, route, await send(front, route), 'body_invalid_json');
@@ -207,9 +207,9 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
     const depth = Math.min(30_000, (route.body?.bytesMax ?? Infinity) / 2);
     const deep = '['.repeat(depth) + ']'.repeat(depth);
     for (const body of ['null', 'true', '7', '"halo"', '[]', '[{}]', deep]) {
-      const answer = await send(front, route, { body, ...JSON_TYPE });
-      assertDocumented(t, route, answer, 'validation_failed');
-      t.match(answer.json.errors, [{ in: 'body', pointer: '' }]);
+      const response = await send(front, route, { body, ...JSON_TYPE });
+      assertDocumented(t, route, response, 'validation_failed');
+      t.match(response.json.errors, [{ in: 'body', pointer: '' }]);
     }
     const good = goodBody(route) as Record<string, unknown>;
     const unknown = await send(front, route, { body: { ...good, evil: CREDENTIAL } });
@@ -224,9 +224,9 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
       for (const value of [null, [], true, '', 1.5, -1, 1e300, ...objects]) {
         if (value === -1 && route.operationId === 'adjustBudget') continue;
         if (value === true && route.operationId === 'requireDirectory') continue;
-        const answer = await send(front, route, { body: { ...good, [key]: value } });
-        assertDocumented(t, route, answer, 'validation_failed');
-        t.match(answer.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
+        const response = await send(front, route, { body: { ...good, [key]: value } });
+        assertDocumented(t, route, response, 'validation_failed');
+        t.match(response.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
       }
       const { [key]: _, ...rest } = good;
       if (isOptional(shape[key] as Struct<unknown, unknown>)) continue;
@@ -291,9 +291,9 @@ t.test('a body over the limit gets 413, however its length is declared', async (
       `Content-Length: 99999999999999\r\n\r\n`,
       `Transfer-Encoding: chunked\r\n\r\n${chunk}`,
     ]) {
-      const answer = await rawRequest(front.port, head + rest);
-      t.match(answer.text, /^HTTP\/1\.1 413 /, `${route.operationId} ${rest.slice(0, 40)}`);
-      t.match(answer.text, '"body_too_large"');
+      const response = await rawRequest(front.port, head + rest);
+      t.match(response.text, /^HTTP\/1\.1 413 /, `${route.operationId} ${rest.slice(0, 40)}`);
+      t.match(response.text, '"body_too_large"');
     }
     const fits = await send(front, route, { body: padded(limit), ...JSON_TYPE });
     t.not(fits.status, 413, 'exactly the limit is read');
@@ -307,20 +307,20 @@ t.test('badly encoded paths and queries get 400', async (t) => {
     for (const id of ['%', '%2', '%zz', '%ff', '%C3', '%ed%a0%80']) {
       const path = pathOf(route, id);
       const body = goodBody(route);
-      const answer = await call(front.url, route.method, path, { ...credentialFor(route), body });
-      assertDocumented(t, route, answer, 'url_invalid');
+      const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
+      assertDocumented(t, route, response, 'url_invalid');
     }
     // The console's routes take any path: it names a screen or an asset, never a stored record.
     if (route.path.startsWith('/console/')) continue;
     for (const id of ['%00', 'a%0Ab', 'x'.repeat(257)]) {
       const path = pathOf(route, id);
       const body = goodBody(route);
-      const answer = await call(front.url, route.method, path, { ...credentialFor(route), body });
-      assertDocumented(t, route, answer, 'validation_failed');
+      const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
+      assertDocumented(t, route, response, 'validation_failed');
       const [, parameter = 'id'] =
         /\{(jti|key|ref|lease|digest|name|user|run)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
-      t.match(answer.json.errors, [{ in: 'path', pointer }]);
+      t.match(response.json.errors, [{ in: 'path', pointer }]);
     }
   }
   const list = ROUTES.find(({ operationId }) => operationId === 'listDevices') as Route;

@@ -70,26 +70,23 @@ const form = defineRoute({
   }),
 });
 
-t.test(
-  'a form route parses its body and can set several cookies',
-  async (t) => {
-    const front = await startFront({ routes: [form] });
-    t.teardown(() => front.close());
-    const type = 'application/x-www-form-urlencoded';
-    const send = (body: string, contentType = type): ReturnType<typeof call> =>
-      call(front.url, 'POST', '/form', { headers: { 'content-type': contentType }, body });
-    const { status, headers, text } = await send('other=1&a=x%20y', `${type};charset=UTF-8`);
-    t.equal(status, 303);
-    t.match(headers, { location: '/x y', 'set-cookie': ['c=1', 'd=2'], 'content-length': '0' });
-    t.notOk('content-type' in headers);
-    t.equal(text, '');
-    for (const [body, contentType, code] of [
-      ['{"a":"b"}', 'application/json', 'media_type_unsupported'],
-      ['a=1&a=2', type, 'body_invalid_form'],
-      ['a=%ff', type, 'body_invalid_form'],
-      ['b=1', type, 'validation_failed'],
-    ] as const) {
-      t.equal((await send(body, contentType)).json.code, code, body);
-    }
-  },
-);
+t.test('a form route parses its body and can set several cookies', async (t) => {
+  const front = await startFront({ routes: [form] });
+  t.teardown(() => front.close());
+  const type = 'application/x-www-form-urlencoded';
+  const send = (body: string, contentType = type): ReturnType<typeof call> =>
+    call(front.url, 'POST', '/form', { headers: { 'content-type': contentType }, body });
+  const { status, headers, text } = await send('other=1&a=x%20y', `${type};charset=UTF-8`);
+  t.equal(status, 303);
+  t.match(headers, { location: '/x y', 'set-cookie': ['c=1', 'd=2'], 'content-length': '0' });
+  t.notOk('content-type' in headers);
+  t.equal(text, '');
+  for (const [body, contentType, code] of [
+    ['{"a":"b"}', 'application/json', 'media_type_unsupported'],
+    ['a=1&a=2', type, 'body_invalid_form'],
+    ['a=%ff', type, 'body_invalid_form'],
+    ['b=1', type, 'validation_failed'],
+  ] as const) {
+    t.equal((await send(body, contentType)).json.code, code, body);
+  }
+});

@@ -48,8 +48,8 @@ const connections = ({ server }: Front) => server.snapshot().connections;
 
 t.test('near the limit, each response closes its connection and probes are served', async (t) => {
   const { front } = await start(t);
-  const isKept = async (): Promise<boolean> => !/connection: close/i.test((await ask()).text);
-  const ask = () => rawRequest(front.port, HEALTH);
+  const isKept = async (): Promise<boolean> => !/connection: close/i.test((await send()).text);
+  const send = () => rawRequest(front.port, HEALTH);
   t.ok(await isKept());
   await until(() => connections(front).open === 0);
   const sockets = await idle(t, front, CONNECTIONS_MAX - 3);
@@ -81,12 +81,13 @@ t.test('at the limit it stops accepting until there is capacity, and logs once',
       );
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 20));
   }
-  const lines = () => front.log.lines.filter(({ connectionsMax }) => connectionsMax === CONNECTIONS_MAX);
-  const told = () => lines().filter(({ level }) => level !== 'debug');
-  t.match(told(), [{ level: 'warn', message: /Open-file limit reached/ }]);
+  const lines = () =>
+    front.log.lines.filter(({ connectionsMax }) => connectionsMax === CONNECTIONS_MAX);
+  const logged = () => lines().filter(({ level }) => level !== 'debug');
+  t.match(logged(), [{ level: 'warn', message: /Open-file limit reached/ }]);
   pass(11_000);
-  await until(() => told().length === 2);
-  t.match(told(), [{}, { level: 'info', failures: 2 }]);
+  await until(() => logged().length === 2);
+  t.match(logged(), [{}, { level: 'info', failures: 2 }]);
 });
 
 t.test('a server that stops during a pause does not listen again', async (t) => {

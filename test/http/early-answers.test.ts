@@ -68,21 +68,21 @@ t.test('a response reaches a client that sends its whole body before reading', a
   const piece = ' '.repeat(20_000);
   const length = `Content-Length: ${PIECES * piece.length}`;
   const chunk = `${piece.length.toString(16)}\r\n${piece}\r\n`;
-  const answers = requests.flatMap(([status, line, token]) => {
+  const responses = requests.flatMap(([status, line, token]) => {
     const head = `${line} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${token}\r\n`;
-    const ask = async (how: string, sent: string, end: string): Promise<void> => {
+    const send = async (how: string, sent: string, end: string): Promise<void> => {
       const text = await sendThenRead(front.port, `${head}${how}\r\n\r\n`, sent, end);
       t.match(text, new RegExp(`^HTTP/1\\.1 ${status} `), `${line}, ${how}`);
       t.ok(hasWholeAnswer(text));
       t.doesNotThrow(() => JSON.parse(text.slice(text.indexOf('\r\n\r\n'))));
     };
     return [
-      ask(length, piece, ''),
-      ask(`${length}\r\nConnection: close`, piece, ''),
-      ask('Transfer-Encoding: chunked', chunk, '0\r\n\r\n'),
+      send(length, piece, ''),
+      send(`${length}\r\nConnection: close`, piece, ''),
+      send('Transfer-Encoding: chunked', chunk, '0\r\n\r\n'),
     ];
   });
-  await Promise.all(answers);
+  await Promise.all(responses);
   t.equal(front.server.snapshot().inFlight, 0);
 });
 

@@ -7,8 +7,8 @@ import { startFront } from '../fixtures/http/http-front.js';
 t.test('the type of each problem links to its anchor on the errors page', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const refused = await call(front.url, 'GET', '/nowhere');
-  const { pathname, hash } = new URL(refused.json.type, front.url);
+  const rejected = await call(front.url, 'GET', '/nowhere');
+  const { pathname, hash } = new URL(rejected.json.type, front.url);
   const page = await call(front.url, 'GET', pathname);
   t.match(page, { status: 200, headers: { 'content-type': 'text/html; charset=utf-8' } });
   t.ok(page.text.includes(`<h2 id="${hash.slice(1)}">`));

@@ -71,9 +71,9 @@ t.test('a second check skips the token lookup and gets the same response', async
     return { rest, status, text };
   });
   t.strictSame(other, one);
-  const [asked, again] = front.budgets.asked.map(({ payload }) => payload);
-  const judged = { gatewayToken: digestOf(GATEWAY_TOKEN) };
-  t.strictSame(again, { ...(asked as object), gateway: GATEWAY_ID, ...judged });
+  const [firstPayload, again] = front.budgets.asked.map(({ payload }) => payload);
+  const tokenFields = { gatewayToken: digestOf(GATEWAY_TOKEN) };
+  t.strictSame(again, { ...(firstPayload as object), gateway: GATEWAY_ID, ...tokenFields });
   t.match(counted(front), { requests: [{ status: 200, count: 2 }], inFlight: 0 });
   t.strictSame(front.log.lines, [], 'successes are in the log at debug only');
 });
@@ -115,7 +115,7 @@ for (const [name, [sent, respond]] of Object.entries(UNUSUAL)) {
   t.test(`the same response with a cached token: ${name}`, async (t) => {
     const trace = { traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` };
     const headers = { ...trace, 'x-request-id': 'r-1', ...sent.headers };
-    const answers = [];
+    const responses = [];
     for (const isNew of [true, false]) {
       const front = await start(t, respond, isNew);
       const before = counted(front).bodyBytes;
@@ -124,10 +124,10 @@ for (const [name, [sent, respond]] of Object.entries(UNUSUAL)) {
       await until(() => counted(front).inFlight === 0);
       const { failures, bodyBytes } = counted(front);
       const attempts = front.limiter.asked.map(({ payload }) => payload);
-      const said = { failures, bytes: bodyBytes - before, attempts, lines: lines(front) };
-      answers.push({ status, text, rest, ...said });
+      const observed = { failures, bytes: bodyBytes - before, attempts, lines: lines(front) };
+      responses.push({ status, text, rest, ...observed });
     }
-    t.strictSame(answers[1], answers[0]);
+    t.strictSame(responses[1], responses[0]);
   });
 }
 
@@ -177,11 +177,11 @@ t.test('a body may arrive in pieces, and its client may disconnect', async (t) =
 
 t.test('a response during a drain closes its connection', async (t) => {
   const front = await start(t, () => undefined);
-  const answer = check(front, { headers: { connection: 'keep-alive' } });
+  const response = check(front, { headers: { connection: 'keep-alive' } });
   await until(() => front.budgets.asked.length === 2);
   front.server.stopAccepting();
   const drained = front.server.drain(5_000);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
-  t.match(await answer, { status: 200, headers: { connection: 'close' } });
+  t.match(await response, { status: 200, headers: { connection: 'close' } });
   await drained;
 });

@@ -53,8 +53,8 @@ for (const route of ROUTES) {
     const documented = new Set(problemsOf(route).map(({ code }) => code));
     const send = async (body: string, headers = {}): Promise<string | undefined> => {
       const sent = { 'content-type': 'application/json', ...headers };
-      const asked = { bearer: ADMIN_TOKEN, headers: sent, body };
-      const { status, json } = await call(front.url, route.method, pathOf(route), asked);
+      const input = { bearer: ADMIN_TOKEN, headers: sent, body };
+      const { status, json } = await call(front.url, route.method, pathOf(route), input);
       const code = json?.code as string | undefined;
       if (code === undefined) t.equal(status < 300, true, `${status}: ${body}`);
       else t.ok(documented.has(code) && status < 500, `${status} ${code}: ${body}`);

@@ -22,7 +22,7 @@ const BODY_BYTES_MAX = 64 * 1024;
 const CHUNK_BYTES = 16 * 1024;
 
 const CREDENTIALS = `Authorization: Bearer ${CREDENTIAL}`;
-const ASKING = `GET /api/v1/auth/device HTTP/1.1\r\nHost: a\r\n${CREDENTIALS}\r\n`;
+const REQUEST_HEAD = `GET /api/v1/auth/device HTTP/1.1\r\nHost: a\r\n${CREDENTIALS}\r\n`;
 
 async function start(t: Test): Promise<number> {
   const front = await startFront();
@@ -32,7 +32,7 @@ async function start(t: Test): Promise<number> {
 
 /** A request head of exactly this size, including the empty line. */
 function headOf(bytes: number): string {
-  const beginning = `${ASKING}X-Padding: `;
+  const beginning = `${REQUEST_HEAD}X-Padding: `;
   return `${beginning}${'p'.repeat(bytes - beginning.length - 4)}\r\n\r\n`;
 }
 
@@ -90,7 +90,7 @@ t.test('a 16 KB head is always accepted, and a larger one only in a single read'
 
 t.test('the library’s maximum number of headers is accepted', async (t) => {
   const port = await start(t);
-  const head = `${ASKING}${'X: y\r\n'.repeat(HEADERS_MAX - 2)}\r\n`;
+  const head = `${REQUEST_HEAD}${'X: y\r\n'.repeat(HEADERS_MAX - 2)}\r\n`;
   t.match((await rawRequest(port, head)).text, / 200 /);
 });
 
@@ -112,34 +112,31 @@ t.test('a body of 64 KB is read, by length and in chunks; one byte more is 413',
     const chunked = `${head}Transfer-Encoding: chunked\r\n\r\n`;
     const whole = `${bytes.toString(16)}\r\n${body}\r\n`;
     const end = '0\r\n\r\n';
-    const told = [`${head}Content-Length: ${bytes}\r\n\r\n`, body];
-    t.match(await inPieces(port, told), status, `${bytes} bytes by length`);
+    const withLength = [`${head}Content-Length: ${bytes}\r\n\r\n`, body];
+    t.match(await inPieces(port, withLength), status, `${bytes} bytes by length`);
     t.match(await inPieces(port, [chunked, whole, end]), status, `${bytes} bytes in one chunk`);
     t.match(await inPieces(port, [chunked, ...chunks, end]), status, `${bytes} bytes in chunks`);
   }
 });
 
-t.test(
-  'idempotency keys are limited to 255 characters, and request IDs to 128',
-  async (t) => {
-    const front = await startFront();
-    t.teardown(() => front.close());
-    const mint = (key: string) =>
-      call(front.url, 'POST', '/api/v1/enrollment-tokens', {
-        bearer: ADMIN_TOKEN,
-        body: { user: 'ann' },
-        headers: { 'idempotency-key': key },
-      });
-    t.equal((await mint('k'.repeat(255))).status, 201);
-    t.match(await mint('k'.repeat(256)), { status: 400, json: { code: 'headers_invalid' } });
-    const named = async (id: string): Promise<string | undefined> =>
-      (await call(front.url, 'GET', '/healthz', { headers: { 'x-request-id': id } })).headers[
-        'x-request-id'
-      ];
-    t.equal(await named('r'.repeat(128)), 'r'.repeat(128));
-    t.not(await named('r'.repeat(129)), 'r'.repeat(129));
-  },
-);
+t.test('idempotency keys are limited to 255 characters, and request IDs to 128', async (t) => {
+  const front = await startFront();
+  t.teardown(() => front.close());
+  const mint = (key: string) =>
+    call(front.url, 'POST', '/api/v1/enrollment-tokens', {
+      bearer: ADMIN_TOKEN,
+      body: { user: 'ann' },
+      headers: { 'idempotency-key': key },
+    });
+  t.equal((await mint('k'.repeat(255))).status, 201);
+  t.match(await mint('k'.repeat(256)), { status: 400, json: { code: 'headers_invalid' } });
+  const named = async (id: string): Promise<string | undefined> =>
+    (await call(front.url, 'GET', '/healthz', { headers: { 'x-request-id': id } })).headers[
+      'x-request-id'
+    ];
+  t.equal(await named('r'.repeat(128)), 'r'.repeat(128));
+  t.not(await named('r'.repeat(129)), 'r'.repeat(129));
+});
 
 t.test('a WebSocket client’s frames are limited to 256 bytes', async (t) => {
   const push = await PushFront.start();

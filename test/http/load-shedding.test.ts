@@ -105,9 +105,9 @@ function authenticate({ url }: Front, headers: Record<string, string> = {}): Pro
 }
 
 async function take(front: Front, count: number): Promise<Received[]> {
-  const answers: Received[] = [];
-  for (let at = 0; at < count; at += 1) answers.push(await authenticate(front));
-  return answers;
+  const responses: Received[] = [];
+  for (let at = 0; at < count; at += 1) responses.push(await authenticate(front));
+  return responses;
 }
 
 /** Sends requests until the current iteration rejects one. */
@@ -115,24 +115,24 @@ async function spend(front: Front, clock: HeldClock): Promise<Received> {
   await take(front, TURN_TAKES_MIN);
   clock.pass(TURN_TAKES_MS + 1);
   for (let more = 0; more < 100; more += 1) {
-    const answer = await authenticate(front);
-    if (answer.status === 503) return answer;
+    const response = await authenticate(front);
+    if (response.status === 503) return response;
   }
   throw new Error('no request was refused');
 }
 
 t.test('a long iteration with many requests rejects the rest immediately', async (t) => {
   const { front, clock } = await start(t);
-  const asked = front.actor.asked.length;
-  const refused = await spend(front, clock);
-  t.match(refused.json, { status: 503, code: 'overloaded', retryable: true });
-  t.match(refused.headers, {
+  const callCount = front.actor.asked.length;
+  const rejected = await spend(front, clock);
+  t.match(rejected.json, { status: 503, code: 'overloaded', retryable: true });
+  t.match(rejected.headers, {
     'content-type': 'application/problem+json',
     'cache-control': 'no-store',
     'retry-after': /^\d+$/,
-    'x-request-id': refused.json.requestId,
+    'x-request-id': rejected.json.requestId,
   });
-  const taken = front.actor.asked.length - asked;
+  const taken = front.actor.asked.length - callCount;
   t.ok(taken >= TURN_TAKES_MIN && taken < TURN_TAKES_MIN + 20, `${taken} were taken`);
   const own = await authenticate(front, { 'x-request-id': 'mine-1' });
   t.same([own.status, own.json.requestId], [503, 'mine-1'], 'the caller’s own id is repeated');
@@ -167,15 +167,15 @@ t.test('a few requests are never rejected, however long the iteration', async (t
   // Short enough that the actor's responses do not become stale.
   clock.pass(500);
   t.ok(TURN_TAKES_MIN >= 256, 'a client with many connections is never refused');
-  const answers = await take(front, TURN_TAKES_MIN - 1);
-  t.ok(answers.every(({ status }) => status === 200));
+  const responses = await take(front, TURN_TAKES_MIN - 1);
+  t.ok(responses.every(({ status }) => status === 200));
 });
 
 t.test('many requests in a short iteration are all accepted', async (t) => {
   const { front, clock } = await start(t);
   clock.stand();
-  const answers = await take(front, TURN_TAKES_MIN * 2);
-  t.ok(answers.every(({ status }) => status === 200));
+  const responses = await take(front, TURN_TAKES_MIN * 2);
+  t.ok(responses.every(({ status }) => status === 200));
 });
 
 t.test('requests that can end an overload, and health checks, are not shed', async (t) => {
@@ -233,12 +233,13 @@ t.test('shed requests are counted individually and logged in aggregate', async (
 t.test('a request costlier than an authentication has a higher weight', async (t) => {
   const { front, clock } = await start(t);
   clock.stand();
-  const look = (): Promise<Received> => call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
+  const getDevice = (): Promise<Received> =>
+    call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   for (let at = 0; at < TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) {
-    if ((await look()).status !== 200) t.fail('taken within the share of such requests');
+    if ((await getDevice()).status !== 200) t.fail('taken within the share of such requests');
   }
   clock.move(TURN_TAKES_MS + 1);
-  const statuses = [(await look()).status, (await look()).status];
+  const statuses = [(await getDevice()).status, (await getDevice()).status];
   t.same(statuses.at(-1), 503, 'and no more than that');
 });
 
@@ -271,7 +272,10 @@ t.test('a burst is served however long it takes', async (t) => {
   const runIteration = turn(clock, false);
   const taken = Array.from({ length: 10 }, () => runIteration(BURST / 10, BURST_MS));
   t.strictSame(taken, Array(10).fill(BURST / 10));
-  t.ok(runIteration(BURST / 10, BURST_MS) < BURST / 10, 'but not the load that follows without a pause');
+  t.ok(
+    runIteration(BURST / 10, BURST_MS) < BURST / 10,
+    'but not the load that follows without a pause',
+  );
 });
 
 t.test('a short burst is served however large it is', async (t) => {
@@ -355,11 +359,12 @@ t.test('a device with a cached authentication is served even while shedding', as
   const front = await startOverloaded({ clock, respond });
   t.teardown(() => front.close());
   await take(front, 3);
-  const look = (): Promise<Received> => call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  for (let at = 0; at <= TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await look();
+  const getDevice = (): Promise<Received> =>
+    call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
+  for (let at = 0; at <= TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await getDevice();
   clock.pass(TURN_TAKES_MS + 1);
-  for (let at = 0; at < 20; at += 1) await look();
-  t.equal((await look()).status, 503);
+  for (let at = 0; at < 20; at += 1) await getDevice();
+  t.equal((await getDevice()).status, 503);
   t.equal((await authenticate(front)).status, 200);
 });
 
@@ -378,9 +383,10 @@ t.test('small holds of a known gateway are all served and displace no other requ
   const statuses = new Set<number>();
   for (let at = 0; at < 2 * (TURN_TAKES_MIN / ROUTE_WEIGHT); at += 1) statuses.add(await hold(3));
   t.same([...statuses], [200]);
-  const look = (): Promise<Received> => call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  t.equal((await look()).status, 200, 'the turn has room for others');
-  for (let at = 0; at < TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await look();
+  const getDevice = (): Promise<Received> =>
+    call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
+  t.equal((await getDevice()).status, 200, 'the turn has room for others');
+  for (let at = 0; at < TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await getDevice();
   t.equal(await hold(3), 200, 'also in a turn that refuses');
   t.equal(await hold(32), 503, 'but not a large one');
   t.equal(await hold(3, freshSecret('gateway')), 503, 'nor that of a stranger');

@@ -50,10 +50,10 @@ function actorSnapshot(name: string): ActorSnapshot {
 async function scrape(snapshot: () => MetricsSnapshot): Promise<Map<string, Metric>> {
   const listener = await MetricsListener.open({ host: '127.0.0.1', port: 0 }, snapshot, silentLog);
   try {
-    const answer = await call(listener.url, 'GET', '/metrics');
-    t.equal(answer.status, 200);
-    t.match(answer.headers['content-type'], 'text/plain');
-    return parsed(answer.text);
+    const response = await call(listener.url, 'GET', '/metrics');
+    t.equal(response.status, 200);
+    t.match(response.headers['content-type'], 'text/plain');
+    return parsed(response.text);
   } finally {
     await listener.close();
   }
@@ -168,8 +168,8 @@ t.test('the listener serves one path, and a failed scrape gets 503', async (t) =
     status: 405,
     headers: { allow: 'GET, HEAD' },
   });
-  const answer = await rawRequest(listener.port, 'garbage\r\n\r\n');
-  t.match(answer.text, /^HTTP\/1\.1 400/);
+  const response = await rawRequest(listener.port, 'garbage\r\n\r\n');
+  t.match(response.text, /^HTTP\/1\.1 400/);
   await t.rejects(MetricsListener.open({ ...where, port: listener.port }, failing, log));
   await listener.close();
   await listener.close();

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, type Front, IS_PORTABLE, startFront } from '../fixtures/http/http-front.js';
 
-const REQUEST_HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
+const HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
 
 /** Sends a request, half-closes, and reads until the server closes. */
 function responseTo({ port }: Front, request: string): Promise<string> {
@@ -30,25 +30,25 @@ async function start(t: Test): Promise<Front> {
 t.test('a half-closed client gets a delayed response only on the portable server', async (t) => {
   const front = await start(t);
   const { respond } = front.actor;
-  front.actor.respond = (asked) => {
-    const answer = respond(asked)?.answer;
-    setTimeout(() => asked.sink.answered(answer, 0), 100);
+  front.actor.respond = (call) => {
+    const answer = respond(call)?.answer;
+    setTimeout(() => call.sink.answered(answer, 0), 100);
     return undefined;
   };
-  const answer = await responseTo(front, `${REQUEST_HEAD}\r\n`);
-  if (IS_PORTABLE) t.match(answer, /^HTTP\/1\.1 200 /);
-  else t.equal(answer, '', 'of what takes a moment it hears nothing');
+  const response = await responseTo(front, `${HEAD}\r\n`);
+  if (IS_PORTABLE) t.match(response, /^HTTP\/1\.1 200 /);
+  else t.equal(response, '', 'of what takes a moment it hears nothing');
   t.match(await responseTo(front, 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n'), /^HTTP\/1\.1 200 /);
 });
 
 t.test('an empty line before a request is accepted only by the portable server', async (t) => {
-  const answer = await responseTo(await start(t), `\r\n${REQUEST_HEAD}\r\n`);
-  t.match(answer, IS_PORTABLE ? /^HTTP\/1\.1 200 / : /^HTTP\/1\.1 505 /);
+  const response = await responseTo(await start(t), `\r\n${HEAD}\r\n`);
+  t.match(response, IS_PORTABLE ? /^HTTP\/1\.1 200 / : /^HTTP\/1\.1 505 /);
 });
 
 t.test('HTTP/1.0 is served only by the portable server, which then closes', async (t) => {
-  const answer = await responseTo(await start(t), 'GET /healthz HTTP/1.0\r\n\r\n');
-  t.match(answer, IS_PORTABLE ? /^HTTP\/1\.1 200 .*connection: close/is : /^HTTP\/1\.1 505 /);
+  const response = await responseTo(await start(t), 'GET /healthz HTTP/1.0\r\n\r\n');
+  t.match(response, IS_PORTABLE ? /^HTTP\/1\.1 200 .*connection: close/is : /^HTTP\/1\.1 505 /);
 });
 
 t.test('100 Continue is sent for Expect in any letter case', async (t) => {

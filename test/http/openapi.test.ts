@@ -245,17 +245,20 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
   for (const route of ROUTES.filter(isJson)) {
     if (route.callers.includes('websocket-gateway')) continue;
     const body = goodBody(route);
-    const answer = await call(front.url, route.method, pathOf(route), {
+    const response = await call(front.url, route.method, pathOf(route), {
       ...credentialFor(route),
       ...(body === undefined ? {} : { body }),
       ...(route.body?.isForm && { headers: FORM, body: String(new URLSearchParams(body as Json)) }),
     });
-    const declared = route.answers.find(({ status }) => status === answer.status);
-    t.ok(declared, `${route.operationId} declares ${answer.status}: ${answer.text.slice(0, 99)}`);
-    t.equal(declared?.body?.is(answer.json), true, `${route.operationId} fits its struct`);
+    const declared = route.answers.find(({ status }) => status === response.status);
+    t.ok(
+      declared,
+      `${route.operationId} declares ${response.status}: ${response.text.slice(0, 99)}`,
+    );
+    t.equal(declared?.body?.is(response.json), true, `${route.operationId} fits its struct`);
     const operation = document.paths[route.path][route.method.toLowerCase()];
-    const { schema } = operation.responses[answer.status].content['application/json'];
-    t.ok(fits(schema, answer.json), `${route.operationId} fits its schema`);
+    const { schema } = operation.responses[response.status].content['application/json'];
+    t.ok(fits(schema, response.json), `${route.operationId} fits its schema`);
   }
   const allowed = await call(front.url, 'GET', '/api/v1/auth/device', { bearer: CREDENTIAL });
   t.ok(deviceAuthentication.answer.body.is(allowed.json));

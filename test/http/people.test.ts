@@ -37,8 +37,8 @@ const SATISFYING: Readonly<Record<string, readonly Role[]>> = {
 };
 const allowedRoles = (callers: Route['callers']): readonly Role[] | undefined =>
   callers.map((kind) => SATISFYING[kind]).find((roles) => roles !== undefined);
-const OF_PEOPLE = ROUTES.filter(({ callers }) => allowedRoles(callers) !== undefined);
-const CHANGING = OF_PEOPLE.filter(({ method }) => method !== 'GET');
+const ROLE_ROUTES = ROUTES.filter(({ callers }) => allowedRoles(callers) !== undefined);
+const CHANGING = ROLE_ROUTES.filter(({ method }) => method !== 'GET');
 const REVOKE = `/api/v1/devices/${DEVICE_ID}/revoke`;
 const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };
 
@@ -70,26 +70,26 @@ t.test('each route allows exactly its roles, by session or by token', async (t) 
   });
   const front = await startFront({ options: { adminTokens } });
   t.teardown(() => front.close());
-  for (const route of OF_PEOPLE) {
-    const admitted = allowedRoles(route.callers) ?? [];
+  for (const route of ROLE_ROUTES) {
+    const roles = allowedRoles(route.callers) ?? [];
     for (const role of [...ROLES, 'none'] as const) {
       const ways: Record<string, string>[] = [{ ...OWN_PAGE, cookie: cookieOf(role) }];
       if (role !== 'none') ways.push({ authorization: `Bearer ${tokens.get(role)}` });
       for (const headers of ways) {
         const what = `${route.operationId}: ${role} by ${Object.keys(headers).at(-1)}`;
-        const answer = await send(front, route, headers);
+        const response = await send(front, route, headers);
         const isOwn =
           route.callers.includes('session') &&
           route.operationId !== 'revokeSessions' &&
           'cookie' in headers;
-        if (isOwn || (role !== 'none' && admitted.includes(role))) {
+        if (isOwn || (role !== 'none' && roles.includes(role))) {
           t.ok(
-            route.answers.some(({ status }) => status === answer.status),
-            `${what}: ${answer.text.slice(0, 99)}`,
+            route.answers.some(({ status }) => status === response.status),
+            `${what}: ${response.text.slice(0, 99)}`,
           );
         } else {
-          const detail = `This operation requires the role ${admitted[0]}.`;
-          t.match(answer, { status: 403, json: { code: 'role_missing', detail } }, what);
+          const detail = `This operation requires the role ${roles[0]}.`;
+          t.match(response, { status: 403, json: { code: 'role_missing', detail } }, what);
         }
       }
     }
@@ -117,8 +117,8 @@ t.test('no route changes anything for a page of another site', async (t) => {
   t.teardown(() => front.close());
   for (const route of CHANGING) {
     const headers = { cookie: cookieOf('admin'), 'sec-fetch-site': 'cross-site' };
-    const answer = await send(front, route, headers);
-    t.match(answer, { status: 403, json: { code: 'cross_site_request' } }, route.operationId);
+    const response = await send(front, route, headers);
+    t.match(response, { status: 403, json: { code: 'cross_site_request' } }, route.operationId);
   }
   t.ok(CHANGING.length > 20);
   t.equal(front.actor.asked.length + front.gateways.asked.length, 0);
@@ -161,53 +161,54 @@ t.test('Sec-Fetch-Site and Origin decide whether a cookie authorizes a change', 
   for (const value of ['none', 'cross-site']) {
     for (const method of ['GET', 'HEAD']) {
       const headers = { cookie: cookieOf('viewer'), ...site(value) };
-      const looked = await call(known.url, method, '/api/v1/devices', { headers });
-      t.equal(looked.status, 200, `${method} only looks, whoever made the link: ${value}`);
+      const readResponse = await call(known.url, method, '/api/v1/devices', { headers });
+      t.equal(readResponse.status, 200, `${method} only looks, whoever made the link: ${value}`);
     }
   }
 });
 
-t.test(
-  'with TLS only the __Host- cookie counts, and a token takes precedence',
-  async (t) => {
-    const loopback = at('http://127.0.0.1:8080');
-    const fronts: ReadonlyArray<[Front, readonly string[]]> = [
-      [await startFront(), [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]],
-      [await startFront({ options: loopback }), [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]],
-      [await startFront({ options: at('https://a.example') }), [SESSION_COOKIE]],
-    ];
-    for (const [front, names] of fronts) {
-      t.teardown(() => front.close());
-      for (const name of [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]) {
-        const cookie = `a=b; ${cookieOf('viewer', name)};c`;
-        const { status } = await call(front.url, 'GET', '/api/v1/devices', { headers: { cookie } });
-        t.equal(status, names.includes(name) ? 200 : 401, name);
-      }
-      const viewer = { cookie: cookieOf('viewer') };
-      const byToken = { ...viewer, authorization: `Bearer ${ADMIN_TOKEN}` };
-      t.equal((await revoke(front, byToken)).status, 200, 'a token needs no page');
-      for (const authorization of ['Bearer x', 'Basic YTpi', 'Bearer']) {
-        t.equal((await revoke(front, { ...OWN_PAGE, authorization })).status, 401, authorization);
-      }
+t.test('with TLS only the __Host- cookie counts, and a token takes precedence', async (t) => {
+  const loopback = at('http://127.0.0.1:8080');
+  const fronts: ReadonlyArray<[Front, readonly string[]]> = [
+    [await startFront(), [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]],
+    [await startFront({ options: loopback }), [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]],
+    [await startFront({ options: at('https://a.example') }), [SESSION_COOKIE]],
+  ];
+  for (const [front, names] of fronts) {
+    t.teardown(() => front.close());
+    for (const name of [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK]) {
+      const cookie = `a=b; ${cookieOf('viewer', name)};c`;
+      const { status } = await call(front.url, 'GET', '/api/v1/devices', { headers: { cookie } });
+      t.equal(status, names.includes(name) ? 200 : 401, name);
     }
-  },
-);
+    const viewer = { cookie: cookieOf('viewer') };
+    const byToken = { ...viewer, authorization: `Bearer ${ADMIN_TOKEN}` };
+    t.equal((await revoke(front, byToken)).status, 200, 'a token needs no page');
+    for (const authorization of ['Bearer x', 'Basic YTpi', 'Bearer']) {
+      t.equal((await revoke(front, { ...OWN_PAGE, authorization })).status, 401, authorization);
+    }
+  }
+});
 
 t.test('an invalid session gets its own error and is not rate limited', async (t) => {
   let answer: { answer: unknown; freshSinceMs?: number } | undefined;
-  const front = await startFront({ sessions: (asked) => answer ?? respondAsSessions(asked) });
+  const front = await startFront({ sessions: (call) => answer ?? respondAsSessions(call) });
   t.teardown(() => front.close());
-  const look = (secret: string): Promise<Received> => {
+  const getDevice = (secret: string): Promise<Received> => {
     const headers = { cookie: `${SESSION_COOKIE}=${secret}` };
     return call(front.url, 'GET', '/api/v1/devices', { headers });
   };
   const good = SESSIONS.get('admin') ?? '';
   const over = { status: 401, json: { code: 'session_over', detail: /Sign in again/ } };
-  t.match(await look(freshSecret('session')), over, 'an ended one');
-  t.match(await look(NEIGHBOUR_SECRET), over, 'one for neighbours');
-  t.match(await look(''), { status: 401, json: { code: 'credential_missing' } }, 'a cleared one');
+  t.match(await getDevice(freshSecret('session')), over, 'an ended one');
+  t.match(await getDevice(NEIGHBOUR_SECRET), over, 'one for neighbours');
+  t.match(
+    await getDevice(''),
+    { status: 401, json: { code: 'credential_missing' } },
+    'a cleared one',
+  );
   for (const odd of ['x', good.slice(0, -1), freshSecret('access'), ADMIN_TOKEN]) {
-    t.match(await look(odd), over, 'what cannot be one');
+    t.match(await getDevice(odd), over, 'what cannot be one');
   }
   const fails = [
     ['user_killed', 403],
@@ -217,22 +218,22 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   ] as const;
   for (const [code, status] of fails) {
     answer = { answer: failure(code) };
-    const refused = await look(good);
+    const refused = await getDevice(good);
     t.match(refused, { status, json: { code } }, code);
     t.notOk('set-cookie' in refused.headers, 'the cookie stays');
   }
   const person = { id: 'ses_1', user: USER, groups: [], roles: ROLES, isNeighbor: false };
   answer = { answer: packPerson(person), freshSinceMs: systemClock.monotonicMs() - 1_100 };
-  t.match(await look(good), { status: 503, json: { code: 'stale' } });
+  t.match(await getDevice(good), { status: 503, json: { code: 'stale' } });
   t.equal(front.limiter.asked.length, 0, 'nothing of this counts as a failed attempt');
 });
 
 t.test('a completed write is reported as successful, however long it took', async (t) => {
   let lateMs = 0;
   const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + lateMs };
-  const respond = (asked: Asked) => {
+  const respond = (call: Asked) => {
     lateMs += 2_000;
-    return respondAsDevices(asked);
+    return respondAsDevices(call);
   };
   const front = await startFront({ clock, respond });
   t.teardown(() => front.close());

@@ -13,8 +13,8 @@ import { type Problem, problems, refusal, refused } from '../../src/runtime/prob
 import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
 import { STORE_CODES } from '../../src/storage/store-error.js';
 
-const catalogue = allProblems();
-const all = [...catalogue.values()];
+const catalog = allProblems();
+const all = [...catalog.values()];
 const actorFiles = readdirSync('src/actors', { recursive: true, encoding: 'utf8' });
 
 t.test('docs/reference/errors.md has every problem; `npm run errors-page` writes it', async (t) => {
@@ -33,7 +33,7 @@ t.test('every problem that a module declares is listed by a route', async (t) =>
     const url = new URL(`../../src/actors/${file.replace(/ts$/, 'js')}`, import.meta.url);
     const declared = Object.values((await import(url.href)) as Record<string, object>);
     for (const problem of declared.flatMap((one): Problem[] => Object.values(one))) {
-      t.equal(catalogue.get(problem.code), problem, `${problem.code} of ${file}`);
+      t.equal(catalog.get(problem.code), problem, `${problem.code} of ${file}`);
     }
   }
 });
@@ -55,9 +55,9 @@ const NEVER_RETURNED = [
 ];
 
 t.test('actors reject callers only with declared problems', (t) => {
-  const refusing = /(?:new CodedError|failure)\(\s*'(\w+)'/g;
+  const errorPattern = /(?:new CodedError|failure)\(\s*'(\w+)'/g;
   for (const file of actorFiles.filter((name) => name.endsWith('.ts'))) {
-    for (const [, code = ''] of readFileSync(`src/actors/${file}`, 'utf8').matchAll(refusing)) {
+    for (const [, code = ''] of readFileSync(`src/actors/${file}`, 'utf8').matchAll(errorPattern)) {
       const isInternal = code in INTERNAL_CODES || NEVER_RETURNED.includes(code);
       t.ok(isInternal, `${file}: ${code} is no declared problem`);
     }
@@ -67,11 +67,11 @@ t.test('actors reject callers only with declared problems', (t) => {
 
 t.test('every runtime and storage code maps to a problem', (t) => {
   for (const code of [...RUNTIME_CODES, ...STORE_CODES]) {
-    const answered = problemFor(code, catalogue).code;
+    const answered = problemFor(code, catalog).code;
     t.equal(answered !== code, code in INTERNAL_CODES, `${code} is answered as itself or mapped`);
   }
-  t.equal(problemFor('a code from a newer binary', catalogue).code, 'internal_error');
-  t.equal(problemFor('toString', catalogue).code, 'internal_error', 'nothing inherited is a code');
+  t.equal(problemFor('a code from a newer binary', catalog).code, 'internal_error');
+  t.equal(problemFor('toString', catalog).code, 'internal_error', 'nothing inherited is a code');
   t.end();
 });
 
@@ -172,7 +172,7 @@ t.test('the statuses that clients rely on are stable', (t) => {
     validation_failed: 422,
   };
   for (const [code, status] of Object.entries(agreed)) {
-    t.equal(catalogue.get(code)?.status, status, code);
+    t.equal(catalog.get(code)?.status, status, code);
   }
   t.end();
 });

@@ -78,18 +78,18 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
     const seen = new Map<string, number>();
     const bodies = fc.oneof(anyBodies, nearlyGood(route));
     const property = fc.asyncProperty(bodies, async (body) => {
-      const answer = await call(front.url, route.method, path, {
+      const response = await call(front.url, route.method, path, {
         bearer: ADMIN_TOKEN,
         headers: { 'content-type': 'application/json' },
         body,
       });
-      const code = answer.json?.code as string | undefined;
+      const code = response.json?.code as string | undefined;
       seen.set(code ?? 'success', (seen.get(code ?? 'success') ?? 0) + 1);
-      if (code === undefined) return answer.status === 200 || answer.status === 201;
+      if (code === undefined) return response.status === 200 || response.status === 201;
       return (
-        answer.status === documented.get(code) &&
-        answer.status < 500 &&
-        secretsIn(answer.text).length === 0
+        response.status === documented.get(code) &&
+        response.status < 500 &&
+        secretsIn(response.text).length === 0
       );
     });
     const result = await fc.check(property, { numRuns: BODIES_PER_ROUTE, seed });

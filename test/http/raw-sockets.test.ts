@@ -62,24 +62,21 @@ const HANGING: Readonly<Record<string, string>> = {
     'Transfer-Encoding: chunked\r\n\r\n5\r\nab',
 };
 
-t.test(
-  'malformed requests are rejected or time out, and the server survives',
-  async (t) => {
-    const front = await startFront();
-    t.teardown(() => front.close());
-    const waiting = Object.entries({ ...MALFORMED, ...HANGING }).map(async ([what, request]) => {
-      const bytes = Buffer.from(request, 'latin1');
-      const answer = await rawRequest(front.port, bytes, () => false, IDLE_MAX_MS);
-      t.ok(answer.closed, `${what}: the connection is closed`);
-      if (SERVED.includes(what)) t.match(answer.text, /^HTTP\/1\.1 200 /, what);
-      else t.notMatch(answer.text, /HTTP\/1\.1 [23]/, `${what}: nobody is let in`);
-      t.equal((await call(front.url, 'GET', '/healthz')).status, 200, `${what}: the server lives`);
-    });
-    await Promise.all(waiting);
-    t.match(front.server.snapshot(), { inFlight: 0 });
-    t.equal(front.actor.asked.length, SERVED.length);
-  },
-);
+t.test('malformed requests are rejected or time out, and the server survives', async (t) => {
+  const front = await startFront();
+  t.teardown(() => front.close());
+  const waiting = Object.entries({ ...MALFORMED, ...HANGING }).map(async ([what, request]) => {
+    const bytes = Buffer.from(request, 'latin1');
+    const response = await rawRequest(front.port, bytes, () => false, IDLE_MAX_MS);
+    t.ok(response.closed, `${what}: the connection is closed`);
+    if (SERVED.includes(what)) t.match(response.text, /^HTTP\/1\.1 200 /, what);
+    else t.notMatch(response.text, /HTTP\/1\.1 [23]/, `${what}: nobody is let in`);
+    t.equal((await call(front.url, 'GET', '/healthz')).status, 200, `${what}: the server lives`);
+  });
+  await Promise.all(waiting);
+  t.match(front.server.snapshot(), { inFlight: 0 });
+  t.equal(front.actor.asked.length, SERVED.length);
+});
 
 t.test('a request in many pieces gets exactly one response', async (t) => {
   const front = await startFront();
@@ -133,24 +130,24 @@ t.test('a body in many pieces arrives whole', async (t) => {
 t.test('pipelined requests never get each other’s responses', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const admitted = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
+  const authenticated = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
   const refused = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n\r\n`;
   const asAdmin = `Authorization: Bearer ${ADMIN_TOKEN}`;
   const list = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\n${asAdmin}\r\n\r\n`;
   for (const [first, second] of [
-    [admitted, refused],
-    [refused, admitted],
-    [admitted, list],
+    [authenticated, refused],
+    [refused, authenticated],
+    [authenticated, list],
     [list, refused],
   ] as const) {
     const bytes = first + second;
     const statusesOf = (text: string) =>
       [...text.matchAll(/HTTP\/1\.1 (\d+) /g)].map(([, code]) => code);
-    const answer = await rawRequest(front.port, bytes, (text) => statusesOf(text).length === 2);
-    const statuses = statusesOf(answer.text);
+    const response = await rawRequest(front.port, bytes, (text) => statusesOf(text).length === 2);
+    const statuses = statusesOf(response.text);
     const expected = [first, second].map((one) => (one === refused ? '401' : '200'));
     t.same(statuses, expected.slice(0, statuses.length), 'in order, as far as answered');
-    t.ok(statuses.length === 2 || answer.closed, 'what is not answered is closed');
+    t.ok(statuses.length === 2 || response.closed, 'what is not answered is closed');
   }
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
   t.equal(front.server.snapshot().inFlight, 0);

@@ -42,8 +42,8 @@ t.test('readiness is reported with its reasons, and health never depends on it',
   t.teardown(() => front.close());
   t.match(await call(front.url, 'GET', '/readyz'), { status: 200, json: { status: 'ready' } });
   front.server.setReadiness({ ready: false, reasons: ['storage is not writable'] });
-  const answer = await call(front.url, 'GET', '/readyz');
-  t.match(answer, {
+  const response = await call(front.url, 'GET', '/readyz');
+  t.match(response, {
     status: 503,
     headers: { 'retry-after': '1', 'content-type': 'application/problem+json' },
     json: { code: 'not_ready', reasons: ['storage is not writable'], retryable: true },

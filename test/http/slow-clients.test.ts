@@ -87,8 +87,10 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   const post =
     `POST /api/v1/enrollment-tokens HTTP/1.1\r\nHost: a\r\n${admin}` +
     'Content-Type: application/json\r\n';
-  const deaf = new SlowClient(front, 'reading').deaf(`${get('/api/v1/kill-list')}${admin}\r\n`);
-  t.teardown(() => deaf.end());
+  const nonReading = new SlowClient(front, 'reading').deaf(
+    `${get('/api/v1/kill-list')}${admin}\r\n`,
+  );
+  t.teardown(() => nonReading.end());
   // Serializing the list blocks this thread, so it must finish before latencies are measured.
   await until(() => front.kills.last('list') !== undefined, CLOSED_WITHIN_MS);
   await call(front.url, 'GET', '/healthz');
@@ -105,24 +107,24 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   });
   const startMs = performance.now();
   const waitedMs: number[] = [];
-  const isOver = (): boolean => performance.now() - startMs > CLOSED_WITHIN_MS;
+  const isPastDeadline = (): boolean => performance.now() - startMs > CLOSED_WITHIN_MS;
   const openOnes = (): SlowClient[] => clients.filter(({ isClosed }) => !isClosed);
-  while (openOnes().length > 0 && !isOver()) {
-    const askedMs = performance.now();
-    const answer = await call(front.url, 'GET', '/api/v1/auth/device', { bearer: CREDENTIAL });
-    waitedMs.push(performance.now() - askedMs);
-    if (answer.status !== 200) t.fail(`another client was answered ${answer.status}`);
+  while (openOnes().length > 0 && !isPastDeadline()) {
+    const sentMs = performance.now();
+    const response = await call(front.url, 'GET', '/api/v1/auth/device', { bearer: CREDENTIAL });
+    waitedMs.push(performance.now() - sentMs);
+    if (response.status !== 200) t.fail(`another client was answered ${response.status}`);
     await pause(50);
   }
   const tookMs = Math.round(performance.now() - startMs);
   t.same([...new Set(openOnes().map(({ what }) => what))], [], `all closed after ${tookMs} ms`);
   waitedMs.sort((a, b) => a - b);
   const [medianMs = 0, slowestMs = 0] = [waitedMs[waitedMs.length >> 1], waitedMs.at(-1)];
-  const told = `${waitedMs.length} served, the slowest in ${slowestMs.toFixed()} ms`;
-  t.ok(slowestMs < SERVED_WITHIN_MS, told);
+  const message = `${waitedMs.length} served, the slowest in ${slowestMs.toFixed()} ms`;
+  t.ok(slowestMs < SERVED_WITHIN_MS, message);
   t.ok(medianMs < MEDIAN_MAX_MS, `half of them in ${medianMs.toFixed(1)} ms`);
   t.ok(tookMs > OPEN_FOR_MS, 'a client may take its time for a while');
   t.equal(front.actor.last('mintToken'), undefined);
   await until(() => front.server.snapshot().inFlight === 0, CLOSED_WITHIN_MS);
-  t.equal(deaf.text, '', 'and who never reads is closed too');
+  t.equal(nonReading.text, '', 'and who never reads is closed too');
 });

@@ -34,8 +34,8 @@ t.test('a response omits undeclared fields, and nulls in non-nullable ones', (t)
 });
 
 t.test('times in requests may have any UTC offset', (t) => {
-  const asked = fields({ expiresAt: optional(instant('Its end.')) });
-  t.strictSame(viewOf(asked)({ expiresAt: '1970-01-01t01:00:00+01:00' }), { expiresAtMs: 0 });
-  t.strictSame(viewOf(asked)({}), {});
+  const schema = fields({ expiresAt: optional(instant('Its end.')) });
+  t.strictSame(viewOf(schema)({ expiresAt: '1970-01-01t01:00:00+01:00' }), { expiresAtMs: 0 });
+  t.strictSame(viewOf(schema)({}), {});
   t.end();
 });

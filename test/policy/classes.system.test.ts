@@ -160,7 +160,7 @@ const resource = fc
     const attrs = (isBare ? undefined : attributes[type]) ?? fc.constant({});
     return attrs.map((some) => ({ type, id, attrs: some }));
   });
-const asked = fc.record({
+const anyRequest = fc.record({
   principal: fc.record({ type: fc.constantFrom('Agent', 'Agent', 'Tool', 'Deep'), id: reference }),
   action: fc.constantFrom('one', 'two'),
   resource,
@@ -172,8 +172,8 @@ const asked = fc.record({
 /** Requests that differ from a few base requests in a value or two, like those of one class. */
 const alike = fc
   .tuple(
-    fc.array(asked, { minLength: 4, maxLength: 4 }),
-    fc.array(fc.tuple(fc.nat(3), fc.constantFrom('principal', 'resource', 'context'), asked), {
+    fc.array(anyRequest, { minLength: 4, maxLength: 4 }),
+    fc.array(fc.tuple(fc.nat(3), fc.constantFrom('principal', 'resource', 'context'), anyRequest), {
       minLength: 150,
       maxLength: 150,
     }),
@@ -241,20 +241,24 @@ t.test('a class gives each request the decision that it would get alone', async 
       if (process.env.WHY) console.error(checked.issues[0]?.message, policies);
       continue;
     }
-    const [ofAll, ofEach] = [opened(checked), opened(withoutClasses(checked))];
+    const [withClasses, perRequest] = [opened(checked), opened(withoutClasses(checked))];
     for (const [number, one] of requests.entries()) {
       const by = callers[number] ?? { type: 'gateway', id: 'g1' };
-      const verdict = plain(ofEach.policy.decide(one, by));
-      const said = plain(ofAll.policy.decide(one, by));
-      if (!isDeepStrictEqual(said, verdict)) {
-        t.strictSame(said, verdict, JSON.stringify({ one, by, policies, halos }, undefined, 1));
+      const verdict = plain(perRequest.policy.decide(one, by));
+      const classVerdict = plain(withClasses.policy.decide(one, by));
+      if (!isDeepStrictEqual(classVerdict, verdict)) {
+        t.strictSame(
+          classVerdict,
+          verdict,
+          JSON.stringify({ one, by, policies, halos }, undefined, 1),
+        );
         return;
       }
       const name = `${verdict.reasons[0]}`.replace(/[/:].*/s, '');
       kinds.set(`${verdict.decision} ${name}`, (kinds.get(`${verdict.decision} ${name}`) ?? 0) + 1);
     }
-    all += ofAll.asked();
-    alone += ofEach.asked();
+    all += withClasses.asked();
+    alone += perRequest.asked();
   }
   t.comment(JSON.stringify({ all, alone, refused, ...Object.fromEntries(kinds) }));
   t.ok(kinds.size >= 4, 'each kind of answer was compared');
@@ -335,8 +339,8 @@ t.test('similar requests that a policy distinguishes get different decisions', a
       ]),
     );
     const by = { type: 'gateway', id: 'g1' };
-    const said = [allowed, denied].map((one) => policy.decide(one, by).decision);
-    t.strictSame(said, ['allow', 'deny'], text);
+    const decisions = [allowed, denied].map((one) => policy.decide(one, by).decision);
+    t.strictSame(decisions, ['allow', 'deny'], text);
   }
 });
 
@@ -354,7 +358,7 @@ t.test('an action is not taken for one of another namespace', async (t) => {
       { name: 'p.cedar', text },
     ]),
   );
-  const said = ['a', 'b'].map((id) =>
+  const decisions = ['a', 'b'].map((id) =>
     policy.decide(
       {
         principal: { type: 'Agent', id },
@@ -366,7 +370,7 @@ t.test('an action is not taken for one of another namespace', async (t) => {
     ),
   );
   t.strictSame(
-    said.map(({ decision }) => decision),
+    decisions.map(({ decision }) => decision),
     ['allow', 'deny'],
   );
 });
@@ -378,9 +382,9 @@ t.test('the cache of request kinds does not grow with undeclared IDs', async (t)
     { name: 'halos.yaml', text: '{ version: 1, principals: [{ type: Agent, id: declared }] }' },
   ]);
   if (ready === undefined) throw new Error('The policy is refused.');
-  let looked = 0;
+  let lookups = 0;
   const classes = new RequestClasses(ready, () => {
-    looked += 1;
+    lookups += 1;
     return new Set(['principal is Agent', 'resource is Tool']);
   });
   const classOf = (type: string, id: string): unknown =>
@@ -393,12 +397,12 @@ t.test('the cache of request kinds does not grow with undeclared IDs', async (t)
     });
   t.equal(classOf('Unknown', 'a'), undefined, 'a type that the schema does not have');
   t.equal(classOf('Plan', 'none'), undefined, 'an id that its enumeration does not have');
-  t.equal(looked, 0);
+  t.equal(lookups, 0);
   t.strictSame(classOf('Agent', 'a'), classOf('Agent', 'b'));
-  t.equal(looked, 1, 'agents whom nobody names are of one kind');
+  t.equal(lookups, 1, 'agents whom nobody names are of one kind');
   classOf('Agent', 'declared');
   classOf('Agent', 'a');
-  t.equal(looked, 2, 'and one who is named is another');
+  t.equal(lookups, 2, 'and one who is named is another');
 });
 
 t.test('policies with too many comparisons are evaluated for each request', async (t) => {
@@ -451,11 +455,7 @@ action entity appliesTo { principal: Agent, resource: Tool,
   };
   for (const action of ['plain', 'entity']) {
     t.strictSame(engineCalls(action, 'principal != Agent::"z"').slice(0, 3), [1, 1, 1], action);
-    t.strictSame(
-      engineCalls(action, 'context.now < datetime("2026-01-01")'),
-      [1, 1, 2, 3],
-      action,
-    );
+    t.strictSame(engineCalls(action, 'context.now < datetime("2026-01-01")'), [1, 1, 2, 3], action);
   }
   t.strictSame(engineCalls('plain', 'context.hour < 20'), [1, 1, 1, 1]);
 });

@@ -14,32 +14,29 @@ function directory(t: Test): string {
   return t.testdir({ policy: files });
 }
 
-t.test(
-  'only regular files are read, and others with policy names are rejected',
-  async (t) => {
-    const base = directory(t);
-    const policy = join(base, 'policy');
-    writeFileSync(join(policy, 'README.md'), 'x');
-    writeFileSync(join(policy, '.hidden.cedar'), 'x');
-    symlinkSync('/etc/passwd', join(policy, 'notes.txt'));
-    const names = (await readPolicyDirectory(policy)).map(({ name }) => name).sort();
-    t.strictSame(names, ['agents.cedar', 'halos.yaml', 'schema.cedarschema']);
-    const odd = join(policy, 'odd.cedar');
-    const refused = async (message: RegExp): Promise<void> => {
-      await t.rejects(readPolicyDirectory(policy), { message });
-      rmSync(odd, { recursive: true });
-    };
-    symlinkSync('/etc/passwd', odd);
-    await refused(/^odd\.cedar is a symbolic link/);
-    symlinkSync('agents.cedar', odd);
-    await refused(/^odd\.cedar is a symbolic link/);
-    mkdirSync(odd);
-    await refused(/^odd\.cedar is not a regular file/);
-    execFileSync('mkfifo', [odd]);
-    await refused(/^odd\.cedar is not a regular file/);
-    t.equal((await readPolicyDirectory(policy)).length, 3);
-  },
-);
+t.test('only regular files are read, and others with policy names are rejected', async (t) => {
+  const base = directory(t);
+  const policy = join(base, 'policy');
+  writeFileSync(join(policy, 'README.md'), 'x');
+  writeFileSync(join(policy, '.hidden.cedar'), 'x');
+  symlinkSync('/etc/passwd', join(policy, 'notes.txt'));
+  const names = (await readPolicyDirectory(policy)).map(({ name }) => name).sort();
+  t.strictSame(names, ['agents.cedar', 'halos.yaml', 'schema.cedarschema']);
+  const odd = join(policy, 'odd.cedar');
+  const refused = async (message: RegExp): Promise<void> => {
+    await t.rejects(readPolicyDirectory(policy), { message });
+    rmSync(odd, { recursive: true });
+  };
+  symlinkSync('/etc/passwd', odd);
+  await refused(/^odd\.cedar is a symbolic link/);
+  symlinkSync('agents.cedar', odd);
+  await refused(/^odd\.cedar is a symbolic link/);
+  mkdirSync(odd);
+  await refused(/^odd\.cedar is not a regular file/);
+  execFileSync('mkfifo', [odd]);
+  await refused(/^odd\.cedar is not a regular file/);
+  t.equal((await readPolicyDirectory(policy)).length, 3);
+});
 
 t.test('files are decoded as their editor saved them, or reported as invalid', async (t) => {
   const policy = join(directory(t), 'policy');
@@ -56,7 +53,7 @@ t.test('files are decoded as their editor saved them, or reported as invalid', a
 });
 
 t.test('a misnamed policy file is reported with the right name', async (t) => {
-  const meant: Readonly<Record<string, string>> = {
+  const intendedNames: Readonly<Record<string, string>> = {
     'halos.yml': 'halos.yaml',
     'Halos.yaml': 'halos.yaml',
     'halo.yaml': 'halos.yaml',
@@ -81,7 +78,7 @@ t.test('a misnamed policy file is reported with the right name', async (t) => {
     ...['v41/agents.cedar', '2026-01-31/agents.cedar', 'agents.bak/agents.cedar'],
   ];
   const policy = join(directory(t), 'policy');
-  for (const name of [...Object.keys(meant), ...ignored]) {
+  for (const name of [...Object.keys(intendedNames), ...ignored]) {
     const path = join(policy, name);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, 'x');
@@ -91,7 +88,7 @@ t.test('a misnamed policy file is reported with the right name', async (t) => {
       ? []
       : [[name, fault.message.replace('this file is not loaded: move it to ', '')]],
   );
-  t.strictSame(Object.fromEntries(faults), meant);
+  t.strictSame(Object.fromEntries(faults), intendedNames);
 });
 
 t.test('a directory may contain only settings files, and then allows nothing', async (t) => {
@@ -127,30 +124,27 @@ t.test('file size, file count and total size are limited', async (t) => {
   await t.rejects(readPolicyDirectory(policy), { message: /has more than 1000 files$/ });
 });
 
-t.test(
-  'a symlink swap during a read yields all old or all new files',
-  async (t) => {
-    const base = directory(t);
-    const link = join(base, 'current');
-    const swap = (count: number): void => {
-      const next = join(base, String(count % 3));
-      rmSync(next, { recursive: true, force: true });
-      mkdirSync(next);
-      for (let i = 0; i < 5; i += 1) writeFileSync(join(next, `${i}.cedar`), `// ${count}`);
-      symlinkSync(next, `${link}.new`);
-      renameSync(`${link}.new`, link);
-    };
-    swap(0);
-    for (let count = 1; count < 50; count += 1) {
-      const reading = readPolicyDirectory(link);
-      swap(count);
-      const texts = new Set((await reading).map(({ text }) => text));
-      t.equal(texts.size, 1, [...texts].join());
-    }
-    rmSync(link);
-    await t.rejects(readPolicyDirectory(link), { message: /cannot be found$/ });
-  },
-);
+t.test('a symlink swap during a read yields all old or all new files', async (t) => {
+  const base = directory(t);
+  const link = join(base, 'current');
+  const swap = (count: number): void => {
+    const next = join(base, String(count % 3));
+    rmSync(next, { recursive: true, force: true });
+    mkdirSync(next);
+    for (let i = 0; i < 5; i += 1) writeFileSync(join(next, `${i}.cedar`), `// ${count}`);
+    symlinkSync(next, `${link}.new`);
+    renameSync(`${link}.new`, link);
+  };
+  swap(0);
+  for (let count = 1; count < 50; count += 1) {
+    const reading = readPolicyDirectory(link);
+    swap(count);
+    const texts = new Set((await reading).map(({ text }) => text));
+    t.equal(texts.size, 1, [...texts].join());
+  }
+  rmSync(link);
+  await t.rejects(readPolicyDirectory(link), { message: /cannot be found$/ });
+});
 
 t.test('a Kubernetes volume is read through its symlinks', async (t) => {
   const path = join(directory(t), 'policy');
@@ -176,11 +170,11 @@ t.test('an error in a settings file has a specific message and position', async 
     [`budgets:\n  - ${budget}\n  - ${budget}\n`, '3:5', /duplicate budget/],
     [`budgets:\n\t- ${budget}\n`, '2:1', /^Tabs are not allowed as indentation$/],
   ];
-  for (const [text, place, said] of cases) {
+  for (const [text, place, expectedMessage] of cases) {
     const { issues } = acceptPolicy([{ name: 'budgets.yaml', text }], SETTINGS_FILES);
     const [{ line, column, message } = { line: 0, column: 0, message: '' }] = issues;
     t.equal(issues.length, 1, text);
-    t.match(message, said);
+    t.match(message, expectedMessage);
     t.equal(`${line}:${column}`, place, text);
   }
   for (const text of ['budgets:\n  - {name:a}\n', 'budgets:\n  - {name:\u00a0a}\n']) {

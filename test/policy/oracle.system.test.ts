@@ -99,8 +99,8 @@ function inCallerForm(value: Json, dice: Dice): Json {
       Object.entries(value).map(([name, one]) => [name, inCallerForm(one, dice)]),
     );
   }
-  const said = { ...randomSpelling(uid, dice) };
-  return dice.chance(0.5) ? said : { __entity: said };
+  const supplied = { ...randomSpelling(uid, dice) };
+  return dice.chance(0.5) ? supplied : { __entity: supplied };
 }
 
 /** Calls the engine directly, without a schema, so values carry their own types. */
@@ -123,8 +123,8 @@ class Direct {
     const { declared, schema, policies } = this.world;
     const parties = [principal, resource].map((uid) => {
       const known = declared.find((one) => isDeepStrictEqual(one.uid, uid));
-      const said = uid === resource ? attrs : {};
-      return { uid, parents: known?.parents ?? [], attrs: { ...said, ...known?.attrs } };
+      const supplied = uid === resource ? attrs : {};
+      return { uid, parents: known?.parents ?? [], attrs: { ...supplied, ...known?.attrs } };
     });
     const isIncomplete = parties.some(({ uid, attrs: known }) =>
       Object.entries(schema.fieldsOf(uid.type)).some(
@@ -151,11 +151,11 @@ class Direct {
     if (failed.length > 0) return { decision: 'deny', reasons: failed.sort() };
     const reasons = [...diagnostics.reason].sort();
     if (reasons.length === 0) return { decision, reasons: ['no_policy_permits'] };
-    const asking = reasons.filter((id) =>
+    const needingApproval = reasons.filter((id) =>
       policies.some((text) => text.startsWith(`@id("${id}") @approval`)),
     );
-    return asking.length > 0
-      ? { decision: 'needs_approval', reasons: asking }
+    return needingApproval.length > 0
+      ? { decision: 'needs_approval', reasons: needingApproval }
       : { decision, reasons };
   }
 }
@@ -189,13 +189,13 @@ t.test('Halos decides like an engine that is given every entity', async (t) => {
     replicas.clock.advance(dice.whole(0, 24) * HOUR_MS);
     const direct = new Direct(world);
     const questions = Array.from({ length: QUESTIONS }, () => randomQuestion(world, dice));
-    const said = await answers(replicas, questions, dice);
+    const actualVerdicts = await answers(replicas, questions, dice);
     const atMs = replicas.clock.wallMs();
     for (const [at, question] of questions.entries()) {
       const verdict = direct.verdict(question, atMs, () => true);
-      if (!isDeepStrictEqual(said[at], verdict)) {
+      if (!isDeepStrictEqual(actualVerdicts[at], verdict)) {
         t.strictSame(
-          said[at],
+          actualVerdicts[at],
           verdict,
           JSON.stringify({ question, files: world.files }, undefined, 1),
         );

@@ -46,17 +46,11 @@ t.test('permits, forbids, approvals and the default deny decide requests', async
   });
 });
 
-t.test(
-  'approval is needed if any matching permit requires it',
-  async (t) => {
-    const broad = `${POLICIES}\n@id("all") permit (principal is Agent, action, resource is Tool);`;
-    const policy = accepted({ 'agents.cedar': broad });
-    t.equal(
-      policy.decide(request({ context: { amount: 500 } }), gateway).decision,
-      'needs_approval',
-    );
-  },
-);
+t.test('approval is needed if any matching permit requires it', async (t) => {
+  const broad = `${POLICIES}\n@id("all") permit (principal is Agent, action, resource is Tool);`;
+  const policy = accepted({ 'agents.cedar': broad });
+  t.equal(policy.decide(request({ context: { amount: 500 } }), gateway).decision, 'needs_approval');
+});
 
 t.test('actions of a namespace are found by their ids, or by their full names', async (t) => {
   const schema = `namespace Acme {
@@ -101,9 +95,9 @@ t.test('context.caller works through a schema’s type aliases', async (t) => {
   ];
   for (const schema of schemas) {
     const policy = accepted({ 'schema.cedarschema': schema });
-    const asked = request({ context: { env: 'prod', caller: gateway } });
-    t.equal(policy.decide(asked, gateway).decision, 'allow');
-    t.equal(policy.decide(asked, { type: 'device', id: 'dev_1' }).decision, 'deny');
+    const input = request({ context: { env: 'prod', caller: gateway } });
+    t.equal(policy.decide(input, gateway).decision, 'allow');
+    t.equal(policy.decide(input, { type: 'device', id: 'dev_1' }).decision, 'deny');
   }
 });
 
@@ -117,8 +111,8 @@ t.test('resource attributes in halos.yaml override the caller’s', async (t) =>
     'allow',
     'its parents',
   );
-  const said = { type: 'Tool', id: 'other', attrs: { tier: 'restricted' } };
-  t.equal(policy.decide(request({ resource: said }), gateway).decision, 'deny');
+  const supplied = { type: 'Tool', id: 'other', attrs: { tier: 'restricted' } };
+  t.equal(policy.decide(request({ resource: supplied }), gateway).decision, 'deny');
 });
 
 t.test('a request that does not fit the schema is denied', async (t) => {
@@ -164,12 +158,12 @@ t.test('a cached decision is reused only for an identical request', async (t) =>
       principal == Agent::"a", action == Action::"tool:call", resource == Tool::"search"
     ) unless { resource has tier || context has env || context.caller.id != "gw_1" };`,
   });
-  const said = { type: 'Tool', id: 'search', attrs: { tier: 'low' } };
+  const supplied = { type: 'Tool', id: 'search', attrs: { tier: 'low' } };
   const others: [Partial<PolicyRequest>, typeof gateway][] = [
     [{ principal: { type: 'Agent', id: 'b' } }, gateway],
     [{ principal: { type: 'User', id: 'a' } }, gateway],
     [{ resource: { type: 'Tool', id: 'else' } }, gateway],
-    [{ resource: said }, gateway],
+    [{ resource: supplied }, gateway],
     [{ context: { env: 'test' } }, gateway],
     [{ action: 'tool:unknown' }, gateway],
     [{}, { type: 'gateway', id: 'gw_2' }],
@@ -205,8 +199,8 @@ action call appliesTo { principal: [Agent], resource: [Tool],
   - { type: Agent, id: of-bob, attrs: { owner: { type: User, id: bob } } }`,
   });
   const from = { type: 'User', id: 'x', owner: { type: 'User', id: 'Bob' } };
-  const asked = request({ action: 'call', principal: { type: 'Agent', id: 'of-bob' } });
-  t.strictSame(policy.decide(asked, gateway).reasons, ['owner']);
+  const input = request({ action: 'call', principal: { type: 'Agent', id: 'of-bob' } });
+  t.strictSame(policy.decide(input, gateway).reasons, ['owner']);
   const named = request({ action: 'call', context: { from } });
   t.strictSame(policy.decide(named, gateway).reasons, ['from']);
 });
@@ -430,30 +424,27 @@ t.test('an extremely nested file is rejected with a short list of errors', async
   t.match(found[0], /^halos_invalid halos\.yaml:1:/);
 });
 
-t.test(
-  'policy positions are correct despite comments, strings and many policies',
-  async (t) => {
-    const one = (id: number): string => `// "permit" ${id};
+t.test('policy positions are correct despite comments, strings and many policies', async (t) => {
+  const one = (id: number): string => `// "permit" ${id};
 permit (principal == Agent::"a${id}", action, // ;
   resource is Tool) when { "a;\\"//b" == "a;\\"//b" };`;
-    const many = `/${'/ä'.repeat(9)}\n${Array.from({ length: 25 }, (_, id) => one(id)).join(' ')}`;
-    const policy = accepted({ 'agents.cedar': many });
-    t.equal(policy.policies, 25);
-    for (const id of [0, 2, 10, 24]) {
-      const { reasons } = policy.decide(
-        request({ principal: { type: 'Agent', id: `a${id}` } }),
-        gateway,
-      );
-      t.strictSame(reasons, [`agents/${id + 1}`]);
-    }
-    const plain = 'permit (principal, action, resource);';
-    const found = errors({ 'x.cedar': `// ${plain}\n@id("a") ${plain}\n${plain} ${plain}` });
-    t.strictSame(
-      found.map((error) => error.replace('permit_unconditional ', '')),
-      ['x.cedar:2:1', 'x.cedar:3:1', 'x.cedar:3:39'],
+  const many = `/${'/ä'.repeat(9)}\n${Array.from({ length: 25 }, (_, id) => one(id)).join(' ')}`;
+  const policy = accepted({ 'agents.cedar': many });
+  t.equal(policy.policies, 25);
+  for (const id of [0, 2, 10, 24]) {
+    const { reasons } = policy.decide(
+      request({ principal: { type: 'Agent', id: `a${id}` } }),
+      gateway,
     );
-  },
-);
+    t.strictSame(reasons, [`agents/${id + 1}`]);
+  }
+  const plain = 'permit (principal, action, resource);';
+  const found = errors({ 'x.cedar': `// ${plain}\n@id("a") ${plain}\n${plain} ${plain}` });
+  t.strictSame(
+    found.map((error) => error.replace('permit_unconditional ', '')),
+    ['x.cedar:2:1', 'x.cedar:3:1', 'x.cedar:3:39'],
+  );
+});
 
 t.test('a condition that always holds counts as no condition', async (t) => {
   const codes = (effect: string, conditions: string): string[] =>
@@ -556,14 +547,14 @@ t.test('the digest covers the name and text of every file', async (t) => {
 
 t.test('an active policy is unaffected by policies loaded after it', async (t) => {
   const one = accepted();
-  const dear = request({ context: { amount: 500 } });
+  const expensive = request({ context: { amount: 500 } });
   for (let count = 0; count < 5; count += 1) {
     accepted({
       'more.cedar': `@id("none-${count}") forbid (principal is Agent, action, resource);`,
     });
   }
   t.equal(one.decide(request(), gateway).decision, 'allow');
-  t.equal(one.decide(dear, gateway).decision, 'needs_approval', 'its approvals too');
+  t.equal(one.decide(expensive, gateway).decision, 'needs_approval', 'its approvals too');
 });
 
 t.test('a policy that would crash the engine is rejected without affecting others', async (t) => {

@@ -91,7 +91,7 @@ const others = fc.record({
   ),
   context: contexts as fc.Arbitrary<JsonObject>,
 });
-const asked: fc.Arbitrary<Asked> = fc.oneof(
+const anyRequest: fc.Arbitrary<Asked> = fc.oneof(
   { weight: 9, arbitrary: others },
   { weight: 1, arbitrary: typed },
 );
@@ -103,10 +103,10 @@ function verdict(policy: Policy, { action, resource, context }: Asked): PolicyVe
 
 t.test('types are checked regardless of earlier requests', (t) => {
   t.comment(`seed ${seed}`);
-  const requests = fc.sample(asked, { seed, numRuns: 2_000 });
+  const requests = fc.sample(anyRequest, { seed, numRuns: 2_000 });
   const warmed = opened();
-  const answers = requests.map((request) => verdict(warmed, request));
-  const decided = new Set(answers.map(({ decision, reasons }) => `${decision} ${reasons[0]}`));
+  const responses = requests.map((request) => verdict(warmed, request));
+  const decided = new Set(responses.map(({ decision, reasons }) => `${decision} ${reasons[0]}`));
   t.ok(decided.has('allow plain') && decided.has('deny record'), 'policies decide');
   // Each fresh policy sees only a few requests, in reverse order.
   const FEW = 40;
@@ -115,8 +115,8 @@ t.test('types are checked regardless of earlier requests', (t) => {
     for (let at = Math.min(from + FEW, requests.length) - 1; at >= from; at -= 1) {
       const request = requests[at] as Asked;
       const expected = verdict(fresh, request);
-      if (JSON.stringify(expected) !== JSON.stringify(answers[at])) {
-        t.same(answers[at], expected, JSON.stringify(request));
+      if (JSON.stringify(expected) !== JSON.stringify(responses[at])) {
+        t.same(responses[at], expected, JSON.stringify(request));
       }
     }
   }
@@ -125,9 +125,9 @@ t.test('types are checked regardless of earlier requests', (t) => {
 
 t.test('a value of the wrong type is denied even after many valid ones', (t) => {
   const policy = opened();
-  const ask = (context: JsonObject): string =>
+  const decide = (context: JsonObject): string =>
     verdict(policy, { action: 'plain', resource: { type: 'Tool', id: 't' }, context }).decision;
-  for (let n = 0; n < 3; n += 1) t.equal(ask({ n, r: { n: 1 }, l: [1] }), 'allow');
+  for (let n = 0; n < 3; n += 1) t.equal(decide({ n, r: { n: 1 }, l: [1] }), 'allow');
   for (const context of [
     { n: 'x', r: { n: 1 }, l: [1] },
     { n: 1.5, r: { n: 1 }, l: [1] },
@@ -138,7 +138,7 @@ t.test('a value of the wrong type is denied even after many valid ones', (t) => 
     { n: 1, r: { n: 1 }, l: { 0: 1 } },
     { n: 1, r: { n: 1 }, l: [1], x: 1 },
   ]) {
-    t.equal(ask(context), 'deny', JSON.stringify(context));
+    t.equal(decide(context), 'deny', JSON.stringify(context));
   }
   t.end();
 });

@@ -67,8 +67,8 @@ const conditions = fc.constantFrom(
 const policy = fc
   .tuple(fc.boolean(), party('principal'), action, party('resource'), conditions)
   .map(([isPermit, principal, on, resource, when]) => {
-    const speaksOfParties = principal !== 'principal' || resource !== 'resource';
-    const effect = isPermit && speaksOfParties ? 'permit' : 'forbid';
+    const constrainsParties = principal !== 'principal' || resource !== 'resource';
+    const effect = isPermit && constrainsParties ? 'permit' : 'forbid';
     return `${effect} (${principal}, ${on}, ${resource}) ${when};`;
   });
 
@@ -85,7 +85,7 @@ const declared = fc
     return JSON.stringify({ version: 1, principals });
   });
 
-const asked = fc.oneof(
+const requestedUid = fc.oneof(
   { weight: 20, arbitrary: uid },
   {
     weight: 1,
@@ -94,12 +94,12 @@ const asked = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ type: 'Action', id: 'read' }) },
 );
 const request: fc.Arbitrary<PolicyRequest> = fc.record({
-  principal: asked,
+  principal: requestedUid,
   action: fc.oneof(
     { weight: 9, arbitrary: fc.constantFrom('read', 'edit', 'free', 'far', 'reads') },
     { weight: 1, arbitrary: fc.constantFrom('none', ...ALL_ACTIONS) },
   ),
-  resource: asked,
+  resource: requestedUid,
   context: fc.oneof(
     { weight: 9, arbitrary: fc.constantFrom({}, { n: 0 }, { n: 1 }, { n: 2 }) },
     { weight: 1, arbitrary: fc.constantFrom({ n: 'text' }, { other: 1 }) },
@@ -200,25 +200,22 @@ function fleet(agents: number, common: number) {
   };
 }
 
-t.test(
-  'with 10,000 per-agent policies, few are evaluated and the cache is bounded',
-  async (t) => {
-    const { ask, held, made, size } = fleet(10_000, COMMON);
-    const isRight = (agent: number): boolean =>
-      isDeepStrictEqual(ask(agent), [0, 1, 2, 3, COMMON + agent]);
-    let most = 0;
-    const wrong: number[] = [];
-    for (let agent = 0; agent < 10_000; agent += 1) {
-      wrong.push(...[agent, 0].filter((one) => !isRight(one)));
-      most = Math.max(most, size());
-    }
-    t.equal(made(), 10_000, 'what is asked for all the time is made once');
-    wrong.push(...[1, 9_999, 2].filter((one) => !isRight(one)));
-    t.strictSame(wrong, [], 'those that were forgotten too');
-    t.ok(most <= CACHED_POLICIES_MAX && most > CACHED_POLICIES_MAX / 2, `${most} policies held`);
-    t.ok(held.size <= CACHED_POLICIES_MAX / (COMMON + 2), `under ${held.size} names`);
-  },
-);
+t.test('with 10,000 per-agent policies, few are evaluated and the cache is bounded', async (t) => {
+  const { ask, held, made, size } = fleet(10_000, COMMON);
+  const isRight = (agent: number): boolean =>
+    isDeepStrictEqual(ask(agent), [0, 1, 2, 3, COMMON + agent]);
+  let most = 0;
+  const wrong: number[] = [];
+  for (let agent = 0; agent < 10_000; agent += 1) {
+    wrong.push(...[agent, 0].filter((one) => !isRight(one)));
+    most = Math.max(most, size());
+  }
+  t.equal(made(), 10_000, 'what is asked for all the time is made once');
+  wrong.push(...[1, 9_999, 2].filter((one) => !isRight(one)));
+  t.strictSame(wrong, [], 'those that were forgotten too');
+  t.ok(most <= CACHED_POLICIES_MAX && most > CACHED_POLICIES_MAX / 2, `${most} policies held`);
+  t.ok(held.size <= CACHED_POLICIES_MAX / (COMMON + 2), `under ${held.size} names`);
+});
 
 t.test('with many large slices, the full policy set is evaluated instead', async (t) => {
   const { ask, made, size } = fleet(3_000, 1_000);

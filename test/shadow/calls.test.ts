@@ -16,7 +16,7 @@ import { eventually } from '../fixtures/programs/halo-server.js';
 
 /** 10 input and 5 output tokens, which cost 20 microusd. */
 const USAGE = { prompt_tokens: 10, completion_tokens: 5 };
-const word = (content: string) => ({ choices: [{ delta: { content } }] });
+const textDelta = (content: string) => ({ choices: [{ delta: { content } }] });
 const finished = { choices: [{ delta: {}, finish_reason: 'stop' }] };
 
 const completing = (content: unknown, finish_reason: string): Script =>
@@ -40,16 +40,21 @@ const CASES: Readonly<
 > = {
   plain: [answering('Hé', [10, 5]), 'Hé', undefined, 'usage'],
   streamed: [
-    streaming([word('H'), word('é'), finished, { choices: [], usage: USAGE }, '[DONE]']),
+    streaming([textDelta('H'), textDelta('é'), finished, { choices: [], usage: USAGE }, '[DONE]']),
     'Hé',
     undefined,
     'usage',
   ],
   'no-usage': [answering('Hé'), 'Hé', undefined, 'booked'],
   'odd-usage': [answering('Hé', [-1, 1e300]), 'Hé', undefined, 'booked'],
-  'stream-without-usage': [streaming([word('Hé'), finished, '[DONE]']), 'Hé', undefined, 'booked'],
-  'cut-stream': [streaming([word('Hé')], true), undefined, 'broken_off', 'booked'],
-  'short-stream': [streaming([word('Hé')]), undefined, 'broken_off', 'booked'],
+  'stream-without-usage': [
+    streaming([textDelta('Hé'), finished, '[DONE]']),
+    'Hé',
+    undefined,
+    'booked',
+  ],
+  'cut-stream': [streaming([textDelta('Hé')], true), undefined, 'broken_off', 'booked'],
+  'short-stream': [streaming([textDelta('Hé')]), undefined, 'broken_off', 'booked'],
   'stream-with-error': [
     streaming([{ error: { message: 'no' } }]),
     undefined,
@@ -69,7 +74,7 @@ const CASES: Readonly<
   'cdn-timeout': [sending(524, 'text/html', ''), undefined, 'server_error', 'booked'],
   'null-error': [
     streaming([
-      { ...word('Hé'), error: null },
+      { ...textDelta('Hé'), error: null },
       { ...finished, usage: USAGE },
     ]),
     'Hé',
@@ -140,8 +145,8 @@ t.test('every provider response becomes a pair with its text or failure reason',
 
 t.test('a request that was never sent costs nothing, and its cause is logged once', async (t) => {
   const provider = await openProvider(t, { small: sending(401, 'application/json', '{}') });
-  const told: object[] = [];
-  const log = { ...silentLog, warn: (fields: object) => void told.push(fields) };
+  const warnings: object[] = [];
+  const log = { ...silentLog, warn: (fields: object) => void warnings.push(fields) };
   const tls = { name: 'tls', url: provider.url.replace('http:', 'https:') };
   const candidates = [candidateOf(provider, 'small'), candidateOf(provider, 'small', tls)];
   const { worker, settled, idle } = openWorker(t, candidates, { log });
@@ -153,12 +158,14 @@ t.test('a request that was never sent costs nothing, and its cause is logged onc
     settled.map(({ charged }) => charged),
     [0, 0, 0, 0],
   );
-  const byName = told.sort((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1));
+  const byName = warnings.sort((one, other) =>
+    JSON.stringify(one) < JSON.stringify(other) ? -1 : 1,
+  );
   t.match(byName, [
     { candidate: 'small', reason: 'refused', status: 401 },
     { candidate: 'tls', reason: 'unreachable', error: 'ERR_SSL_WRONG_VERSION_NUMBER' },
   ]);
-  t.equal(told.length, 2, 'the second failure of a kind is not told at once');
+  t.equal(warnings.length, 2, 'the second failure of a kind is not told at once');
 });
 
 t.test('a comparison reports why calls failed', (t) => {
@@ -234,12 +241,12 @@ t.test('a repeated job is not called again, and a lost response loses no call', 
 t.test('a call is aborted on timeout, when its model is killed, or on shutdown', async (t) => {
   const provider = await openProvider(t, { slow: silent, killed: silent, last: silent });
   const dead = new Set<string>();
-  let told = (): void => undefined;
+  let notifyKilled = (): void => undefined;
   const killed: Killed = {
     ...NOTHING_KILLED,
     has: ({ model }) => dead.has(model),
     onChange: (changed) => {
-      told = changed;
+      notifyKilled = changed;
     },
   };
   const candidates = [
@@ -252,7 +259,7 @@ t.test('a call is aborted on timeout, when its model is killed, or on shutdown',
   await worker.take(jobOf('job'));
   await eventually(() => provider.calls.length === 3 && settled.length === 1, 30_000, 'a timeout');
   dead.add('killed');
-  told();
+  notifyKilled();
   await eventually(() => settled.length === 2, 30_000, 'an abort');
   await worker.stop(0);
   t.same(

@@ -173,9 +173,9 @@ t.test('invalid usage is reported with the options to use', async (t) => {
       /must be used together/,
     ],
   ] as const;
-  for (const [args, said] of wrong) {
+  for (const [args, expectedMessage] of wrong) {
     const { code, err } = await command(...args);
     t.equal(code, 2);
-    t.match(err, said);
+    t.match(err, expectedMessage);
   }
 });

@@ -83,12 +83,12 @@ t.test('a model killed on a server with the same database gets no more calls', a
   await server.admin('PUT', '/api/v1/kill-list/candidate/quick', { reason: 'too dear' });
   const killed = ['slow', 'quick'].map((candidate) => ({ candidate, reason: 'killed' }));
   let jobs = 0;
-  const asked = async () => {
+  const submitJob = async () => {
     jobs += 1;
     return (await sendJob(worker, `after-${jobs}`)).pairs;
   };
   await eventually(
-    async () => JSON.stringify(await asked()) === JSON.stringify(killed),
+    async () => JSON.stringify(await submitJob()) === JSON.stringify(killed),
     30_000,
     'killed',
   );
@@ -96,7 +96,7 @@ t.test('a model killed on a server with the same database gets no more calls', a
   await eventually(async () => (await requestStateOf(worker))[1] === 0, 30_000, 'all settled');
   const { calls } = provider;
   const before = calls.length;
-  await asked();
+  await submitJob();
   t.equal(calls.length, before);
   t.notMatch(worker.output, token);
 });

@@ -28,7 +28,7 @@ function reserve(
   return ask(shadowBudget).reserve({ job, calls });
 }
 
-async function standing({ ask }: BackendReplica): Promise<readonly [number, number]> {
+async function budgetState({ ask }: BackendReplica): Promise<readonly [number, number]> {
   const { used, held } = await ask(shadowBudget).standing(undefined);
   return [used, held];
 }
@@ -48,7 +48,7 @@ onEachBackend(
       made.find((one) => !isReserved(one)),
       [{ candidate: 'small', reason: 'budget' }],
     );
-    t.same(await standing(two), [10, 10]);
+    t.same(await budgetState(two), [10, 10]);
   },
 );
 
@@ -65,7 +65,7 @@ onEachBackend(
     const killed = { candidate: 'small', reason: 'killed' } as const;
     const later = await one.ask(shadowBudget).reserve({ job: 'job', calls: [killed] });
     t.same(later, both[0]);
-    t.same(await standing(one), [5, 5]);
+    t.same(await budgetState(one), [5, 5]);
   },
 );
 
@@ -81,9 +81,9 @@ onEachBackend(
       [one, two, one].map(({ ask }) => ask(shadowBudget).settle(settled)),
     );
     t.same(again.sort(), [false, false, true]);
-    t.same(await standing(two), [37, 30]);
+    t.same(await budgetState(two), [37, 30]);
     await one.pass(30 * MINUTE_MS);
-    t.same(await standing(two), [37, 30], 'also when nobody expects it any more');
+    t.same(await budgetState(two), [37, 30], 'also when nobody expects it any more');
     const pairs = await two.ask(shadowBudget).pairs({ after: '', limit: 10 });
     t.match(pairs, [{ id: 'pair-answered', summary: '1' }]);
     t.equal((await pairsOf(two.store, ['pair-answered'])).get('pair-answered')?.text, '2');
@@ -113,13 +113,13 @@ onEachBackend(
   },
 );
 
-const SEEN = 'budgets: [{name: test, unit: microusd, period: total, limit: 9}]\n';
+const VISIBLE_BUDGET = 'budgets: [{name: test, unit: microusd, period: total, limit: 9}]\n';
 
 onEachBackend(
   'a server on the same store sees the spend as a budget, and can correct it',
   {
     actors: ['budgets', ...limitedTo(100).actors],
-    policy: { 'budgets.yaml': SEEN },
+    policy: { 'budgets.yaml': VISIBLE_BUDGET },
   },
   async (one, two, t) => {
     await reserve(one, 'lost', 30);
@@ -128,7 +128,7 @@ onEachBackend(
     await two
       .ask(budgets)
       .adjust({ ...spend, amount: -30, reason: 'never called', by: { type: 'admin', id: 'root' } });
-    t.same(await standing(one), [0, 0]);
+    t.same(await budgetState(one), [0, 0]);
   },
 );
 
@@ -138,7 +138,7 @@ const LIMIT = 1_500;
 const seed = Number(process.env['HALO_SEED'] ?? systemClock.wallMs() % 1_000_000);
 
 /** One round in which workers reserve and settle, and one of them stops midway. */
-async function playRound(
+async function runRound(
   [one, two]: readonly [BackendReplica, BackendReplica],
   random: Random,
   round: number,
@@ -182,7 +182,7 @@ onEachBackend(
     const random = seededRandom(seed);
     let [settled, expired] = [0, 0];
     for (let round = 0; round < ROUNDS; round += 1) {
-      for (const { job, amount, charged } of await playRound([one, two], random, round)) {
+      for (const { job, amount, charged } of await runRound([one, two], random, round)) {
         // Repeating the job reveals an unacknowledged reservation, or is rejected if there is none.
         const killed = { candidate: 'small', reason: 'killed' } as const;
         const known = await two.ask(shadowBudget).reserve({ job, calls: [killed] });
@@ -191,7 +191,7 @@ onEachBackend(
         else settled += charged;
       }
       await one.pass(16 * MINUTE_MS);
-      const [used, held] = await standing(two);
+      const [used, held] = await budgetState(two);
       t.ok(used <= LIMIT, `${used} of ${LIMIT} in round ${round}`);
       t.same([used, held], [settled + expired, expired]);
     }

@@ -41,36 +41,33 @@ async function kinds({ audit }: ChainingReplica): Promise<string[]> {
   return records.map(({ text }) => (JSON.parse(text) as { kind: string }).kind);
 }
 
-t.test(
-  'after a lost checkpoint, recording stops until an operator accepts the loss',
-  async (t) => {
-    const published = checkpointsInMemory([{ seq: 999, hash: 'a'.repeat(64) }]);
-    const one = await open(t, published);
-    t.notOk(one.allowed());
-    t.match(evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
-    t.equal(await codeOf(() => one.audit.checkpoint({ by })), 'chain_rewound');
-    t.same(await kinds(one), []);
-    await one.audit.acceptRestore({ by });
-    t.ok(one.allowed());
-    t.same(evidenceProblems(one.host.snapshots()), []);
-    t.same(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
-  },
-);
+t.test('after a lost checkpoint, recording stops until an operator accepts the loss', async (t) => {
+  const published = checkpointsInMemory([{ seq: 999, hash: 'a'.repeat(64) }]);
+  const one = await open(t, published);
+  t.notOk(one.allowed());
+  t.match(evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
+  t.equal(await codeOf(() => one.audit.checkpoint({ by })), 'chain_rewound');
+  t.same(await kinds(one), []);
+  await one.audit.acceptRestore({ by });
+  t.ok(one.allowed());
+  t.same(evidenceProblems(one.host.snapshots()), []);
+  t.same(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
+});
 
 t.test('the reason for a stopped chain is reported only while it applies', async (t) => {
-  let isAway = false;
+  let isDown = false;
   const one = await open(t, checkpointsInMemory(), (store) => {
     const { evidence } = store;
     const head = evidence.head.bind(evidence);
     Object.assign(evidence, {
       head: async () => {
-        if (isAway) throw new StoreError('store_unavailable', 'The disk is away.');
+        if (isDown) throw new StoreError('store_unavailable', 'The disk is away.');
         return head();
       },
     });
   });
-  isAway = true;
+  isDown = true;
   await until('it is told', () => /The disk is away/.test(String(one.facts()['stopped'])));
-  isAway = false;
+  isDown = false;
   await until('all is well again', () => one.facts()['stopped'] === '');
 });

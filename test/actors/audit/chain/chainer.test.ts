@@ -74,13 +74,13 @@ async function verified(store: Store): Promise<string> {
 const WOKEN_WITHIN_MS = 1_000;
 
 /** Concurrent commits. More could exceed the timeout for acquiring a connection. */
-const AT_ONCE = 50;
+const CONCURRENCY = 50;
 
 /** Records events round-robin across the replicas and returns their refs. */
 async function recordMany(replicas: readonly ChainingReplica[], count: number): Promise<string[]> {
   const refs: string[] = [];
   while (refs.length < count) {
-    const some = Array.from({ length: Math.min(AT_ONCE, count - refs.length) }, (_, n) =>
+    const some = Array.from({ length: Math.min(CONCURRENCY, count - refs.length) }, (_, n) =>
       replicas[n % replicas.length]!.record('test.number'),
     );
     refs.push(...(await Promise.all(some)));
@@ -170,7 +170,7 @@ t.test('no transaction chains more than a hundred events', async (t) => {
 t.test('a dead replica’s pending events are chained by another within seconds', async (t) => {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
-  const heir = await replica(t, database.url, pem, { id: 'heir' });
+  const survivor = await replica(t, database.url, pem, { id: 'heir' });
   const parts = evidenceParts(pem, systemClock, seededRandom(Date.now()));
   const store = openStore(t, database.url, { evidence: parts.store });
   await until('the heir has no work', async () => (await store.evidence.pending()) === 0);
@@ -181,7 +181,7 @@ t.test('a dead replica’s pending events are chained by another within seconds'
   await recordIn(store, [event]);
   await store.close();
   await release();
-  const isChained = async () => (await heir.audit.find(event))?.pending === false;
+  const isChained = async () => (await survivor.audit.find(event))?.pending === false;
   await until('its last event is chained', isChained, 10_000);
 });
 
@@ -192,7 +192,7 @@ t.test('an unchainable event is reported with its row, and the backlog grows', a
   const ref = 'ev_00000000-0000-7000-8000-000000000000';
   await recordIn(one.store, [{ ref, text: 'not an event' }]);
   const [row] = await database.sql('SELECT id FROM halo_evidence_outbox');
-  const told = `evidence_unreadable: outbox row ${row?.['id']}: `;
+  const message = `evidence_unreadable: outbox row ${row?.['id']}: `;
   const metric = (wanted: string): unknown => {
     const family = evidenceFamilies(one.host.snapshots()).find(({ name }) => name === wanted);
     return family !== undefined && 'samples' in family ? family.samples[0]?.value : undefined;
@@ -200,7 +200,7 @@ t.test('an unchainable event is reported with its row, and the backlog grows', a
   for (const waiting of [4, 7]) {
     await recordMany([one], 3);
     await until(`${waiting} wait`, () => metric('halo_chain_lag_records') === waiting);
-    t.ok(String(one.facts()['stopped']).startsWith(told), String(one.facts()['stopped']));
+    t.ok(String(one.facts()['stopped']).startsWith(message), String(one.facts()['stopped']));
     t.equal(metric('halo_chain_stopped'), 1);
   }
   t.equal((await one.audit.find({ ref }))?.pending, true, 'it is never dropped');
@@ -211,9 +211,9 @@ t.test('the backlog becomes unknown only after its query fails', async (t) => {
   const one = await replica(t, url, newSigningKeyPem());
   const evidence = one.store.evidence as { pending(): Promise<number> };
   let fail: (error: Error) => void = () => undefined;
-  await new Promise<void>((asked) => {
+  await new Promise<void>((call) => {
     evidence.pending = () => {
-      asked();
+      call();
       return new Promise((_, reject) => {
         fail = reject;
       });
@@ -362,36 +362,37 @@ t.test('after a rotation a replica without the new key neither opens nor enqueue
   t.equal(await verified(both.store), 'verified');
 });
 
-t.test(
-  'reads extend the verified prefix, which resets when a record changes',
-  async (t) => {
-    const database = await cluster.database();
-    const one = await replica(t, database.url, newSigningKeyPem());
-    await recordMany([one], 600);
-    await until('all are chained', async () => (await one.store.evidence.pending()) === 0);
-    const look = () => one.audit.page({ afterSeq: -1, limit: 1 });
-    await until('all is verified', async () => {
-      const { verifiedUpTo, head } = await look();
-      return verifiedUpTo === head.seq;
-    });
-    await database.sql(`
+t.test('reads extend the verified prefix, which resets when a record changes', async (t) => {
+  const database = await cluster.database();
+  const one = await replica(t, database.url, newSigningKeyPem());
+  await recordMany([one], 600);
+  await until('all are chained', async () => (await one.store.evidence.pending()) === 0);
+  const readPage = () => one.audit.page({ afterSeq: -1, limit: 1 });
+  await until('all is verified', async () => {
+    const { verifiedUpTo, head } = await readPage();
+    return verifiedUpTo === head.seq;
+  });
+  await database.sql(`
     UPDATE halo_audit SET record = replace(record, 'test.number', 'test.nimber') WHERE seq = 300`);
-    t.equal((await look()).verifiedUpTo, (await look()).head.seq, 'the last hash is the same');
-    await database.sql(`
+  t.equal(
+    (await readPage()).verifiedUpTo,
+    (await readPage()).head.seq,
+    'the last hash is the same',
+  );
+  await database.sql(`
     UPDATE halo_audit SET hash = 'x' || hash WHERE seq = (SELECT max(seq) FROM halo_audit)`);
-    await until('it stops before what was changed', async () => {
-      const { verifiedUpTo } = await look();
-      return verifiedUpTo >= 0 && verifiedUpTo < 300;
-    });
-    await until('a tail is newest first', async () => {
-      const { records } = await one.audit.tail({ limit: 5 });
-      return records.length === 5 && (records[0]?.seq ?? 0) > (records[4]?.seq ?? 0);
-    });
-    const some = await one.audit.page({ afterSeq: -1, limit: 3, kind: 'test.number' });
-    t.strictSame(
-      some.records.map(({ seq }) => seq),
-      [2, 3, 4],
-    );
-    t.equal(some.nextAfterSeq, 4);
-  },
-);
+  await until('it stops before what was changed', async () => {
+    const { verifiedUpTo } = await readPage();
+    return verifiedUpTo >= 0 && verifiedUpTo < 300;
+  });
+  await until('a tail is newest first', async () => {
+    const { records } = await one.audit.tail({ limit: 5 });
+    return records.length === 5 && (records[0]?.seq ?? 0) > (records[4]?.seq ?? 0);
+  });
+  const some = await one.audit.page({ afterSeq: -1, limit: 3, kind: 'test.number' });
+  t.strictSame(
+    some.records.map(({ seq }) => seq),
+    [2, 3, 4],
+  );
+  t.equal(some.nextAfterSeq, 4);
+});

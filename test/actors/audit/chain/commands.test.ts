@@ -19,10 +19,10 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 keepAlive(t);
 
 /** Records scanned by one tail request. */
-const LOOKED_AT = 4;
+const SCANNED_MAX = 4;
 
 /** A mock audit actor that serves the current contents of the chain. */
-function auditOf(chain: ChainBuilder): (asked: Asked) => { answer: unknown } {
+function auditOf(chain: ChainBuilder): (call: Asked) => { answer: unknown } {
   return ({ kind, payload }) => {
     const { records } = chain;
     const head = { seq: records.length - 1, hash: chain.head.hash };
@@ -41,9 +41,9 @@ function auditOf(chain: ChainBuilder): (asked: Asked) => { answer: unknown } {
         return { answer: records.filter((one) => one.seq > afterSeq).slice(0, limit) };
       case 'tail': {
         const older = records.filter(({ seq }) => seq < beforeSeq).reverse();
-        const looked = older.slice(0, LOOKED_AT);
-        const page = looked.filter(isWanted).slice(0, limit);
-        const last = (page.length === limit ? page : looked).at(-1)?.seq ?? 0;
+        const scanned = older.slice(0, SCANNED_MAX);
+        const page = scanned.filter(isWanted).slice(0, limit);
+        const last = (page.length === limit ? page : scanned).at(-1)?.seq ?? 0;
         const next = last > 0 ? { nextBeforeSeq: last } : {};
         return { answer: { records: page, head, verifiedUpTo: -1, ...next } };
       }
@@ -63,22 +63,22 @@ async function open(t: Test, setup: FrontSetup) {
   const dir = t.testdir({ token: ADMIN_TOKEN });
   const tokenFile = join(dir, 'token');
   chmodSync(tokenFile, 0o600);
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   const halo = async (args: readonly string[], isTerminal = false) => {
-    const before = { out: said.out.length, err: said.err.length };
+    const before = { out: output.out.length, err: output.err.length };
     const exitCode = await runHalo(args, {
       environment: { HALO_URL: front.url, HALO_TOKEN_FILE: tokenFile },
       isTerminal,
       out: (text) => {
-        said.out += text;
+        output.out += text;
       },
       err: (text) => {
-        said.err += text;
+        output.err += text;
       },
     });
-    return { exitCode, out: said.out.slice(before.out), err: said.err.slice(before.err) };
+    return { exitCode, out: output.out.slice(before.out), err: output.err.slice(before.err) };
   };
-  return { front, halo, dir, said };
+  return { front, halo, dir, said: output };
 }
 
 t.test('tail shows the newest records, the newest last, a line each', async (t) => {
@@ -97,7 +97,7 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
   t.notMatch(out, /[^\P{C}\n]/u, 'what stands in a record cannot steer a terminal');
   const json = await halo(['audit', 'tail', '--lines', '3', ...isRare, '--json']);
   t.equal(json.out, `${chain.lines[5]}\n`, 'as the record is');
-  chain.addSome(3 * LOOKED_AT);
+  chain.addSome(3 * SCANNED_MAX);
   t.equal((await halo(['audit', 'tail', ...isRare, '--json'])).out, json.out, 'however far back');
   const filters = ['--principal', 'User::"Ann"', '--decision', 'deny', '--since', '2026-01-31'];
   await halo(['audit', 'tail', ...filters, '--until', '2026-02-01T00:00:00+01:00']);
@@ -125,9 +125,9 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
 t.test('tail follows new records exactly once, even across an outage', async (t) => {
   const chain = new ChainBuilder().addSome(2);
   const answer = auditOf(chain);
-  let isAway = false;
+  let isDown = false;
   const { halo, said } = await open(t, {
-    audit: (asked) => (isAway ? { answer: failure('store_unavailable') } : answer(asked)),
+    audit: (call) => (isDown ? { answer: failure('store_unavailable') } : answer(call)),
   });
   const ended = halo(['audit', 'tail', '-n', '1', '--follow', '--for', '6s', '--json']);
   const seqs = (): number[] =>
@@ -138,10 +138,10 @@ t.test('tail follows new records exactly once, even across an outage', async (t)
   await until(() => seqs().length === 1);
   chain.addSome(3);
   await until(() => seqs().length === 4);
-  isAway = true;
+  isDown = true;
   chain.addSome(600);
   await until(() => said.err.includes('retrying'));
-  isAway = false;
+  isDown = false;
   await until(() => seqs().length === 604);
   t.equal((await ended).exitCode, 0);
   t.same(
@@ -151,46 +151,43 @@ t.test('tail follows new records exactly once, even across an outage', async (t)
   );
 });
 
-t.test(
-  'the command verifies an export, also against an earlier checkpoint',
-  async (t) => {
-    const chain = new ChainBuilder().addSome(200);
-    const { halo, dir } = await open(t, { audit: auditOf(chain) });
-    const kept = await halo(['audit', 'checkpoint', join(dir, 'kept')]);
-    t.equal(kept.exitCode, 0);
-    t.match(kept.out, 'chain.checkpoint');
-    t.equal(await readFile(join(dir, 'kept'), 'utf8'), `${chain.lines.at(-1)}\n`);
-    const path = join(dir, 'export.jsonl');
-    await writeFile(path, 'what was there before');
-    const { exitCode, out, err } = await halo(['audit', 'export', path], true);
-    t.equal(exitCode, 0, err);
-    t.match(out, /^file {8}.*\nrecords {5}203\ncheckpoint {2}202 [0-9a-f]{64}\n$/);
-    t.match(err, /\r[\d,]+ records, \d+ %/);
-    t.ok(err.endsWith('\r\u001b[K'), 'progress, which is gone at the end');
-    t.equal(await readFile(path, 'utf8'), exportOf(chain.lines));
-    t.same((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token'], 'and nothing else');
-    await writeFile(join(dir, 'key'), publicHexOf(TEST_KEYS[0]));
-    const pins = ['--key', join(dir, 'key'), '--checkpoint', join(dir, 'kept')];
-    const verified = await halo(['audit', 'verify', path, ...pins]);
-    t.equal(verified.exitCode, 0);
-    t.match(verified.out, 'pinned    yes');
-    await writeFile(path, exportOf(chain.lines.slice(0, -2)));
-    t.equal((await halo(['audit', 'verify', path, '--json'])).exitCode, 11);
-    const standard = await halo(['audit', 'export', '-']);
-    t.equal(standard.exitCode, 0);
-    t.equal(standard.out, exportOf(chain.lines), 'to the standard output, and nothing else there');
-  },
-);
+t.test('the command verifies an export, also against an earlier checkpoint', async (t) => {
+  const chain = new ChainBuilder().addSome(200);
+  const { halo, dir } = await open(t, { audit: auditOf(chain) });
+  const kept = await halo(['audit', 'checkpoint', join(dir, 'kept')]);
+  t.equal(kept.exitCode, 0);
+  t.match(kept.out, 'chain.checkpoint');
+  t.equal(await readFile(join(dir, 'kept'), 'utf8'), `${chain.lines.at(-1)}\n`);
+  const path = join(dir, 'export.jsonl');
+  await writeFile(path, 'what was there before');
+  const { exitCode, out, err } = await halo(['audit', 'export', path], true);
+  t.equal(exitCode, 0, err);
+  t.match(out, /^file {8}.*\nrecords {5}203\ncheckpoint {2}202 [0-9a-f]{64}\n$/);
+  t.match(err, /\r[\d,]+ records, \d+ %/);
+  t.ok(err.endsWith('\r\u001b[K'), 'progress, which is gone at the end');
+  t.equal(await readFile(path, 'utf8'), exportOf(chain.lines));
+  t.same((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token'], 'and nothing else');
+  await writeFile(join(dir, 'key'), publicHexOf(TEST_KEYS[0]));
+  const pins = ['--key', join(dir, 'key'), '--checkpoint', join(dir, 'kept')];
+  const verified = await halo(['audit', 'verify', path, ...pins]);
+  t.equal(verified.exitCode, 0);
+  t.match(verified.out, 'pinned    yes');
+  await writeFile(path, exportOf(chain.lines.slice(0, -2)));
+  t.equal((await halo(['audit', 'verify', path, '--json'])).exitCode, 11);
+  const standard = await halo(['audit', 'export', '-']);
+  t.equal(standard.exitCode, 0);
+  t.equal(standard.out, exportOf(chain.lines), 'to the standard output, and nothing else there');
+});
 
 t.test('a truncated export leaves no new file and keeps the existing one', async (t) => {
   const chain = new ChainBuilder().addSome(300);
   const answer = auditOf(chain);
   let isCut = true;
   const { halo, dir } = await open(t, {
-    audit: (asked) => {
-      const { afterSeq } = asked.payload as { afterSeq?: number };
-      const fails = isCut && asked.kind === 'records' && (afterSeq ?? 0) > 100;
-      return fails ? { answer: failure('store_unavailable') } : answer(asked);
+    audit: (call) => {
+      const { afterSeq } = call.payload as { afterSeq?: number };
+      const fails = isCut && call.kind === 'records' && (afterSeq ?? 0) > 100;
+      return fails ? { answer: failure('store_unavailable') } : answer(call);
     },
   });
   await writeFile(join(dir, 'old'), 'old');

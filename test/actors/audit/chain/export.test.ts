@@ -24,7 +24,7 @@ async function open(t: Test, setup: FrontSetup = {}): Promise<Front> {
 }
 
 /** A long chain of large records. Pages are generated on demand to save memory. */
-function longChain(records: number): (asked: Asked) => { answer: unknown } {
+function longChain(records: number): (call: Asked) => { answer: unknown } {
   const text = JSON.stringify({ note: 'x'.repeat(100_000) });
   const record = (seq: number): object => ({ seq, ref: 'r', prevHash: 'p', hash: 'h', text });
   return ({ kind, payload }) => {
@@ -71,16 +71,16 @@ async function settledPages(front: Front): Promise<number> {
 t.test('the export is the chain, line for line, and ends in a fresh checkpoint', async (t) => {
   const front = await open(t);
   const lines = new ChainBuilder().addSome(6).checkpoint().lines;
-  const answer = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
-  t.equal(answer.status, 200);
-  t.equal(answer.text, lines.map((line) => `${line}\n`).join(''));
-  t.match(answer.headers, {
+  const response = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
+  t.equal(response.status, 200);
+  t.equal(response.text, lines.map((line) => `${line}\n`).join(''));
+  t.match(response.headers, {
     'content-type': 'application/x-ndjson',
     'content-disposition': 'attachment; filename="evidence.jsonl"',
     'cache-control': 'no-store',
     'x-request-id': String,
   });
-  t.notOk('etag' in answer.headers);
+  t.notOk('etag' in response.headers);
   t.same(front.audit.last('checkpoint')?.payload, { by: { type: 'admin', id: 'root' } });
 });
 
@@ -93,10 +93,10 @@ t.test('exporting requires permission to read the audit log', async (t) => {
 
 t.test('HEAD returns the headers and writes no checkpoint', async (t) => {
   const front = await open(t);
-  const answer = await call(front.url, 'HEAD', PATH, { bearer: ADMIN_TOKEN });
-  t.equal(answer.status, 200);
-  t.equal(answer.headers['content-type'], 'application/x-ndjson');
-  t.notOk('content-length' in answer.headers);
+  const response = await call(front.url, 'HEAD', PATH, { bearer: ADMIN_TOKEN });
+  t.equal(response.status, 200);
+  t.equal(response.headers['content-type'], 'application/x-ndjson');
+  t.notOk('content-length' in response.headers);
   t.equal(front.audit.asked.length, 0);
 });
 
@@ -164,10 +164,10 @@ t.test('draining the server visibly truncates an export in progress', async (t) 
 t.test('a client library reports a cut export as an error', async (t) => {
   const chain = longChain(100_000);
   const front = await open(t, {
-    audit: (asked) =>
-      asked.kind === 'records' && (asked.payload as { afterSeq: number }).afterSeq > 200
+    audit: (call) =>
+      call.kind === 'records' && (call.payload as { afterSeq: number }).afterSeq > 200
         ? { answer: failure('store_unavailable') }
-        : chain(asked),
+        : chain(call),
   });
   await t.rejects(call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN }), { code: 'ECONNRESET' });
   t.match(front.log.text(), /A streamed response was cut off/);
@@ -176,18 +176,18 @@ t.test('a client library reports a cut export as an error', async (t) => {
 t.test('a failure before the first line returns a normal error response', async (t) => {
   const rewound = failure('chain_rewound', 'the chain lacks the published checkpoint 7');
   const front = await open(t, { audit: () => ({ answer: rewound }) });
-  const answer = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
-  t.equal(answer.status, 409);
-  t.match(answer.json, { code: 'chain_rewound', detail: rewound.detail });
+  const response = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
+  t.equal(response.status, 409);
+  t.match(response.json, { code: 'chain_rewound', detail: rewound.detail });
 });
 
 t.test('at most two exports run concurrently', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const sockets = [await unreadExport(t, front), await unreadExport(t, front)];
   await settledPages(front);
-  const refused = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
-  t.equal(refused.status, 503);
-  t.match(refused.json, { code: 'overloaded', retryable: true });
+  const rejected = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
+  t.equal(rejected.status, 503);
+  t.match(rejected.json, { code: 'overloaded', retryable: true });
   sockets[0]?.destroy();
   const answer = await new Promise<IncomingMessage>((resolve) => {
     const again = (): void => {

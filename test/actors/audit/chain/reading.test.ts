@@ -80,9 +80,9 @@ t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
     t.match(json, { ref, seq: Number, pending: false, record: { ref, kind: 'test.asked' } });
     t.same((await get(`${path}/${json.seq}`)).json, json, 'digits are the number of a record');
     for (const unknown of ['999999', '9999999999999999', 'ev_x', `${ref}x`, '-1', '%27']) {
-      const answer = await get(`${path}/${unknown}`);
-      t.equal(answer.status, 404, unknown);
-      t.equal(answer.json.code, 'evidence_unknown');
+      const response = await get(`${path}/${unknown}`);
+      t.equal(response.status, 404, unknown);
+      t.equal(response.json.code, 'evidence_unknown');
     }
     t.equal((await get(`${path}/${ref}`, 'x'.repeat(40))).status, 401);
   }
@@ -130,18 +130,15 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
   t.equal((await get('/api/v1/audit', 'x'.repeat(40))).status, 401);
 });
 
-t.test(
-  'a replica’s verified prefix grows to the head and resets on tampering',
-  async (t) => {
-    const { get, database } = await server(t, 20);
-    const verified = async (): Promise<number> => (await get('/api/v1/audit')).json.verified.upTo;
-    await until('all is verified', async () => (await verified()) === 21);
-    await database.sql(`UPDATE halo_audit SET record = replace(record, '"n":"5"', '"n":"6"')`);
-    t.equal(await verified(), 21, 'only the last record is read again, by its hash');
-    await database.sql(`UPDATE halo_audit SET hash = repeat('0', 64) WHERE seq = 21`);
-    t.ok((await verified()) < 21, 'what is verified ends before the change');
-  },
-);
+t.test('a replica’s verified prefix grows to the head and resets on tampering', async (t) => {
+  const { get, database } = await server(t, 20);
+  const verified = async (): Promise<number> => (await get('/api/v1/audit')).json.verified.upTo;
+  await until('all is verified', async () => (await verified()) === 21);
+  await database.sql(`UPDATE halo_audit SET record = replace(record, '"n":"5"', '"n":"6"')`);
+  t.equal(await verified(), 21, 'only the last record is read again, by its hash');
+  await database.sql(`UPDATE halo_audit SET hash = repeat('0', 64) WHERE seq = 21`);
+  t.ok((await verified()) < 21, 'what is verified ends before the change');
+});
 
 async function verifyFile(t: Test, text: string, { pem }: { pem: string }): Promise<any> {
   const dir = t.testdir({});

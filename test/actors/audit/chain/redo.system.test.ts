@@ -17,8 +17,8 @@ function policyFolder(parent: string): string {
 
 /** Returns the request ID. */
 async function giveRole(server: HaloServer, user: string): Promise<string> {
-  const asked = { user, kind: 'role', item: 'viewer', reason: 'r' };
-  const { id } = (await server.admin('POST', '/api/v1/requests', asked)).json;
+  const input = { user, kind: 'role', item: 'viewer', reason: 'r' };
+  const { id } = (await server.admin('POST', '/api/v1/requests', input)).json;
   const approve = { token: BOSS_TOKEN, body: { reason: 'r' } };
   await server.call('POST', `/api/v1/requests/${id}/approve`, approve);
   return id;

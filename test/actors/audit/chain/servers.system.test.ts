@@ -41,17 +41,17 @@ async function onPostgres(t: Test): Promise<Site> {
 }
 
 function capturing() {
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   const console = {
     environment: {} as Record<string, string>,
     out: (text: string) => {
-      said.out += text;
+      output.out += text;
     },
     err: (text: string) => {
-      said.err += text;
+      output.err += text;
     },
   };
-  return { said, console };
+  return { said: output, console };
 }
 
 async function halo({ installation }: Site, server: HaloServer, ...args: string[]) {

@@ -88,9 +88,9 @@ t.test('one replica forwards, and all replicas report the same status', async (t
   await world.clock.advance(10_000);
   t.strictSame(receiver.seqs, upTo(30), 'no record came twice');
   const leader = replicas.find((replica) => replica.leads('siem'));
-  const asked = Promise.all(replicas.map((replica) => replica.client.sinks()));
+  const pendingStatus = Promise.all(replicas.map((replica) => replica.client.sinks()));
   await world.clock.advance(10);
-  const answers = await asked;
+  const answers = await pendingStatus;
   for (const [status] of answers) {
     t.match(status, { name: 'siem', cursor: 30, head: 30, lagRecords: 0, lagSeconds: 0 });
     t.ok(status?.leader?.startsWith(`${leader?.name}.`), 'the leader is named');
@@ -112,9 +112,9 @@ t.test('a term ends immediately even if a sink hangs, leaving no leader', async 
   t.match(statuses, [{ leader: null, cursor: -1, head: 3, lagRecords: 4 }]);
   const third = world.replica('third', [receiver.sink('siem')]);
   await world.clock.advance(10);
-  const asked = third.client.sinks();
+  const pendingStatus = third.client.sinks();
   await world.clock.advance(10);
-  t.match(await asked, [{ leader: /^third\./ }]);
+  t.match(await pendingStatus, [{ leader: /^third\./ }]);
   await third.stop();
 });
 
@@ -127,16 +127,16 @@ t.test('a cursor restored during a delivery is not overwritten', async (t) => {
   const earlier = world.database.tables.copy();
   await world.chain(3);
   await world.until('all is delivered', () => receiver.seqs.length === 7);
-  let answer = (): void => undefined;
+  let respond = (): void => undefined;
   receiver.behave = () =>
     new Promise((resolve) => {
-      answer = resolve;
+      respond = resolve;
     });
   await world.chain(3);
   await world.until('a delivery is under way', () => receiver.underWay === 1);
   world.database.tables = earlier;
   receiver.behave = async () => undefined;
-  answer();
+  respond();
   await world.until('it went on', () => receiver.seqs.length >= 16);
   t.strictSame(receiver.seqs, [...upTo(9), 4, 5, 6, 7, 8, 9], 'it went on from what was put back');
   t.match(await world.cursor('siem'), { seq: 9, failure: null });
@@ -160,22 +160,22 @@ t.test('forwarding resumes from the cursor after a restart', async (t) => {
 
 t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) => {
   const world = new ExportWorld(SEED);
-  const [deaf, well] = [new Receiver(), new Receiver()];
-  deaf.behave = never;
+  const [hanging, healthy] = [new Receiver(), new Receiver()];
+  hanging.behave = never;
   await world.chain(5);
-  const one = world.replica('one', [deaf.sink('deaf'), well.sink('well')]);
-  await world.until('the other sink has all', () => well.seqs.length === 6, 5_000);
+  const one = world.replica('one', [hanging.sink('deaf'), healthy.sink('well')]);
+  await world.until('the other sink has all', () => healthy.seqs.length === 6, 5_000);
   const beganMs = world.clock.monotonicMs();
   for (let round = 0; round < 20; round += 1) {
     await world.chain(1);
     await world.clock.advance(1_000);
-    t.strictSame(well.seqs, upTo(6 + round), `what is chained meanwhile is with the other sink`);
+    t.strictSame(healthy.seqs, upTo(6 + round), `what is chained meanwhile is with the other sink`);
   }
   t.equal(world.clock.monotonicMs() - beganMs, 20_000);
-  t.equal(deaf.underWay, 1, 'one delivery is under way, however long it takes');
+  t.equal(hanging.underWay, 1, 'one delivery is under way, however long it takes');
   await world.until('the failure is said', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
   t.match(await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
-  t.equal(deaf.underWay, 1, 'none is begun beside one that does not end');
+  t.equal(hanging.underWay, 1, 'none is begun beside one that does not end');
   await one.stop();
   t.pass('and it stops although the sink does not');
 });
@@ -208,33 +208,33 @@ t.test('a delivery that times out is aborted and retried', async (t) => {
 t.test('retries to a failing sink back off to once a minute', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
-  const askedMs: number[] = [];
+  const attemptsMs: number[] = [];
   const sizes: number[] = [];
   receiver.behave = async ({ records }) => {
-    askedMs.push(world.clock.monotonicMs());
+    attemptsMs.push(world.clock.monotonicMs());
     sizes.push(records.length);
     throw new CodedError('webhook_refused', 'it answered 404');
   };
   await world.chain(25);
   const one = world.replica('one', [receiver.sink('siem', 16)]);
-  await world.until('it was asked often', () => askedMs.length === 15, 1_800_000);
-  const pauses = askedMs.slice(1).map((atMs, index) => atMs - (askedMs[index] ?? 0));
+  await world.until('it was asked often', () => attemptsMs.length === 15, 1_800_000);
+  const pauses = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0));
   t.ok(pauses.every((ms) => ms >= 250 && ms <= 61_000));
   t.ok((pauses.at(-1) ?? 0) >= 30_000, 'and not every few seconds for ever');
   t.strictSame(sizes.slice(0, 6), [16, 7, 3, 1, 1, 1], 'with less, in case it was too much');
   t.match(await world.cursor('siem'), {
     failure: { code: 'webhook_refused', message: 'it answered 404' },
   });
-  const told = one.client.sinks();
+  const pendingStatus = one.client.sinks();
   await world.clock.advance(10);
-  const [status] = await told;
+  const [status] = await pendingStatus;
   t.match(status, { cursor: -1, head: 25, lagRecords: 26, lastDeliveredAtMs: null });
   t.match(status?.lastError, { code: 'webhook_refused', message: 'it answered 404' });
   t.ok((status?.lastError?.attempts ?? 0) >= 14);
-  const complaints = one
+  const failureLogs = one
     .messages()
     .filter((message) => message === 'Delivery to an audit sink failed.');
-  t.equal(complaints.length, 1, 'the log is not filled');
+  t.equal(failureLogs.length, 1, 'the log is not filled');
   receiver.behave = async () => undefined;
   await world.until('it has all', () => receiver.seqs.length === 26);
   t.strictSame(receiver.seqs, upTo(25), 'nothing was skipped');
@@ -244,15 +244,15 @@ t.test('retries to a failing sink back off to once a minute', async (t) => {
 t.test('a receiver’s Retry-After delays the next attempt', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
-  const askedMs: number[] = [];
+  const attemptsMs: number[] = [];
   receiver.behave = async () => {
-    askedMs.push(world.clock.monotonicMs());
+    attemptsMs.push(world.clock.monotonicMs());
     throw new CodedError('webhook_busy', 'it answered 429', { retryAfterSeconds: 40 });
   };
   await world.chain(1);
   const one = world.replica('one', [receiver.sink('siem')]);
-  await world.until('it was asked twice', () => askedMs.length === 2, 200_000);
-  t.ok((askedMs[1] ?? 0) - (askedMs[0] ?? 0) >= 40_000);
+  await world.until('it was asked twice', () => attemptsMs.length === 2, 200_000);
+  t.ok((attemptsMs[1] ?? 0) - (attemptsMs[0] ?? 0) >= 40_000);
   await one.stop();
 });
 
@@ -263,10 +263,10 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
   const one = world.replica('one', [receiver.sink('siem')]);
   await world.until('all is delivered', () => receiver.seqs.length === 6);
   // The lease is lost in storage, but the leader has not noticed and delivers once more.
-  let answer = (): void => undefined;
+  let respond = (): void => undefined;
   receiver.behave = () =>
     new Promise((resolve) => {
-      answer = resolve;
+      respond = resolve;
     });
   await world.chain(4);
   await world.until('a delivery is under way', () => receiver.underWay === 1);
@@ -278,7 +278,7 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
     world.database.nowMs(),
   );
   t.ok(one.leads('siem'), 'it still believes that it leads');
-  answer();
+  respond();
   await world.until('it was fenced', () => one.fenced > 0, 1_000);
   t.match(await world.cursor('siem'), { seq: 5 }, 'the cursor stays where it was');
   t.strictSame(receiver.seqs, upTo(9), 'although the sink took the batch');

@@ -104,22 +104,19 @@ t.test('a new sink starts at the oldest available segment', async (t) => {
   await stop();
 });
 
-t.test(
-  'a sink stalls on an archived segment it needs until the segment returns',
-  async (t) => {
-    const { seqs, run, archive, putBack, status } = await open(t);
-    archive(1);
-    const stop = run();
-    const failure = async () => (await status())?.lastError;
-    await until('it is said', async () => (await failure())?.code === 'records_archived');
-    t.match(await failure(), {
-      message: /missing records 10000 to 25000, and no segment contains the first/,
-    });
-    t.strictSame(seqs, range(0, 9_999), 'nothing is skipped');
-    t.equal((await status())?.lagSeconds, null);
-    putBack();
-    await until('all is forwarded', async () => (await status())?.lagRecords === 0);
-    t.strictSame(seqs, range(0, 25_000));
-    await stop();
-  },
-);
+t.test('a sink stalls on an archived segment it needs until the segment returns', async (t) => {
+  const { seqs, run, archive, putBack, status } = await open(t);
+  archive(1);
+  const stop = run();
+  const failure = async () => (await status())?.lastError;
+  await until('it is said', async () => (await failure())?.code === 'records_archived');
+  t.match(await failure(), {
+    message: /missing records 10000 to 25000, and no segment contains the first/,
+  });
+  t.strictSame(seqs, range(0, 9_999), 'nothing is skipped');
+  t.equal((await status())?.lagSeconds, null);
+  putBack();
+  await until('all is forwarded', async () => (await status())?.lagRecords === 0);
+  t.strictSame(seqs, range(0, 25_000));
+  await stop();
+});

@@ -50,9 +50,13 @@ t.test('a chain that lost its newest records is redelivered from a mark', async 
   );
   const chain = (await world.records()).map(({ text }) => text);
   t.strictSame(texts(receiver).slice(-(head - 5)), chain.slice(6), 'all of the new history');
-  const asked = one.client.sinks();
+  const pendingStatus = one.client.sinks();
   await world.clock.advance(10);
-  t.match((await asked)[0], { cursor: head, restored: { resumedAfterSeq: 5 } }, 'and it is said');
+  t.match(
+    (await pendingStatus)[0],
+    { cursor: head, restored: { resumedAfterSeq: 5 } },
+    'and it is said',
+  );
   await one.stop();
 });
 
@@ -132,8 +136,12 @@ t.test('undelivered archived segments stop a sink and are named in the error', a
   await t.rejects(behind, { code: 'records_archived', message: /records 10 to 19/ });
   const next = await nextRecords(chain, cursorBehind(records, 19), 10);
   t.equal(next.kind === 'records' && next.records[0]?.seq, 20, 'its own record may be gone');
-  const anew = await nextRecords(chain, CURSOR_AT_BEGINNING, 10);
-  t.equal(anew.kind === 'records' && anew.records[0]?.seq, 20, 'a new one begins with the oldest');
+  const fromStart = await nextRecords(chain, CURSOR_AT_BEGINNING, 10);
+  t.equal(
+    fromStart.kind === 'records' && fromStart.records[0]?.seq,
+    20,
+    'a new one begins with the oldest',
+  );
   const whole = { ...archivedUpTo(records, 19), mode: 'deferred' } as EvidenceStore;
   await t.rejects(nextRecords(whole, CURSOR_AT_BEGINNING, 10), { code: 'damaged' });
 });

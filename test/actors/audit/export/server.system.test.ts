@@ -70,9 +70,9 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   const reached = await cursor();
   leader.signal('SIGCONT');
   receiver.answerHeld();
-  for (let look = 0; look < 20; look += 1) {
+  for (let attempt = 0; attempt < 20; attempt += 1) {
     t.ok((await cursor()) >= reached, 'the cursor never goes back');
-    await act(other, 1, 200 + look);
+    await act(other, 1, 200 + attempt);
   }
   await allTaken(t, site, receiver);
   t.equal((await leader.call('GET', '/readyz')).status, 200, 'and the replica is well');
@@ -117,12 +117,12 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     { name: 'good', url: good.url },
   ]);
   const [a, b] = site.servers as [HaloServer, HaloServer];
-  for (const [manner, from] of [
+  for (const [mode, from] of [
     [500, 0],
     [404, 100],
     [307, 200],
   ] as const) {
-    bad.manner = manner;
+    bad.manner = mode;
     const before = bad.calls.length;
     await act(a, 10, from);
     await eventually(() => bad.calls.length > before, 90_000, 'it is asked');

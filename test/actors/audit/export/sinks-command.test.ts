@@ -16,26 +16,26 @@ async function open(t: Test, setup: FrontSetup = {}) {
   const tokenFile = join(t.testdir({ token: ADMIN_TOKEN }), 'token');
   chmodSync(tokenFile, 0o600);
   const halo = async (...args: readonly string[]) => {
-    const said = { out: '', err: '' };
+    const output = { out: '', err: '' };
     const exitCode = await runHalo(['audit', 'sinks', ...args], {
       environment: { HALO_URL: front.url, HALO_TOKEN_FILE: tokenFile },
       out: (text) => {
-        said.out += text;
+        output.out += text;
       },
       err: (text) => {
-        said.err += text;
+        output.err += text;
       },
     });
-    return { exitCode, ...said };
+    return { exitCode, ...output };
   };
   return { front, halo };
 }
 
 t.test('the route reports each sink’s progress and last error', async (t) => {
   const { front } = await open(t);
-  const answer = await call(front.url, 'GET', '/api/v1/audit/sinks', { bearer: ADMIN_TOKEN });
-  t.equal(answer.status, 200);
-  t.strictSame(answer.json, {
+  const response = await call(front.url, 'GET', '/api/v1/audit/sinks', { bearer: ADMIN_TOKEN });
+  t.equal(response.status, 200);
+  t.strictSame(response.json, {
     items: [
       {
         head: 4,

@@ -147,13 +147,13 @@ const WRONG: Readonly<Record<string, readonly [text: string, told: RegExp]>> = {
   ],
 };
 
-for (const [what, [text, told]] of Object.entries(WRONG)) {
+for (const [what, [text, expectedMessage]] of Object.entries(WRONG)) {
   t.test(`a file that ${what} is rejected`, async (t) => {
     const error = await read(t, text).then(
       () => undefined,
       (cause: unknown) => cause as Error & { code: string },
     );
-    t.match(error, { code: 'audit_sinks_invalid', message: told });
+    t.match(error, { code: 'audit_sinks_invalid', message: expectedMessage });
     t.match(error?.message, /sinks\.yaml cannot be used: /);
     t.notMatch(error?.message, /hunter2/, 'no value is repeated');
   });

@@ -178,29 +178,26 @@ t.test('a rotated secret signs the next delivery', async (t) => {
   }
 });
 
-t.test(
-  'the signature covers timestamp and body, with both secrets in a rotation',
-  async (t) => {
-    const received = await receiver(t);
-    await webhook(received.url).deliver(batch(0, 2), open);
-    await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(3, 3), open);
-    const [first, second] = received.taken;
-    t.equal(first?.body, text(0, 2));
-    t.match(first?.headers, {
-      'content-type': 'application/x-ndjson',
-      'x-halo-event-id': `audit-siem-${EPOCH}-0-2`,
-    });
-    const sign = (secret: string, call = second): string => {
-      const signed = `${String(call?.headers['x-halo-timestamp'])}.${call?.body ?? ''}`;
-      return `v1=${createHmac('sha256', secret).update(signed).digest('hex')}`;
-    };
-    t.equal(first?.headers['x-halo-signature'], sign('new-secret', first));
-    const both = `${sign('new-secret')},${sign('old-secret')}`;
-    t.equal(second?.headers['x-halo-signature'], both);
-    const ageSeconds = Date.now() / 1_000 - Number(first?.headers['x-halo-timestamp']);
-    t.ok(ageSeconds >= 0 && ageSeconds < 60, 'seconds since the epoch');
-  },
-);
+t.test('the signature covers timestamp and body, with both secrets in a rotation', async (t) => {
+  const received = await receiver(t);
+  await webhook(received.url).deliver(batch(0, 2), open);
+  await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(3, 3), open);
+  const [first, second] = received.taken;
+  t.equal(first?.body, text(0, 2));
+  t.match(first?.headers, {
+    'content-type': 'application/x-ndjson',
+    'x-halo-event-id': `audit-siem-${EPOCH}-0-2`,
+  });
+  const sign = (secret: string, call = second): string => {
+    const signed = `${String(call?.headers['x-halo-timestamp'])}.${call?.body ?? ''}`;
+    return `v1=${createHmac('sha256', secret).update(signed).digest('hex')}`;
+  };
+  t.equal(first?.headers['x-halo-signature'], sign('new-secret', first));
+  const both = `${sign('new-secret')},${sign('old-secret')}`;
+  t.equal(second?.headers['x-halo-signature'], both);
+  const ageSeconds = Date.now() / 1_000 - Number(first?.headers['x-halo-timestamp']);
+  t.ok(ageSeconds >= 0 && ageSeconds < 60, 'seconds since the epoch');
+});
 
 t.test('any status but 2xx is a failure, and redirects are not followed', async (t) => {
   const received = await receiver(t);
@@ -222,18 +219,18 @@ t.test('a receiver’s Retry-After header is parsed', async (t) => {
   received.manner = 429;
   received.headers = { 'retry-after': '7' };
   const sink = webhook(received.url);
-  const asked = (): Promise<number | undefined> =>
+  const retryAfter = (): Promise<number | undefined> =>
     sink.deliver(batch(0, 1), open).then(
       () => -1,
       (error: unknown) => (error as CodedError).retryAfterSeconds,
     );
-  t.equal(await asked(), 7);
+  t.equal(await retryAfter(), 7);
   received.headers = { 'retry-after': new Date(Date.now() + 90_000).toUTCString() };
-  const seconds = (await asked()) ?? 0;
+  const seconds = (await retryAfter()) ?? 0;
   t.ok(seconds > 60 && seconds <= 90, `${seconds} s`);
   for (const nonsense of ['soon', '', '-5', 'Sun, 06 Nov 1994 08:49:37 GMT']) {
     received.headers = { 'retry-after': nonsense };
-    t.equal(await asked(), undefined, nonsense);
+    t.equal(await retryAfter(), undefined, nonsense);
   }
 });
 
@@ -295,15 +292,15 @@ t.test('private addresses are rejected unless allowed', async (t) => {
 
 t.test('a host is resolved once, so DNS rebinding has no effect', async (t) => {
   const [good, bad] = [await receiver(t), await receiver(t)];
-  let asked = 0;
+  let callCount = 0;
   const rebinding: ResolveHost = async () => {
-    asked += 1;
-    return [{ address: asked === 1 ? '127.0.0.1' : '127.0.0.2', family: 4 }];
+    callCount += 1;
+    return [{ address: callCount === 1 ? '127.0.0.1' : '127.0.0.2', family: 4 }];
   };
   const url = new URL(good.url);
   url.hostname = 'rebound.example';
   await webhook(url.href, {}, rebinding).deliver(batch(0, 1), open);
-  t.equal(asked, 1);
+  t.equal(callCount, 1);
   t.equal(good.taken[0]?.headers.host, url.host, 'the host is still the name');
   t.equal(bad.calls.length, 0);
 });
@@ -331,27 +328,24 @@ t.test('the certificate must match the host and have a trusted issuer', async (t
   t.strictSame(names, ['siem.example'], 'the name is asked for, not the number');
 });
 
-t.test(
-  'the documented signature check accepts only genuine deliveries',
-  async (t) => {
-    const page = readFileSync(
-      new URL('../../../../../docs/guides/audit-export.md', import.meta.url),
-      'utf8',
-    );
-    const [, code = ''] = /```js\n([\s\S]*?)```/.exec(page) ?? [];
-    const path = join(t.testdir(), 'receiver.mjs');
-    writeFileSync(path, `${code}\nexport { isFromHalos };\n`);
-    const { isFromHalos } = (await import(path)) as {
-      isFromHalos(headers: object, body: string, secret: string): boolean;
-    };
-    const received = await receiver(t);
-    await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(0, 2), open);
-    const { headers, body } = received.taken[0] ?? { headers: {}, body: '' };
-    t.ok(isFromHalos(headers, body, 'new-secret'));
-    t.ok(isFromHalos(headers, body, 'old-secret'));
-    t.notOk(isFromHalos(headers, body, 'another'));
-    t.notOk(isFromHalos(headers, `${body} `, 'new-secret'));
-    t.notOk(isFromHalos({ ...headers, 'x-halo-timestamp': '1' }, body, 'new-secret'));
-    t.notOk(isFromHalos({}, body, 'new-secret'));
-  },
-);
+t.test('the documented signature check accepts only genuine deliveries', async (t) => {
+  const page = readFileSync(
+    new URL('../../../../../docs/guides/audit-export.md', import.meta.url),
+    'utf8',
+  );
+  const [, code = ''] = /```js\n([\s\S]*?)```/.exec(page) ?? [];
+  const path = join(t.testdir(), 'receiver.mjs');
+  writeFileSync(path, `${code}\nexport { isFromHalos };\n`);
+  const { isFromHalos } = (await import(path)) as {
+    isFromHalos(headers: object, body: string, secret: string): boolean;
+  };
+  const received = await receiver(t);
+  await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(0, 2), open);
+  const { headers, body } = received.taken[0] ?? { headers: {}, body: '' };
+  t.ok(isFromHalos(headers, body, 'new-secret'));
+  t.ok(isFromHalos(headers, body, 'old-secret'));
+  t.notOk(isFromHalos(headers, body, 'another'));
+  t.notOk(isFromHalos(headers, `${body} `, 'new-secret'));
+  t.notOk(isFromHalos({ ...headers, 'x-halo-timestamp': '1' }, body, 'new-secret'));
+  t.notOk(isFromHalos({}, body, 'new-secret'));
+});

@@ -19,8 +19,8 @@ const APPROVAL_TTL_MS = 1_800_000;
 
 t.test('a verdict is still reported after the approval has expired', async (t) => {
   const { one, two, clock } = await openDecidingReplicas(t);
-  const asked = await Promise.all([0, 1, 2, 3].map(() => one.decisions.decide(asking(DEAR))));
-  const [approved, denied, redeemed, pending] = asked.map(({ ref }) => ref) as string[];
+  const decided = await Promise.all([0, 1, 2, 3].map(() => one.decisions.decide(asking(DEAR))));
+  const [approved, denied, redeemed, pending] = decided.map(({ ref }) => ref) as string[];
   const by = adminParty('ann');
   await one.decisions.approve({ ref: approved!, by, reason: 'fine' });
   await two.decisions.deny({ ref: denied!, by, reason: 'no' });
@@ -50,62 +50,59 @@ t.test('a verdict is still reported after the approval has expired', async (t) =
   t.equal(await codeOf(late), 'approval_unknown');
 });
 
-t.test(
-  'no user can approve or deny their own request, by any route or spelling',
-  async (t) => {
-    const { one, two, swap } = await openDecidingReplicas(t);
-    const people = `@id("people") @approval("required")
+t.test('no user can approve or deny their own request, by any route or spelling', async (t) => {
+  const { one, two, swap } = await openDecidingReplicas(t);
+  const people = `@id("people") @approval("required")
 permit (principal is User, action, resource is Tool);
 @id("devices") @approval("required")
 permit (principal is Device, action, resource is Tool);`;
-    const declared = `${HALOS}
+  const declared = `${HALOS}
   - { type: Agent, id: theirs, owner: { device: dev_alice } }
   - { type: Agent, id: deeper, owner: { user: robot } }
   - { type: User, id: robot, owner: { user: ALICE } }
 `;
-    const schema = SCHEMA.replace('entity Team;', 'entity Team; entity Device;').replace(
-      'principal: [Agent, User]',
-      'principal: [Agent, User, Device]',
-    );
-    const files = { 'people.cedar': people, 'halos.yaml': declared, 'schema.cedarschema': schema };
-    await swap(policyFiles(files));
-    const device = { type: 'device', id: 'dev_1', user: 'alice' } as const;
-    const builder = { principal: { type: 'Agent', id: 'builder' }, ...DEAR };
-    const asked: ReadonlyArray<[string, Asking]> = [
-      ['an administrator', asking(DEAR, { caller: { type: 'admin', id: 'alice' } })],
-      ['a person', asking(DEAR, { caller: { type: 'user', id: 'alice' } })],
-      ['a device', asking(builder, { caller: device })],
-      ['a gateway for the user’s agent', asking(builder)],
-      ['a gateway for the user', asking({ principal: { type: 'User', id: 'Alice' } })],
-      ['a gateway for the device', asking({ principal: { type: 'Device', id: 'dev_alice' } })],
-      ['an agent on the device', asking({ principal: { type: 'Agent', id: 'theirs' }, ...DEAR })],
-      ['an agent of an account', asking({ principal: { type: 'Agent', id: 'deeper' }, ...DEAR })],
-    ];
-    for (const [who, call] of asked) {
-      const { decision, ref } = await one.decisions.decide(call);
-      t.equal(decision, 'needs_approval', who);
-      for (const by of [adminParty('alice'), adminParty(' Alice'), userParty('alice')]) {
-        t.equal(await codeOf(two.decisions.approve({ ref, by, reason: 'mine' })), 'approval_own');
-        t.equal(await codeOf(two.decisions.deny({ ref, by, reason: 'mine' })), 'approval_own');
-      }
-      t.match(await two.decisions.approve({ ref, by: adminParty('bob'), reason: 'fine' }), {
-        isDone: true,
-      });
+  const schema = SCHEMA.replace('entity Team;', 'entity Team; entity Device;').replace(
+    'principal: [Agent, User]',
+    'principal: [Agent, User, Device]',
+  );
+  const files = { 'people.cedar': people, 'halos.yaml': declared, 'schema.cedarschema': schema };
+  await swap(policyFiles(files));
+  const device = { type: 'device', id: 'dev_1', user: 'alice' } as const;
+  const builder = { principal: { type: 'Agent', id: 'builder' }, ...DEAR };
+  const cases: ReadonlyArray<[string, Asking]> = [
+    ['an administrator', asking(DEAR, { caller: { type: 'admin', id: 'alice' } })],
+    ['a person', asking(DEAR, { caller: { type: 'user', id: 'alice' } })],
+    ['a device', asking(builder, { caller: device })],
+    ['a gateway for the user’s agent', asking(builder)],
+    ['a gateway for the user', asking({ principal: { type: 'User', id: 'Alice' } })],
+    ['a gateway for the device', asking({ principal: { type: 'Device', id: 'dev_alice' } })],
+    ['an agent on the device', asking({ principal: { type: 'Agent', id: 'theirs' }, ...DEAR })],
+    ['an agent of an account', asking({ principal: { type: 'Agent', id: 'deeper' }, ...DEAR })],
+  ];
+  for (const [who, call] of cases) {
+    const { decision, ref } = await one.decisions.decide(call);
+    t.equal(decision, 'needs_approval', who);
+    for (const by of [adminParty('alice'), adminParty(' Alice'), userParty('alice')]) {
+      t.equal(await codeOf(two.decisions.approve({ ref, by, reason: 'mine' })), 'approval_own');
+      t.equal(await codeOf(two.decisions.deny({ ref, by, reason: 'mine' })), 'approval_own');
     }
-  },
-);
+    t.match(await two.decisions.approve({ ref, by: adminParty('bob'), reason: 'fine' }), {
+      isDone: true,
+    });
+  }
+});
 
 t.test('of two concurrent verdicts on two replicas, one wins and both see it', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   for (let round = 0; round < 10; round += 1) {
     const { ref } = await one.decisions.decide(asking(DEAR));
-    const said = await Promise.all([
+    const results = await Promise.all([
       one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' }),
       two.decisions.deny({ ref, by: adminParty('bob'), reason: 'no' }),
       one.decisions.approve({ ref, by: adminParty('eve'), reason: 'fine' }),
     ]);
-    t.equal(said.filter(({ isDone }) => isDone).length, 1);
-    t.equal(new Set(said.map(({ approval }) => `${approval.status} ${approval.by}`)).size, 1);
+    t.equal(results.filter(({ isDone }) => isDone).length, 1);
+    t.equal(new Set(results.map(({ approval }) => `${approval.status} ${approval.by}`)).size, 1);
   }
 });
 
@@ -141,21 +138,21 @@ t.test('deprovisioning denies a user and invalidates earlier approvals', async (
 permit (principal is User, action, resource is Tool);`;
   await swap(policyFiles({ 'people.cedar': rules }));
   const own = { caller: { type: 'device', id: 'dev_ann', user: 'ann' } } as const;
-  const asked = { principal: { type: 'User', id: 'Ann' } };
-  const { decision, ref } = await one.decisions.decide(asking(asked, own));
+  const input = { principal: { type: 'User', id: 'Ann' } };
+  const { decision, ref } = await one.decisions.decide(asking(input, own));
   t.equal(decision, 'needs_approval');
   await two.decisions.approve({ ref, by: adminParty('root'), reason: 'fine' });
   clock.advance(1_000);
   await two.directory.deprovision({ user: 'ann', reason: 'she left', by: adminParty('root') });
   const out = { decision: 'deny', reasons: ['deprovisioned:user/ann'] };
-  t.match(await one.decisions.decide(asking(asked)), out, 'as principal');
-  t.match(await one.decisions.decide(asking(asked, { ...own, approval: ref })), out);
+  t.match(await one.decisions.decide(asking(input)), out, 'as principal');
+  t.match(await one.decisions.decide(asking(input, { ...own, approval: ref })), out);
   await two.directory.reinstate({ user: 'ann', reason: 'she is back', by: adminParty('root') });
-  t.match(await one.decisions.decide(asking(asked, { ...own, approval: ref })), {
+  t.match(await one.decisions.decide(asking(input, { ...own, approval: ref })), {
     decision: 'deny',
     reasons: ['approval_before_kill'],
   });
-  t.equal((await one.decisions.decide(asking(asked, own))).decision, 'needs_approval');
+  t.equal((await one.decisions.decide(asking(input, own))).decision, 'needs_approval');
 });
 
 t.test('kill history keeps 10,000 kills and assumes a kill for anything older', (t) => {
@@ -171,8 +168,8 @@ t.test('kill history keeps 10,000 kills and assumes a kill for anything older', 
 
 t.test('any approver can withdraw an approval until it is redeemed', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
-  const asked = await Promise.all([0, 1, 2].map(() => one.decisions.decide(asking(DEAR))));
-  const [pending, approved, redeemed] = asked.map(({ ref }) => ref) as [string, string, string];
+  const decided = await Promise.all([0, 1, 2].map(() => one.decisions.decide(asking(DEAR))));
+  const [pending, approved, redeemed] = decided.map(({ ref }) => ref) as [string, string, string];
   for (const ref of [approved, redeemed]) {
     await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
   }
@@ -235,9 +232,9 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
     [waiting[0] ?? '', /expired unanswered at/],
     ['ev_nope', /No decision has this ref/],
   ] as const) {
-    for (const word of ['approve', 'deny', 'withdraw'] as const) {
-      const refused = two.decisions[word]({ ref, by: adminParty('ann'), reason: 'fine' });
-      await t.rejects(refused, { code: 'approval_unknown', message: why }, word);
+    for (const verb of ['approve', 'deny', 'withdraw'] as const) {
+      const refused = two.decisions[verb]({ ref, by: adminParty('ann'), reason: 'fine' });
+      await t.rejects(refused, { code: 'approval_unknown', message: why }, verb);
     }
   }
 });

@@ -37,35 +37,35 @@ interface Ran {
 }
 
 async function halo(...args: readonly string[]): Promise<Ran> {
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   const code = await runHalo(args, {
     environment: {},
     out: (text) => {
-      said.out += text;
+      output.out += text;
     },
     err: (text) => {
-      said.err += text;
+      output.err += text;
     },
   });
   let json: unknown;
   try {
-    json = JSON.parse(said.out);
+    json = JSON.parse(output.out);
   } catch {
     // The output was not JSON.
   }
-  return { code, ...said, json };
+  return { code, ...output, json };
 }
 
 const SEARCH = ['Agent::a', 'tool:call', 'Tool::search'];
-const DEAR = [...SEARCH, '--context', '{"amount":500}'];
+const EXPENSIVE = [...SEARCH, '--context', '{"amount":500}'];
 
 t.test('policy check reports file, line, column and an exit code', async (t) => {
   const good = await halo('policy', 'check', policyDir());
   t.match(good, { code: 0, out: /^accepted: 4 policies, digest [0-9a-f]{64}\n$/ });
   const bad = policyDir({ 'x.cedar': '\npermit (principal, action, resource);' });
-  const told = await halo('policy', 'check', bad);
-  t.equal(told.code, 1);
-  t.match(told.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 errors\n$/);
+  const result = await halo('policy', 'check', bad);
+  t.equal(result.code, 1);
+  t.match(result.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 errors\n$/);
   const json = await halo('policy', 'check', bad, '--json');
   t.match(json.json, { accepted: false, issues: [{ file: 'x.cedar', line: 2, column: 1 }] });
   t.equal((await halo('policy', 'check', '/nonexistent')).code, 1);
@@ -89,14 +89,14 @@ t.test('the commands work against a server', async (t) => {
     code: 1,
     json: { decision: 'deny' },
   });
-  const dear = await halo('check', ...DEAR, ...to);
-  t.match(dear, { code: 1, json: { decision: 'needs_approval' } });
-  const own = await halo('approve', dear.json.ref, '--reason', 'mine', ...to);
+  const expensive = await halo('check', ...EXPENSIVE, ...to);
+  t.match(expensive, { code: 1, json: { decision: 'needs_approval' } });
+  const own = await halo('approve', expensive.json.ref, '--reason', 'mine', ...to);
   t.match(own, { code: 1, err: /another user must do this.*approval_own/ });
-  t.match(await halo('approve', dear.json.ref, ...to), { code: 2, err: /--reason/ });
+  t.match(await halo('approve', expensive.json.ref, ...to), { code: 2, err: /--reason/ });
   const nope = await halo('approve', 'ev_nope', '--reason', 'x', ...to);
   t.match(nope, { code: 2, err: /ev_nope is not a valid ref/ });
-  const { ref } = dear.json;
+  const { ref } = expensive.json;
   t.match(await halo('approvals', ...to), { code: 0, json: { items: [{ ref }], more: false } });
   const withdrawn = await halo('withdraw', ref, '--reason', 'no more', ...to);
   t.match(withdrawn, { code: 0, json: { status: 'withdrawn' } });
@@ -128,9 +128,9 @@ t.test('offline commands on files are audited, and fail while a server runs', as
   });
   await started.stop('SIGTERM');
   t.match(await halo('check', ...SEARCH, ...place), { code: 0, json: { pending: false } });
-  const dear = await halo('check', ...DEAR, ...place);
-  t.match(dear, { code: 1, json: { decision: 'needs_approval' } });
-  const own = await halo('approve', dear.json.ref, '--reason', 'x', ...place);
+  const expensive = await halo('check', ...EXPENSIVE, ...place);
+  t.match(expensive, { code: 1, json: { decision: 'needs_approval' } });
+  const own = await halo('approve', expensive.json.ref, '--reason', 'x', ...place);
   t.match(own, { code: 1, err: /may not approve or deny their own/ });
   t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
   const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
@@ -149,7 +149,7 @@ t.test('offline commands on files are audited, and fail while a server runs', as
     code: 2,
     err: /an ID must be text of 1 to 256 characters/,
   });
-  t.match(await halo('approve', dear.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
+  t.match(await halo('approve', expensive.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
 });
 
 t.test('on PostgreSQL, a command chains its own records while servers run', async (t) => {
@@ -184,7 +184,7 @@ t.test('on PostgreSQL, a command chains its own records while servers run', asyn
     token: 'a-token-for-tests-of-40-characters-00000',
     body: { name: 'edge' },
   });
-  const dear = await servers[0]?.call('POST', '/api/v1/decisions', {
+  const expensive = await servers[0]?.call('POST', '/api/v1/decisions', {
     token: gateway?.json.token,
     body: {
       principal: { type: 'Agent', id: 'a' },
@@ -196,11 +196,11 @@ t.test('on PostgreSQL, a command chains its own records while servers run', asyn
   await Promise.all(servers.map((server) => server.stop('SIGTERM')));
   const alone = await halo('check', ...SEARCH, ...place);
   t.equal(alone.code, 0);
-  t.match(await halo('approve', dear?.json.ref, '--reason', 'fine', ...place), {
+  t.match(await halo('approve', expensive?.json.ref, '--reason', 'fine', ...place), {
     code: 0,
     json: { status: 'approved', by: userInfo().username },
   });
-  t.match(await halo('deny', dear?.json.ref, '--reason', 'late', ...place), {
+  t.match(await halo('deny', expensive?.json.ref, '--reason', 'late', ...place), {
     code: 1,
     json: { status: 'approved' },
   });

@@ -25,8 +25,8 @@ t.test('the last valid policy stays active whatever happens to its directory', a
   const { one, two, swap, spoil, restore } = await openDecidingReplicas(t);
   const assertStillDecides = async (what: string): Promise<void> => {
     t.equal((await one.decisions.decide(asking())).decision, 'allow', what);
-    const refused = await two.decisions.decide(asking({ principal: { type: 'User', id: 'u' } }));
-    t.strictSame(refused.reasons, ['no_policy_permits'], what);
+    const rejected = await two.decisions.decide(asking({ principal: { type: 'User', id: 'u' } }));
+    t.strictSame(rejected.reasons, ['no_policy_permits'], what);
   };
   t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
   await assertStillDecides('without a directory');
@@ -52,24 +52,24 @@ t.test('while policies are swapped, each decision names the one that made it', a
   const { one, two, swap } = await openDecidingReplicas(t);
   const named = (id: string): string => POLICIES.replace('agents-call-tools', id);
   let swapping = true;
-  const said = new Set<string>();
-  const asks = [one, two, one, two].map(async ({ decisions }) => {
+  const outcomes = new Set<string>();
+  const loops = [one, two, one, two].map(async ({ decisions }) => {
     while (swapping) {
       const { decision, reasons } = await decisions.decide(asking());
-      said.add(`${decision}: ${reasons.join()}`);
+      outcomes.add(`${decision}: ${reasons.join()}`);
       // The model store responds immediately, which would starve timers.
       await setImmediate();
     }
   });
   for (const id of ['one', 'two', 'three']) {
     await swap(policyFiles({ 'agents.cedar': named(id) }));
-    await until('it decides', () => said.has(`allow: ${id}`));
+    await until('it decides', () => outcomes.has(`allow: ${id}`));
   }
   swapping = false;
-  await Promise.all(asks);
+  await Promise.all(loops);
   const ids = ['agents-call-tools', 'one', 'three', 'two'];
   t.strictSame(
-    [...said].sort(),
+    [...outcomes].sort(),
     ids.map((id) => `allow: ${id}`),
   );
   const digests = new Map(

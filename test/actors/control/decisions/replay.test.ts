@@ -15,9 +15,9 @@ t.test('a repeated call returns the same decision and ref', async (t) => {
   const first = await one.decisions.decide(asking({}, { idempotency }));
   t.equal(first.decision, 'allow');
   t.strictSame(await two.decisions.decide(asking({}, { idempotency })), first);
-  const dear = { ...idempotency, call: 'decide 2' };
-  const needed = await one.decisions.decide(asking(DEAR, { idempotency: dear }));
-  t.strictSame(await two.decisions.decide(asking(DEAR, { idempotency: dear })), needed);
+  const expensive = { ...idempotency, call: 'decide 2' };
+  const needed = await one.decisions.decide(asking(DEAR, { idempotency: expensive }));
+  t.strictSame(await two.decisions.decide(asking(DEAR, { idempotency: expensive })), needed);
 });
 
 t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
@@ -60,27 +60,24 @@ t.test('an allow is not replayed once a policy forbids it or requires approval',
   t.match(await one.decisions.decide(asking({}, { idempotency: free! })), { reasons: ['none'] });
 });
 
-t.test(
-  'a redeemed approval is replayed to the redeeming call until it expires',
-  async (t) => {
-    const { one, two, clock } = await openDecidingReplicas(t);
-    const { ref: approval } = await one.decisions.decide(asking(DEAR));
-    await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
-    const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
-    t.equal(first.decision, 'allow');
-    t.strictSame(await two.decisions.decide(asking(DEAR, { approval, idempotency })), first);
-    const other = { ...idempotency, call: 'decide 2' };
-    t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency: other })), {
-      decision: 'deny',
-      reasons: ['approval_redeemed'],
-    });
-    clock.advance(1_800_000);
-    t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency })), {
-      decision: 'deny',
-      reasons: ['approval_unknown'],
-    });
-  },
-);
+t.test('a redeemed approval is replayed to the redeeming call until it expires', async (t) => {
+  const { one, two, clock } = await openDecidingReplicas(t);
+  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
+  const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
+  t.equal(first.decision, 'allow');
+  t.strictSame(await two.decisions.decide(asking(DEAR, { approval, idempotency })), first);
+  const other = { ...idempotency, call: 'decide 2' };
+  t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency: other })), {
+    decision: 'deny',
+    reasons: ['approval_redeemed'],
+  });
+  clock.advance(1_800_000);
+  t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency })), {
+    decision: 'deny',
+    reasons: ['approval_unknown'],
+  });
+});
 
 t.test('a replayed allow consumes an approval if it now needs one', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);

@@ -24,19 +24,19 @@ t.test('all spellings of a name identify the same user', async (t) => {
 when { resource has owner && resource.owner == principal };`;
   const schema = policyFiles()[0]!.text.replace('owner?: String', 'owner?: User');
   await swap(policyFiles({ 'agents.cedar': rules, 'schema.cedarschema': schema }));
-  const ask = (id: string, attrs: JsonObject = {}) => {
+  const decide = (id: string, attrs: JsonObject = {}) => {
     const resource = { type: 'Tool', id: 'search', attrs };
     return one.decisions.decide(asking({ principal: { type: 'User', id }, resource }));
   };
   for (const id of ['ann', 'Ann', ' ANN ']) {
-    t.match(await ask(id), { decision: 'deny', reasons: ['not-ann'] }, id);
+    t.match(await decide(id), { decision: 'deny', reasons: ['not-ann'] }, id);
   }
-  t.match(await ask('bob'), { decision: 'allow' });
+  t.match(await decide('bob'), { decision: 'allow' });
   for (const owner of [{ type: 'User', id: 'Bob' }, { __entity: { type: 'User', id: 'BOB' } }]) {
-    t.match(await ask('bob', { owner }), { decision: 'deny', reasons: ['own'] });
+    t.match(await decide('bob', { owner }), { decision: 'deny', reasons: ['own'] });
   }
   await two.kills.kill({ kind: 'user', id: 'bob', reason: 'left', by: adminParty('root') });
-  t.match(await ask('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
+  t.match(await decide('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
   const device = { type: 'device', id: 'dev_1', user: 'eve' } as const;
   const own = asking({ principal: { type: 'User', id: 'Eve' } }, { caller: device });
   t.equal((await one.decisions.decide(own)).decision, 'allow', 'of the device that asks');
@@ -71,7 +71,7 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
   const name = { type: 'User', id: 'Ann' };
   const canonical = { type: 'User', id: 'ann' };
   const tool = { type: 'Tool', id: 'mail' };
-  const asked: readonly [string, Partial<PolicyRequest>, object][] = [
+  const cases: readonly [string, Partial<PolicyRequest>, object][] = [
     ['text', { context: { to: name } }, { context: { to: name } }],
     ['inner', { context: { more: { as: name } } }, { context: { more: { as: name } } }],
     ['set', { context: { copies: [name] } }, { context: { copies: [canonical] } }],
@@ -87,7 +87,7 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
     ],
     ['declared', { principal: { type: 'Agent', id: 'declared' } }, {}],
   ];
-  for (const [reason, changes, recorded] of asked) {
+  for (const [reason, changes, recorded] of cases) {
     const call = asking({ action: 'send', resource: tool, ...changes });
     t.match(await one.decisions.decide(call), { decision: 'deny', reasons: [reason] });
     t.match(one.acts.at(-1)?.data, recorded, reason);
@@ -108,12 +108,12 @@ when { context has now && context.now >= datetime("2026-09-21T15:43:20Z") };`;
       'halos.yaml': 'zone: Asia/Kolkata',
     }),
   );
-  const dear = (hour: number) => ({ context: { ...DEAR.context, hour, now: `${hour}` } });
-  const { ref: approval, decision } = await one.decisions.decide(asking(dear(21)));
+  const expensive = (hour: number) => ({ context: { ...DEAR.context, hour, now: `${hour}` } });
+  const { ref: approval, decision } = await one.decisions.decide(asking(expensive(21)));
   t.equal(decision, 'needs_approval', 'it is 19:43 in India');
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   clock.advance(20 * 60_000);
-  const redeemed = asking(dear(8), { approval });
+  const redeemed = asking(expensive(8), { approval });
   t.match(await two.decisions.decide(redeemed), { decision: 'allow' }, 'it is 20:03');
   clock.advance(60 * 60_000);
   t.match(await two.decisions.decide(asking()), { reasons: ['late'] }, 'it is 21:03');
@@ -178,8 +178,8 @@ t.test('excessive nesting is rejected with or without an Idempotency-Key', async
   for (const key of [{}, { 'idempotency-key': 'deep' }]) {
     const headers = { 'content-type': 'application/json', ...key };
     const sent = { bearer: ADMIN_TOKEN, headers, body };
-    const refused = await call(front.url, 'POST', '/api/v1/decisions', sent);
-    t.match(refused, { status: 422, json: { code: 'evidence_invalid' } });
+    const rejected = await call(front.url, 'POST', '/api/v1/decisions', sent);
+    t.match(rejected, { status: 422, json: { code: 'evidence_invalid' } });
   }
 });
 
@@ -209,19 +209,16 @@ t.test('prototype property names are treated as ordinary names', async (t) => {
   t.equal(Object.hasOwn(Object.prototype, 'amount'), false);
 });
 
-t.test(
-  'an approval is not redeemed by a request with another context',
-  async (t) => {
-    const { one } = await openDecidingReplicas(t);
-    const { ref: approval } = await one.decisions.decide(asking(DEAR));
-    await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
-    const context = { amount: 500, env: 'test' };
-    t.match(await one.decisions.decide(asking({ context }, { approval })), {
-      reasons: ['approval_of_another_request'],
-    });
-    t.match(await one.decisions.decide(asking(DEAR, { approval })), { decision: 'allow' });
-  },
-);
+t.test('an approval is not redeemed by a request with another context', async (t) => {
+  const { one } = await openDecidingReplicas(t);
+  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
+  const context = { amount: 500, env: 'test' };
+  t.match(await one.decisions.decide(asking({ context }, { approval })), {
+    reasons: ['approval_of_another_request'],
+  });
+  t.match(await one.decisions.decide(asking(DEAR, { approval })), { decision: 'allow' });
+});
 
 t.test('a type with an underscore can be killed', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);

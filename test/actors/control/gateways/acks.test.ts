@@ -96,32 +96,25 @@ t.test('acknowledgments of a future version or another epoch do not count', asyn
   t.match(await seenBy(a), { connections: 0 });
 });
 
-t.test(
-  'a dead replica’s acks expire, and a stopped one’s are removed immediately',
-  async (t) => {
-    const { clock, a, b, epoch, gateway, report, seenBy, sees } = await open(t);
-    await b.store.recordGatewayAcks(
-      `${epoch}.dead`,
-      [{ gateway, connections: 5, ackVersion: 1 }],
-      ACK_TTL_MS,
-    );
-    const other = '0000000000000000.old';
-    await b.store.recordGatewayAcks(
-      other,
-      [{ gateway, connections: 7, ackVersion: 9 }],
-      ACK_TTL_MS,
-    );
-    t.match(await seenBy(a), { connections: 5, ackVersion: 1 }, 'of this epoch only');
-    clock.advance(ACK_TTL_MS - 1);
-    t.match(await seenBy(a), { connections: 5 });
-    clock.advance(1);
-    t.match(await seenBy(a), { connections: 0, ackVersion: undefined });
-    await report(b, 'f', 1, 3);
-    await sees(a, 1, 3);
-    await b.host.close();
-    t.match(await seenBy(a), { connections: 0 });
-  },
-);
+t.test('a dead replica’s acks expire, and a stopped one’s are removed immediately', async (t) => {
+  const { clock, a, b, epoch, gateway, report, seenBy, sees } = await open(t);
+  await b.store.recordGatewayAcks(
+    `${epoch}.dead`,
+    [{ gateway, connections: 5, ackVersion: 1 }],
+    ACK_TTL_MS,
+  );
+  const other = '0000000000000000.old';
+  await b.store.recordGatewayAcks(other, [{ gateway, connections: 7, ackVersion: 9 }], ACK_TTL_MS);
+  t.match(await seenBy(a), { connections: 5, ackVersion: 1 }, 'of this epoch only');
+  clock.advance(ACK_TTL_MS - 1);
+  t.match(await seenBy(a), { connections: 5 });
+  clock.advance(1);
+  t.match(await seenBy(a), { connections: 0, ackVersion: undefined });
+  await report(b, 'f', 1, 3);
+  await sees(a, 1, 3);
+  await b.host.close();
+  t.match(await seenBy(a), { connections: 0 });
+});
 
 t.test('nothing is written while no gateway is connected', async (t) => {
   let writes = 0;

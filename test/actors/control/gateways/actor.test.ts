@@ -50,36 +50,33 @@ t.test('only a gateway’s token authenticates it, on every replica', async (t) 
   t.notOk(items.some((item) => 'ackVersion' in item || 'ackAtMs' in item));
 });
 
-t.test(
-  'a rotated token works immediately, and the old one during the overlap',
-  async (t) => {
-    const { clock, replicas } = await openGatewayReplicas(t);
-    const [a, b] = replicas as [GatewayReplica, GatewayReplica];
-    const { id, token } = await a.gateways.create(EDGE);
-    const rotate = (overlapSeconds: number) =>
-      a.gateways.rotate({ id, overlapSeconds, by: adminParty('root') });
-    const second = (await rotate(60)).token;
-    t.equal(await b.authenticate(second), id);
-    t.equal(await b.authenticate(token), id);
-    clock.advance(59_999);
-    t.equal(await b.authenticate(token), id);
-    t.same(ended(b), []);
-    clock.advance(1);
-    t.equal(await b.authenticate(token), 'token_unknown', 'on the store’s clock');
-    await until(() => ended(b).length > 0);
-    t.same(ended(b), [digestOf(token)], 'and its streams are to be closed');
-    const third = (await rotate(0)).token;
-    t.equal(await b.authenticate(second), 'token_unknown', 'no overlap, no second token');
-    t.equal(await b.authenticate(third), id);
-    t.same(ended(b), [digestOf(token), digestOf(second)]);
-    const fourth = (await rotate(60)).token;
-    await rotate(60);
-    t.equal(await b.authenticate(third), 'token_unknown', 'at most one old token at a time');
-    t.equal(await b.authenticate(fourth), id);
-    const unknown = { id: 'gw_x', overlapSeconds: 1, by: adminParty('root') };
-    t.equal(await codeOf(a.gateways.rotate(unknown)), 'gateway_not_found');
-  },
-);
+t.test('a rotated token works immediately, and the old one during the overlap', async (t) => {
+  const { clock, replicas } = await openGatewayReplicas(t);
+  const [a, b] = replicas as [GatewayReplica, GatewayReplica];
+  const { id, token } = await a.gateways.create(EDGE);
+  const rotate = (overlapSeconds: number) =>
+    a.gateways.rotate({ id, overlapSeconds, by: adminParty('root') });
+  const second = (await rotate(60)).token;
+  t.equal(await b.authenticate(second), id);
+  t.equal(await b.authenticate(token), id);
+  clock.advance(59_999);
+  t.equal(await b.authenticate(token), id);
+  t.same(ended(b), []);
+  clock.advance(1);
+  t.equal(await b.authenticate(token), 'token_unknown', 'on the store’s clock');
+  await until(() => ended(b).length > 0);
+  t.same(ended(b), [digestOf(token)], 'and its streams are to be closed');
+  const third = (await rotate(0)).token;
+  t.equal(await b.authenticate(second), 'token_unknown', 'no overlap, no second token');
+  t.equal(await b.authenticate(third), id);
+  t.same(ended(b), [digestOf(token), digestOf(second)]);
+  const fourth = (await rotate(60)).token;
+  await rotate(60);
+  t.equal(await b.authenticate(third), 'token_unknown', 'at most one old token at a time');
+  t.equal(await b.authenticate(fourth), id);
+  const unknown = { id: 'gw_x', overlapSeconds: 1, by: adminParty('root') };
+  t.equal(await codeOf(a.gateways.rotate(unknown)), 'gateway_not_found');
+});
 
 t.test('a removal is permanent, applies on every replica and is broadcast', async (t) => {
   const { clock, replicas, another } = await openGatewayReplicas(t);

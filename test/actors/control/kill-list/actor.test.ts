@@ -124,12 +124,12 @@ t.test('an expiry increments the version once, whichever replica notices it', as
 t.test('every change is broadcast once and in order on every replica', async (t) => {
   const { hosts, a, b, close } = await open();
   t.teardown(close);
-  const told = hosts.map(subscribed);
+  const broadcasts = hosts.map(subscribed);
   await a.kill(KILL);
   await b.kill({ ...KILL, id: 'dev_2' });
   await a.lift({ kind: 'device', id: 'dev_1', by: adminParty('root') });
   t.same(await b.version(), await a.version());
-  for (const broadcast of told) {
+  for (const broadcast of broadcasts) {
     const changes = broadcast.flatMap((one) => (one.type === 'changes' ? one.changes : []));
     t.same(
       changes.map(({ type, version }) => [type, version]),
@@ -139,51 +139,48 @@ t.test('every change is broadcast once and in order on every replica', async (t)
         ['lift', 3],
       ],
     );
-    const told = broadcast.flatMap((one) => (one.type === 'changes' ? [one] : []));
-    t.ok(told.every((one, index) => one.from === (told[index - 1]?.version ?? 0)));
+    const published = broadcast.flatMap((one) => (one.type === 'changes' ? [one] : []));
+    t.ok(published.every((one, index) => one.from === (published[index - 1]?.version ?? 0)));
   }
-  const [broadcast = []] = told;
+  const [broadcast = []] = broadcasts;
   const quiet = broadcast.length;
   await until(() => broadcast.slice(quiet).some((one) => one.type === 'unchanged'));
   t.match(broadcast.at(-1), { type: 'unchanged', version: 3 }, 'and how fresh the list is');
 });
 
-t.test(
-  'a killed device or user is denied on the next request, until a lift',
-  async (t) => {
-    const { clock, replicas, a, b, close } = await open();
-    t.teardown(close);
-    const [first, second] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
-    const device = await enrol(first, 'ann');
-    const passed = `${device.id}ann`;
-    const isShownKilled = async (): Promise<readonly (boolean | undefined)[]> => {
-      const { items } = await first.devices.list({ limit: 10, after: 0 });
-      return [...items, await second.devices.get(device.id)].map(({ killed }) => killed);
-    };
-    t.equal(await second.authenticate(device.credential), passed);
-    t.same(await isShownKilled(), [undefined, undefined]);
-    await a.kill({ ...KILL, id: device.id });
-    t.equal(await second.authenticate(device.credential), 'device_killed');
-    t.same(await isShownKilled(), [true, true]);
-    await b.lift({ kind: 'device', id: device.id, by: adminParty('root') });
-    t.equal(await first.authenticate(device.credential), passed);
-    await b.kill({
-      kind: 'user',
-      id: 'ann',
-      reason: 'r',
-      by: adminParty('root'),
-      expiresAtMs: clock.wallMs() + 100,
-    });
-    t.equal(await first.authenticate(device.credential), 'device_killed');
-    t.same(await isShownKilled(), [true, true], 'its user is');
-    clock.advance(100);
-    t.same(await isShownKilled(), [undefined, undefined]);
-    t.equal(await first.authenticate(device.credential), passed, 'over when the store says so');
-    await first.devices.revoke({ id: device.id, reason: 'r', by: adminParty('root') });
-    await a.kill({ ...KILL, id: device.id });
-    t.equal(await second.authenticate(device.credential), 'device_revoked');
-  },
-);
+t.test('a killed device or user is denied on the next request, until a lift', async (t) => {
+  const { clock, replicas, a, b, close } = await open();
+  t.teardown(close);
+  const [first, second] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
+  const device = await enrol(first, 'ann');
+  const passed = `${device.id}ann`;
+  const isShownKilled = async (): Promise<readonly (boolean | undefined)[]> => {
+    const { items } = await first.devices.list({ limit: 10, after: 0 });
+    return [...items, await second.devices.get(device.id)].map(({ killed }) => killed);
+  };
+  t.equal(await second.authenticate(device.credential), passed);
+  t.same(await isShownKilled(), [undefined, undefined]);
+  await a.kill({ ...KILL, id: device.id });
+  t.equal(await second.authenticate(device.credential), 'device_killed');
+  t.same(await isShownKilled(), [true, true]);
+  await b.lift({ kind: 'device', id: device.id, by: adminParty('root') });
+  t.equal(await first.authenticate(device.credential), passed);
+  await b.kill({
+    kind: 'user',
+    id: 'ann',
+    reason: 'r',
+    by: adminParty('root'),
+    expiresAtMs: clock.wallMs() + 100,
+  });
+  t.equal(await first.authenticate(device.credential), 'device_killed');
+  t.same(await isShownKilled(), [true, true], 'its user is');
+  clock.advance(100);
+  t.same(await isShownKilled(), [undefined, undefined]);
+  t.equal(await first.authenticate(device.credential), passed, 'over when the store says so');
+  await first.devices.revoke({ id: device.id, reason: 'r', by: adminParty('root') });
+  await a.kill({ ...KILL, id: device.id });
+  t.equal(await second.authenticate(device.credential), 'device_revoked');
+});
 
 t.test('kills and lifts racing from two replicas end in one list, 200 seeded rounds', async (t) => {
   const { a, b, close } = await open(7);
@@ -234,7 +231,7 @@ async function replayed(store: ModelStore): Promise<KillListState> {
 }
 
 /** Counts the journal's records after a recent lift of `next` and another kill. */
-async function placesLeft(list: KillListClient, store: ModelStore): Promise<number> {
+async function recordCount(list: KillListClient, store: ModelStore): Promise<number> {
   const by = adminParty('root');
   const [next, soon] = ['next', 'soon'].map((id) => ({ kind: 'agent', id })) as [
     KillTarget,
@@ -248,73 +245,70 @@ async function placesLeft(list: KillListClient, store: ModelStore): Promise<numb
   return size;
 }
 
-t.test(
-  'the stream keeps active and recently lifted kills, also with older releases',
-  async (t) => {
-    const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
-    t.comment(`seed ${seed}`);
-    const { clock, database, a, b, close } = await open();
-    t.teardown(close);
-    const store = new ModelStore(database);
-    const random = seededRandom(seed);
-    const pick = (count: number): number => Math.floor(random.fraction() * count);
-    /** Writes a record as a release without slots does. */
-    const older = async (isKill: boolean, id: string): Promise<void> => {
-      const { version, entries } = await a.list();
-      if (!isKill && !entries.some((entry) => entry.id === id)) return;
-      const [kind, by, atMs] = ['agent', 'root', clock.wallMs()];
-      const next = { version: version + 1, slot: undefined };
-      const record: KillListRecord = isKill
-        ? { type: 'kill', ...next, entry: { kind, id, reason: 'r', by, atMs } }
-        : { type: 'lift', ...next, target: { kind, id }, by, atMs, killedAtMs: undefined };
-      const unit = { streams: [KILL_LIST_STREAM], position: await store.position() };
-      await store.commit(unit, () => ({ appends: [toKillAppend(record, 2)] }));
-    };
-    const old = { kind: 'agent', id: 'killed by an older release' };
-    await older(true, old.id);
-    await a.kill({ ...KILL, ...old, expiresAtMs: clock.wallMs() + 1_000 * 86_400_000 });
-    await a.lift({ ...old, by: adminParty('root') });
-    clock.advance(LIFTED_KEPT_MS + 1);
-    await a.kill({ ...KILL, kind: 'agent', id: 'next' });
-    t.same([...(await replayed(store)).entries.keys()], ['agent/next'], 'its lift is not replaced');
-    t.equal(await placesLeft(a, store), 1, 'what was lifted lately keeps its place');
-    const killed = new Set(['next']);
-    for (let round = 0; round < 400; round += 1) {
-      const id = `agent-${pick(6)}-${Math.floor(round / 40)}`;
-      const isKill = pick(2) === 0;
-      if (isKill) killed.add(id);
-      else killed.delete(id);
-      const list = [a, b][pick(2)] as KillListClient;
-      if (round < 200 && pick(4) === 0) await older(isKill, id);
-      else if (isKill) {
-        // A different expiry each time, so that repeating a kill is a change.
-        const expiresAtMs = clock.wallMs() + (1_000 + round) * 86_400_000;
-        await list.kill({ ...KILL, kind: 'agent', id, expiresAtMs });
-      } else await list.lift({ kind: 'agent', id, by: adminParty('root') });
-      clock.advance(pick(12) * 3_600_000);
-      if (round % 10 !== 0) continue;
-      const fresh = await replayed(store);
-      const { version, entries } = await b.list();
-      t.same(entries.map((entry) => entry.id).sort(), [...killed].sort(), `round ${round}`);
-      t.same([...fresh.entries.values()].map((entry) => entry.id).sort(), [...killed].sort());
-      t.equal(fresh.version, version, 'a fresh replica counts the same');
-    }
-    for (const id of killed) await a.lift({ kind: 'agent', id, by: adminParty('root') });
-    const count = async (): Promise<number> => {
-      let records = 0;
-      await store.replay([KILL_LIST_STREAM], (page) => {
-        records += page.length;
-      });
-      return records;
-    };
-    clock.advance(LIFTED_KEPT_MS + 1);
-    const before = await count();
-    for (let round = 0; round < 500; round += 1) {
-      const target = { kind: 'agent', id: `another-${round}` };
-      await a.kill({ ...KILL, ...target });
-      await a.lift({ ...target, by: adminParty('root') });
-      clock.advance(LIFTED_KEPT_MS / 10);
-    }
-    t.ok((await count()) <= before + 12, 'five hundred more changes take no more room');
-  },
-);
+t.test('the stream keeps active and recently lifted kills, also with older releases', async (t) => {
+  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
+  t.comment(`seed ${seed}`);
+  const { clock, database, a, b, close } = await open();
+  t.teardown(close);
+  const store = new ModelStore(database);
+  const random = seededRandom(seed);
+  const pick = (count: number): number => Math.floor(random.fraction() * count);
+  /** Writes a record as a release without slots does. */
+  const older = async (isKill: boolean, id: string): Promise<void> => {
+    const { version, entries } = await a.list();
+    if (!isKill && !entries.some((entry) => entry.id === id)) return;
+    const [kind, by, atMs] = ['agent', 'root', clock.wallMs()];
+    const next = { version: version + 1, slot: undefined };
+    const record: KillListRecord = isKill
+      ? { type: 'kill', ...next, entry: { kind, id, reason: 'r', by, atMs } }
+      : { type: 'lift', ...next, target: { kind, id }, by, atMs, killedAtMs: undefined };
+    const unit = { streams: [KILL_LIST_STREAM], position: await store.position() };
+    await store.commit(unit, () => ({ appends: [toKillAppend(record, 2)] }));
+  };
+  const old = { kind: 'agent', id: 'killed by an older release' };
+  await older(true, old.id);
+  await a.kill({ ...KILL, ...old, expiresAtMs: clock.wallMs() + 1_000 * 86_400_000 });
+  await a.lift({ ...old, by: adminParty('root') });
+  clock.advance(LIFTED_KEPT_MS + 1);
+  await a.kill({ ...KILL, kind: 'agent', id: 'next' });
+  t.same([...(await replayed(store)).entries.keys()], ['agent/next'], 'its lift is not replaced');
+  t.equal(await recordCount(a, store), 1, 'what was lifted lately keeps its place');
+  const killed = new Set(['next']);
+  for (let round = 0; round < 400; round += 1) {
+    const id = `agent-${pick(6)}-${Math.floor(round / 40)}`;
+    const isKill = pick(2) === 0;
+    if (isKill) killed.add(id);
+    else killed.delete(id);
+    const list = [a, b][pick(2)] as KillListClient;
+    if (round < 200 && pick(4) === 0) await older(isKill, id);
+    else if (isKill) {
+      // A different expiry each time, so that repeating a kill is a change.
+      const expiresAtMs = clock.wallMs() + (1_000 + round) * 86_400_000;
+      await list.kill({ ...KILL, kind: 'agent', id, expiresAtMs });
+    } else await list.lift({ kind: 'agent', id, by: adminParty('root') });
+    clock.advance(pick(12) * 3_600_000);
+    if (round % 10 !== 0) continue;
+    const fresh = await replayed(store);
+    const { version, entries } = await b.list();
+    t.same(entries.map((entry) => entry.id).sort(), [...killed].sort(), `round ${round}`);
+    t.same([...fresh.entries.values()].map((entry) => entry.id).sort(), [...killed].sort());
+    t.equal(fresh.version, version, 'a fresh replica counts the same');
+  }
+  for (const id of killed) await a.lift({ kind: 'agent', id, by: adminParty('root') });
+  const count = async (): Promise<number> => {
+    let records = 0;
+    await store.replay([KILL_LIST_STREAM], (page) => {
+      records += page.length;
+    });
+    return records;
+  };
+  clock.advance(LIFTED_KEPT_MS + 1);
+  const before = await count();
+  for (let round = 0; round < 500; round += 1) {
+    const target = { kind: 'agent', id: `another-${round}` };
+    await a.kill({ ...KILL, ...target });
+    await a.lift({ ...target, by: adminParty('root') });
+    clock.advance(LIFTED_KEPT_MS / 10);
+  }
+  t.ok((await count()) <= before + 12, 'five hundred more changes take no more room');
+});

@@ -45,26 +45,26 @@ function haloAt(t: Test, url: string, confirm?: Console['confirm']) {
   const tokenFile = join(t.testdir({ token: `ops:${TOKEN}\n` }), 'token');
   chmodSync(tokenFile, 0o600);
   return async (...args: string[]) => {
-    const said = { out: '', err: '' };
+    const output = { out: '', err: '' };
     const exitCode = await runHalo(args, {
       ...(confirm === undefined ? {} : { confirm }),
       environment: { HALO_URL: url, HALO_TOKEN_FILE: tokenFile },
       out: (text) => {
-        said.out += text;
+        output.out += text;
       },
       err: (text) => {
-        said.err += text;
+        output.err += text;
       },
     });
-    return { exitCode, ...said };
+    return { exitCode, ...output };
   };
 }
 
 /** A server that records requests and returns scripted responses, repeating the last one. */
-async function mockServer(t: Test, answers: readonly object[]) {
+async function mockServer(t: Test, responses: readonly object[]) {
   const asked: string[] = [];
   const bodies: string[] = [];
-  const rest = [...answers];
+  const rest = [...responses];
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
     let body = '';
     request.on('data', (chunk: Buffer) => {
@@ -122,9 +122,9 @@ t.test('kills are listed, and a kind can still be named list', async (t) => {
 });
 
 t.test('an unknown kind, device or user causes a warning and a confirmation prompt', async (t) => {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const server = createServer((request, response) => {
-    asked.push(`${request.method} ${request.url}`);
+    requests.push(`${request.method} ${request.url}`);
     const isNoDevice = request.url === '/api/v1/devices/dev_none';
     const unknown = { title: 'Device not found', code: 'device_not_found', status: 404 };
     const user = request.url === '/api/v1/users/dev_none' ? { known: false } : {};
@@ -135,19 +135,19 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   t.teardown(() => server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const kill = ['kill', '--reason', 'r'];
-  const doubts = {
+  const warnings = {
     agnet: /^halo: agnet is a custom kind; the built-in kinds are device, user, agent, .*\n$/,
     device: /^halo: no device has the ID dev_none; `halo devices` lists them\n$/,
     user: /^halo: unknown user dev_none: .*\n$/,
   };
-  for (const [kind, err] of Object.entries(doubts)) {
+  for (const [kind, err] of Object.entries(warnings)) {
     const script = haloAt(t, url);
     t.match(await script(...kill, kind, ' dev_none '), { exitCode: 0, out: /^killed/, err });
-    t.ok(asked.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'without the blanks');
-    asked.length = 0;
+    t.ok(requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'without the blanks');
+    requests.length = 0;
     const no = await haloAt(t, url, async () => false)(...kill, kind, 'dev_none');
     t.match(no, { exitCode: 1, out: '', err: /\nhalo: nothing was killed\n$/ });
-    t.notOk(asked.some((line) => line.startsWith('PUT')));
+    t.notOk(requests.some((line) => line.startsWith('PUT')));
     const yes = await haloAt(t, url, async () => true)(...kill, kind, 'dev_none');
     t.match(yes, { exitCode: 0, out: /^killed/, err });
     const unasked = haloAt(t, url, () => Promise.reject(new Error('asked')));

@@ -87,44 +87,41 @@ t.test('a gateway token grants access to the list only', async (t) => {
   });
 });
 
-t.test(
-  'an unknown gateway token counts as a gateway failure and reads no list',
-  async (t) => {
-    const front = await startFront();
-    t.teardown(() => front.close());
-    await call(front.url, 'GET', '/healthz');
-    const before = front.kills.asked.length;
-    const wrong = [freshSecret('gateway'), `${GATEWAY_TOKEN.slice(0, -1)}?`, 'halo_gateway_x'];
-    for (const bearer of wrong) {
-      const answer = await call(front.url, 'GET', LIST, { bearer });
-      t.match(answer, { status: 401, json: { code: 'token_unknown' } });
-    }
-    t.same(
-      front.limiter.asked.map(({ payload }) => (payload as { class: string }).class),
-      ['gateway', 'gateway', 'gateway'],
-    );
-    t.equal(front.gateways.asked.length, 1, 'a token with a wrong checksum is not looked up');
-    t.equal(front.kills.asked.length, before);
-    await call(front.url, 'GET', LIST, { bearer: freshSecret('admin') });
-    t.match(front.limiter.last('failed')?.payload, { class: 'admin' });
-  },
-);
+t.test('an unknown gateway token counts as a gateway failure and reads no list', async (t) => {
+  const front = await startFront();
+  t.teardown(() => front.close());
+  await call(front.url, 'GET', '/healthz');
+  const before = front.kills.asked.length;
+  const wrong = [freshSecret('gateway'), `${GATEWAY_TOKEN.slice(0, -1)}?`, 'halo_gateway_x'];
+  for (const bearer of wrong) {
+    const response = await call(front.url, 'GET', LIST, { bearer });
+    t.match(response, { status: 401, json: { code: 'token_unknown' } });
+  }
+  t.same(
+    front.limiter.asked.map(({ payload }) => (payload as { class: string }).class),
+    ['gateway', 'gateway', 'gateway'],
+  );
+  t.equal(front.gateways.asked.length, 1, 'a token with a wrong checksum is not looked up');
+  t.equal(front.kills.asked.length, before);
+  await call(front.url, 'GET', LIST, { bearer: freshSecret('admin') });
+  t.match(front.limiter.last('failed')?.payload, { class: 'admin' });
+});
 
 t.test('a gateway gets 503 and Retry-After while its token cannot be checked', async (t) => {
   let fault = 'store_unavailable';
   const front = await startFront({
-    gateways: (asked) =>
+    gateways: (call) =>
       fault === 'stale'
         ? { answer: GATEWAY_ID, freshSinceMs: systemClock.monotonicMs() - 1_500 }
-        : asked.kind === 'authenticate'
+        : call.kind === 'authenticate'
           ? { answer: failure(fault, undefined, 3) }
-          : respondAsGateways(asked),
+          : respondAsGateways(call),
   });
   t.teardown(() => front.close());
   for (fault of ['store_unavailable', 'overloaded', 'deadline_exceeded', 'stale']) {
-    const answer = await call(front.url, 'GET', LIST, gateway);
+    const response = await call(front.url, 'GET', LIST, gateway);
     const headers = { 'retry-after': fault === 'stale' ? '1' : '3' };
-    t.match(answer, { status: 503, json: { code: fault }, headers }, 'when it was told to');
+    t.match(response, { status: 503, json: { code: fault }, headers }, 'when it was told to');
   }
   t.equal(front.limiter.asked.length, 0, 'and that is no failed attempt');
 });
@@ -204,12 +201,12 @@ t.test('a kind is a lower-case word', async (t) => {
 });
 
 t.test('kill list errors include their reason', async (t) => {
-  let refusal = failure('kill_list_full', 'The kill list is at its limit of 3. Lift some kills.');
-  const front = await startFront({ kills: () => ({ answer: refusal }) });
+  let rejection = failure('kill_list_full', 'The kill list is at its limit of 3. Lift some kills.');
+  const front = await startFront({ kills: () => ({ answer: rejection }) });
   t.teardown(() => front.close());
   const kill = () => call(front.url, 'PUT', `${LIST}/agent/a`, { ...admin, body: { reason: 'r' } });
   t.match(await kill(), { status: 409, json: { code: 'kill_list_full', detail: /limit of 3/ } });
-  refusal = failure('kill_already_expired', 'expiresAt must be in the future.');
+  rejection = failure('kill_already_expired', 'expiresAt must be in the future.');
   t.match(await kill(), { status: 422, json: { code: 'kill_already_expired' } });
 });
 
@@ -285,8 +282,8 @@ t.test('a gateway page has a cursor that is valid within one epoch', async (t) =
   t.match(next, /^[\w-]+$/);
   t.same(front.gateways.last('list')?.payload, { behind: false, limit: 500 });
   t.equal((await get(`behind=true&cursor=${next}`)).status, 200);
-  const asked = { behind: true, limit: 100, after: place };
-  t.same(front.gateways.last('list')?.payload, asked);
+  const input = { behind: true, limit: 100, after: place };
+  t.same(front.gateways.last('list')?.payload, input);
   const ofDevices = Buffer.from(`${EPOCH}.7`, 'latin1').toString('base64url');
   for (const cursor of [ofDevices, `${next}x`, next.slice(0, 40)]) {
     t.match(await get(`cursor=${cursor}`), { status: 400, json: { code: 'cursor_invalid' } });
@@ -303,8 +300,8 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   push.kill(...Array.from({ length: 9_000 }, (_, id) => `a${id}`));
   // On a machine that takes a second for twenty such lists, the view is stale: poll again.
   const poll = async (): ReturnType<typeof call> => {
-    const answer = await call(push.front.url, 'GET', LIST, { bearer: PUSH_TOKEN });
-    return answer.json.code === 'stale' ? poll() : answer;
+    const response = await call(push.front.url, 'GET', LIST, { bearer: PUSH_TOKEN });
+    return response.json.code === 'stale' ? poll() : response;
   };
   const first = await poll();
   t.equal(first.json.entries.length, 9_000);

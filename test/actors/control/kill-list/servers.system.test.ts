@@ -53,15 +53,15 @@ function halo(url: string, tokenFile: string, ...args: string[]) {
   const child = spawn(process.execPath, [HALO, ...args], {
     env: { HALO_URL: url, HALO_TOKEN_FILE: tokenFile, HALO_JSON: '1' },
   });
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   child.stdout.on('data', (chunk: Buffer) => {
-    said.out += chunk.toString();
+    output.out += chunk.toString();
   });
   child.stderr.on('data', (chunk: Buffer) => {
-    said.err += chunk.toString();
+    output.err += chunk.toString();
   });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  return { said, ended, stop: () => child.kill('SIGKILL') };
+  return { said: output, ended, stop: () => child.kill('SIGKILL') };
 }
 
 function follow(t: Test, server: HaloServer, token: string) {
@@ -131,8 +131,8 @@ async function rotateAndRemove(t: Test, { a, b }: Site): Promise<void> {
   await old.list.ready();
   const token = await rotate(1);
   await eventually(() => old.types().includes('refused'), 20_000, 'the end of the overlap');
-  const refused = await a.call('GET', LIST, { token: second });
-  t.match(refused, { status: 401, json: { code: 'token_unknown' } });
+  const rejected = await a.call('GET', LIST, { token: second });
+  t.match(rejected, { status: 401, json: { code: 'token_unknown' } });
   const current = follow(t, b, token);
   await current.list.ready();
   await a.admin('DELETE', path);
@@ -161,8 +161,8 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
     return seen.connections === 2 && seen.ackVersion === version;
   };
   await eventually(isAcknowledged, 20_000, 'both acknowledgments on the other replica');
-  const deaf = await StreamClient.open(b.url, { token: silent.token });
-  t.teardown(() => deaf.destroy());
+  const nonReading = await StreamClient.open(b.url, { token: silent.token });
+  t.teardown(() => nonReading.destroy());
   // The command repeats this kill, so its timeout does not race with the acknowledgments.
   await a.admin('PUT', `${LIST}/agent/worse`, { reason: 'r' });
   const isOnlySilentBehind = async (): Promise<boolean> => {

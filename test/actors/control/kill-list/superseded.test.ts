@@ -73,8 +73,8 @@ t.test('deleting all superseded records, or only the first batch, keeps the list
     const records = live(history(random, nowMs, 1 + Math.floor(random.fraction() * 60), 0.6));
     const superseded = new SupersededKills();
     // In some rounds, the whole history is old.
-    const judgedAtMs = nowMs + (round % 2) * 20 * DAY_MS;
-    for (const record of records) superseded.note(record, judgedAtMs);
+    const evaluatedAtMs = nowMs + (round % 2) * 20 * DAY_MS;
+    for (const record of records) superseded.note(record, evaluatedAtMs);
     const { first, second } = superseded.ids();
     const without = (ids: readonly number[]) => records.filter(({ id }) => !ids.includes(id));
     const wanted = shown(records);

@@ -253,8 +253,8 @@ onEachBackend('random chains never gain privileges', wanted, async (one, _two, t
   for (let step = 0; step < 150; step += 1) {
     const parent = pool[roll(2) === 0 ? pool.length - 1 : roll(pool.length)]!;
     const actor = roll(3) === 0 ? undefined : await cluster.token('coder');
-    const asked = { scope: some(['read', 'write', 'admin']), audience: some([TOOLS, MODELS]) };
-    const child = await issue(delegationForm(parent, actor, asked)).catch((error) => {
+    const input = { scope: some(['read', 'write', 'admin']), audience: some([TOOLS, MODELS]) };
+    const child = await issue(delegationForm(parent, actor, input)).catch((error) => {
       codes.add(error.code);
     });
     if (child === undefined) continue;
@@ -289,42 +289,46 @@ const anyExchange = fc.record({
   recipient: anyAgent,
 });
 
-onEachBackend('no agent gains authority from a token that it receives', wanted, async (one, _two, t) => {
-  const { issue } = front(one);
-  let delegations = 0;
-  const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
-    const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
-    for (const { by, subject, actor, recipient, ...asked } of steps) {
-      const pick = (at: unknown) => held[by][Number(at) % held[by].length];
-      const [parent, own] = [pick(subject), await cluster.token(by)];
-      const form = parent
-        ? delegationForm(parent, actor === 'own' ? own : pick(actor), asked)
-        : exchangeForm(own, asked);
-      const token = await issue(form).catch((error) => {
-        assert.match(error.code, /^(exchange_rejected|invalid_scope|invalid_target)$/);
-      });
-      if (token === undefined) continue;
-      const { client_id: agent, aud, scope, exp, iat, sub } = claimsOf(token);
-      const isProof = aud[0] === 'halo:actor';
-      // An agent passes its tokens to the services that it calls, and keeps its actor proofs.
-      for (const holder of isProof ? [by] : [by, recipient]) held[holder].push(token);
-      const before = parent && claimsOf(parent);
-      const limits = [ENTRIES[agent as Agent], ...(before ? [before] : [])];
-      assert(agent === by || (agent === before?.client_id && !isProof), `${by} became ${agent}`);
-      assert(isProof || limits.every((one) => aud.every((it: string) => one.aud.includes(it))));
-      assert(
-        limits.every((one) =>
-          scope.split(' ').every((it: string) => !it || one.scope.includes(it)),
-        ),
-      );
-      assert(exp - iat <= ENTRIES[agent as Agent].seconds && exp <= (before?.exp ?? exp));
-      assert.equal(sub, before?.sub ?? `agent:${by}`);
-      if (form['actor_token']) delegations += 1;
-    }
-  });
-  await fc.assert(property, { numRuns: 4, endOnFailure: true });
-  t.ok(delegations > 0, `${delegations} delegations`);
-});
+onEachBackend(
+  'no agent gains authority from a token that it receives',
+  wanted,
+  async (one, _two, t) => {
+    const { issue } = front(one);
+    let delegations = 0;
+    const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
+      const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
+      for (const { by, subject, actor, recipient, ...asked } of steps) {
+        const pick = (at: unknown) => held[by][Number(at) % held[by].length];
+        const [parent, own] = [pick(subject), await cluster.token(by)];
+        const form = parent
+          ? delegationForm(parent, actor === 'own' ? own : pick(actor), asked)
+          : exchangeForm(own, asked);
+        const token = await issue(form).catch((error) => {
+          assert.match(error.code, /^(exchange_rejected|invalid_scope|invalid_target)$/);
+        });
+        if (token === undefined) continue;
+        const { client_id: agent, aud, scope, exp, iat, sub } = claimsOf(token);
+        const isProof = aud[0] === 'halo:actor';
+        // An agent passes its tokens to the services that it calls, and keeps its actor proofs.
+        for (const holder of isProof ? [by] : [by, recipient]) held[holder].push(token);
+        const before = parent && claimsOf(parent);
+        const limits = [ENTRIES[agent as Agent], ...(before ? [before] : [])];
+        assert(agent === by || (agent === before?.client_id && !isProof), `${by} became ${agent}`);
+        assert(isProof || limits.every((one) => aud.every((it: string) => one.aud.includes(it))));
+        assert(
+          limits.every((one) =>
+            scope.split(' ').every((it: string) => !it || one.scope.includes(it)),
+          ),
+        );
+        assert(exp - iat <= ENTRIES[agent as Agent].seconds && exp <= (before?.exp ?? exp));
+        assert.equal(sub, before?.sub ?? `agent:${by}`);
+        if (form['actor_token']) delegations += 1;
+      }
+    });
+    await fc.assert(property, { numRuns: 4, endOnFailure: true });
+    t.ok(delegations > 0, `${delegations} delegations`);
+  },
+);
 
 onEachBackend(
   'replicas with equal SPIFFE claims get one token each',

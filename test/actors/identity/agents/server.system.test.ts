@@ -190,7 +190,7 @@ t.test('decisions see the verified chain and never the caller’s', async (t) =>
   t.match(text, /parent\\?":\\?"planner/);
   t.notMatch(text, credential.slice(-40));
   const context = { agent: { actor: 'coder', actors: [], depth: 1, scope: ['read'] } };
-  const reasons = async (...asked: Parameters<typeof decide>) => (await decide(...asked)).reasons;
+  const reasons = async (...args: Parameters<typeof decide>) => (await decide(...args)).reasons;
   t.strictSame(await reasons('coder', 'egress', { context }), ['no_policy_permits']);
   t.strictSame(await reasons('coder', 'legacy', { ...sent, context: { agent: 'cli' } }), [
     'legacy',

@@ -25,10 +25,10 @@ t.test('a known device authenticates with any method and subpath', async (t) => 
   t.teardown(() => front.close());
   for (const method of METHODS) {
     for (const path of [PATH, `${PATH}/`, `${PATH}/some/page?x=%zz`, `${PATH}//a%2Fb`]) {
-      const answer = await call(front.url, method, path, { bearer: CREDENTIAL });
-      t.equal(answer.status, 200, `${method} ${path}`);
-      t.same(answer.json, { device: { id: DEVICE_ID, user: 'ann' } });
-      t.match(answer.headers, {
+      const response = await call(front.url, method, path, { bearer: CREDENTIAL });
+      t.equal(response.status, 200, `${method} ${path}`);
+      t.same(response.json, { device: { id: DEVICE_ID, user: 'ann' } });
+      t.match(response.headers, {
         'x-halo-device': DEVICE_ID,
         'x-halo-user': 'ann',
         'content-type': 'application/json',
@@ -58,9 +58,9 @@ t.test('repeated HEAD requests on one connection get headers and no body', async
   t.equal(text.match(/^HTTP\/1\.1 200 OK/gm)?.length, 3);
   t.equal(text.match(/^content-length: 73/gm)?.length, 3, 'the length that GET would send');
   t.notMatch(text, '{', 'no body');
-  const refused = await call(front.url, 'HEAD', PATH);
-  t.equal(refused.status, 401);
-  t.equal(refused.text, '');
+  const rejected = await call(front.url, 'HEAD', PATH);
+  t.equal(rejected.status, 401);
+  t.equal(rejected.text, '');
 });
 
 t.test('the scheme may be written in any case and be followed by several spaces', async (t) => {
@@ -76,11 +76,11 @@ t.test('missing and wrong credentials have different errors', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const headers of [{}, { authorization: '' }, { authorization: 'Bearer' }]) {
-    const answer = await call(front.url, 'GET', PATH, { headers });
-    t.equal(answer.status, 401);
-    t.equal(answer.json.code, 'credential_missing');
-    t.equal(answer.headers['www-authenticate'], 'Bearer');
-    t.equal(answer.headers['content-type'], 'application/problem+json');
+    const response = await call(front.url, 'GET', PATH, { headers });
+    t.equal(response.status, 401);
+    t.equal(response.json.code, 'credential_missing');
+    t.equal(response.headers['www-authenticate'], 'Bearer');
+    t.equal(response.headers['content-type'], 'application/problem+json');
   }
   t.equal(front.actor.asked.length, 0, 'nobody was asked');
 });
@@ -106,12 +106,12 @@ t.test('other schemes, other secret kinds and truncated credentials are unknown'
     `Bearer ${'x'.repeat(3000)}`,
   ];
   for (const authorization of wrong) {
-    const answer = await call(front.url, 'GET', PATH, {
+    const response = await call(front.url, 'GET', PATH, {
       headers: { authorization: Buffer.from(authorization, 'utf8').toString('latin1') },
     });
-    t.equal(answer.status, 401, authorization.slice(0, 12));
-    t.equal(answer.json.code, 'device_unknown');
-    t.notOk(answer.text.includes(authorization.slice(7)), 'the answer does not repeat it');
+    t.equal(response.status, 401, authorization.slice(0, 12));
+    t.equal(response.json.code, 'device_unknown');
+    t.notOk(response.text.includes(authorization.slice(7)), 'the answer does not repeat it');
   }
   t.equal(front.actor.asked.length, 1, 'only one of the right length is asked about');
 });
@@ -121,8 +121,8 @@ t.test('only a credential with a bad checksum is reported as mistyped', async (t
   t.teardown(() => front.close());
   const middle = CREDENTIAL[30] === 'x' ? 'y' : 'x';
   const mistyped = CREDENTIAL.slice(0, 30) + middle + CREDENTIAL.slice(31);
-  const answer = await call(front.url, 'GET', PATH, { bearer: mistyped });
-  t.match(answer.json, { code: 'device_unknown', detail: /checksum/ });
+  const response = await call(front.url, 'GET', PATH, { bearer: mistyped });
+  t.match(response.json, { code: 'device_unknown', detail: /checksum/ });
   const guessed = await call(front.url, 'GET', PATH, { bearer: freshSecret('device') });
   t.equal(guessed.json.detail, undefined);
 });
@@ -136,15 +136,15 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
     ['Bearer x', good],
     [good, good],
   ]) {
-    const answer = await rawRequest(
+    const response = await rawRequest(
       front.port,
       `GET ${PATH} HTTP/1.1\r\nHost: a\r\nAuthorization: ${first}\r\n` +
         `authorization: ${second}\r\n\r\n`,
     );
     // Not 400: nginx turns any auth_request status except 2xx, 401 and 403 into a 500.
-    t.match(answer.text, /^HTTP\/1\.1 401 /);
-    t.match(answer.text, '"credential_missing"');
-    t.match(answer.text, 'must appear exactly once');
+    t.match(response.text, /^HTTP\/1\.1 401 /);
+    t.match(response.text, '"credential_missing"');
+    t.match(response.text, 'must appear exactly once');
   }
   t.equal(front.actor.asked.length, 0);
   t.equal(front.limiter.asked.length, 0, 'nothing was tried, so nothing failed');
@@ -153,10 +153,10 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
 t.test('a revoked device gets 403 without a challenge', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const answer = await call(front.url, 'GET', PATH, { bearer: REVOKED_CREDENTIAL });
-  t.equal(answer.status, 403);
-  t.equal(answer.json.code, 'device_revoked');
-  t.equal(answer.headers['www-authenticate'], undefined);
+  const response = await call(front.url, 'GET', PATH, { bearer: REVOKED_CREDENTIAL });
+  t.equal(response.status, 403);
+  t.equal(response.json.code, 'device_revoked');
+  t.equal(response.headers['www-authenticate'], undefined);
 });
 
 t.test('an actor failure returns 503 with Retry-After, or 500', async (t) => {
@@ -227,9 +227,9 @@ t.test('the owner of a rejected credential is logged but not returned', async (t
     respond: ({ kind }) => ({ answer: { ...failure(codeOf(kind)), about } }),
   });
   t.teardown(() => front.close());
-  const refused = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-  t.equal(refused.status, 403);
-  t.notMatch(refused.text, ' of ann');
+  const rejected = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
+  t.equal(rejected.status, 403);
+  t.notMatch(rejected.text, ' of ann');
   t.match(front.log.lines, [{ code: 'device_revoked', about }]);
   const token = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
   t.notMatch((await call(front.url, 'POST', '/api/v1/enroll', { body: token })).text, ' of ann');
@@ -253,12 +253,12 @@ t.test('a user name is percent-encoded and cannot inject a header', async (t) =>
   });
   t.teardown(() => front.close());
   for (user of users) {
-    const answer = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-    t.same(answer.json, { device: { id: DEVICE_ID, user } });
-    t.match(answer.headers['x-halo-user'], /^[!-~]*$/);
-    t.equal(decodeURIComponent(answer.headers['x-halo-user'] ?? ''), user);
+    const response = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
+    t.same(response.json, { device: { id: DEVICE_ID, user } });
+    t.match(response.headers['x-halo-user'], /^[!-~]*$/);
+    t.equal(decodeURIComponent(response.headers['x-halo-user'] ?? ''), user);
     const head = await call(front.url, 'HEAD', PATH, { bearer: CREDENTIAL });
-    t.equal(Number(head.headers['content-length']), Buffer.byteLength(answer.text));
+    t.equal(Number(head.headers['content-length']), Buffer.byteLength(response.text));
   }
 });
 
@@ -284,9 +284,9 @@ t.test('bodies are ignored, of any size, chunked or announced with Expect', asyn
     `POST ${PATH} HTTP/1.1\r\n${headers}\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n`,
   ];
   for (const request of requests) {
-    const answer = await rawRequest(front.port, request);
-    t.match(answer.text, /^HTTP\/1\.1 200 OK/m);
-    t.match(answer.text, DEVICE_ID);
+    const response = await rawRequest(front.port, request);
+    t.match(response.text, /^HTTP\/1\.1 200 OK/m);
+    t.match(response.text, DEVICE_ID);
   }
 });
 
@@ -300,12 +300,12 @@ t.test('the request id and the trace of the caller are kept and logged', async (
   };
   const allowed = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL, headers });
   t.equal(allowed.headers['x-request-id'], 'edge-17/a:b');
-  const refused = await call(front.url, 'GET', `${PATH}/a/b?secret=1`, {
+  const rejected = await call(front.url, 'GET', `${PATH}/a/b?secret=1`, {
     bearer: REVOKED_CREDENTIAL,
     headers,
   });
-  t.equal(refused.headers['x-request-id'], 'edge-17/a:b');
-  t.equal(refused.json.requestId, 'edge-17/a:b');
+  t.equal(rejected.headers['x-request-id'], 'edge-17/a:b');
+  t.equal(rejected.json.requestId, 'edge-17/a:b');
   t.match(front.log.lines, [
     {
       level: 'info',
@@ -321,11 +321,11 @@ t.test('the request id and the trace of the caller are kept and logged', async (
     },
   ]);
   t.notMatch(front.log.text(), 'secret', 'neither path nor query is logged');
-  const insane = await call(front.url, 'GET', PATH, {
+  const oversized = await call(front.url, 'GET', PATH, {
     bearer: CREDENTIAL,
     headers: { 'x-request-id': 'x'.repeat(129) },
   });
-  t.match(insane.headers['x-request-id'], /^[0-9a-f]{12}-/);
+  t.match(oversized.headers['x-request-id'], /^[0-9a-f]{12}-/);
 });
 
 t.test('an allowed device is logged at debug level only if enabled', async (t) => {
@@ -356,8 +356,8 @@ t.test('a synchronous actor response is handled like an asynchronous one', async
   const front = await startFront();
   t.teardown(() => front.close());
   front.actor.ask = (_kind, _payload, sink) => sink.answered(failure('actor_restarted'), 0);
-  const refused = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-  t.equal(refused.json.code, 'actor_restarted');
+  const rejected = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
+  t.equal(rejected.json.code, 'actor_restarted');
   front.actor.ask = (_kind, _payload, sink) => sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
   t.equal((await call(front.url, 'GET', PATH, { bearer: CREDENTIAL })).status, 200);
   front.actor.ask = () => {

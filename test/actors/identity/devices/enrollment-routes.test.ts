@@ -17,7 +17,7 @@ import {
 
 const HMAC_KEY = hash('sha256', 'test', 'buffer');
 
-function enrol(front: Front, body: Record<string, unknown>): Promise<Received> {
+function enroll(front: Front, body: Record<string, unknown>): Promise<Received> {
   return call(front.url, 'POST', '/api/v1/enroll', {
     body: { token: ENROLLMENT_TOKEN, name: 'laptop', platform: 'linux', ...body },
   });
@@ -67,7 +67,7 @@ t.test('an administrator voids the tokens of a user', async (t) => {
 t.test('a token enrolls a device, and the actor sees only its digest', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const enrolled = await enrol(front, {});
+  const enrolled = await enroll(front, {});
   t.match(enrolled, {
     status: 201,
     headers: { 'cache-control': 'no-store' },
@@ -101,13 +101,13 @@ t.test('a malformed token is rejected without calling the actor', async (t) => {
     ADMIN_TOKEN,
   ];
   for (const token of wrong) {
-    const refused = await enrol(front, { token });
-    t.match(refused, { status: 401, json: { code: 'enrollment_token_invalid' } });
-    t.equal(refused.headers['www-authenticate'], 'Bearer');
-    t.notOk(refused.text.includes(`"${token}"`), 'the token is not repeated');
+    const rejected = await enroll(front, { token });
+    t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
+    t.equal(rejected.headers['www-authenticate'], 'Bearer');
+    t.notOk(rejected.text.includes(`"${token}"`), 'the token is not repeated');
   }
   t.equal(front.actor.asked.length, 0);
-  const unknown = await enrol(front, { token: freshSecret('enroll') });
+  const unknown = await enroll(front, { token: freshSecret('enroll') });
   t.match(unknown, { status: 401, json: { code: 'enrollment_token_invalid' } });
   t.same(
     front.actor.asked.map(({ kind }) => kind),
@@ -121,10 +121,10 @@ t.test('a device key is passed on only with a proof that it signed this token', 
   t.teardown(() => front.close());
   const key = deviceKey();
   const good = { deviceKey: key.deviceKey, proof: key.proofOf(ENROLLMENT_TOKEN) };
-  t.equal((await enrol(front, good)).status, 201);
+  t.equal((await enroll(front, good)).status, 201);
   t.match(front.actor.last('enroll')?.payload, { deviceKey: key.deviceKey });
-  const asked = () => front.actor.asked.filter(({ kind }) => kind === 'enroll').length;
-  t.equal(asked(), 1);
+  const callCounts = () => front.actor.asked.filter(({ kind }) => kind === 'enroll').length;
+  t.equal(callCounts(), 1);
   const wrong: [Record<string, unknown>, string][] = [
     [{ deviceKey: key.deviceKey }, '/proof'],
     [{ proof: good.proof }, '/deviceKey'],
@@ -137,13 +137,13 @@ t.test('a device key is passed on only with a proof that it signed this token', 
     [{ ...good, deviceKey: null }, '/deviceKey'],
   ];
   for (const [body, pointer] of wrong) {
-    const refused = await enrol(front, body);
-    t.match(refused, { status: 422, json: { code: 'validation_failed', errors: [{ pointer }] } });
+    const rejected = await enroll(front, body);
+    t.match(rejected, { status: 422, json: { code: 'validation_failed', errors: [{ pointer }] } });
   }
-  t.equal(asked(), 1, 'nothing of it became an enrolment');
+  t.equal(callCounts(), 1, 'nothing of it became an enrolment');
   t.equal(front.limiter.asked.length, 0, 'whoever has a token guesses nothing');
   const guessed = { ...good, token: freshSecret('enroll') };
-  t.match(await enrol(front, guessed), { json: { code: 'enrollment_token_invalid' } });
+  t.match(await enroll(front, guessed), { json: { code: 'enrollment_token_invalid' } });
   t.equal(front.limiter.asked.length, 1, 'without a token no proof is looked at');
 });
 
@@ -155,8 +155,8 @@ t.test('a non-canonical encoding of a device key is rejected', async (t) => {
   const last = alphabet.indexOf(key.deviceKey.at(-1) as string);
   const twin = key.deviceKey.slice(0, -1) + alphabet[last + 1];
   t.same(Buffer.from(twin, 'base64url'), Buffer.from(key.deviceKey, 'base64url'));
-  const refused = await enrol(front, { deviceKey: twin, proof: key.proofOf(ENROLLMENT_TOKEN) });
-  t.match(refused, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
+  const rejected = await enroll(front, { deviceKey: twin, proof: key.proofOf(ENROLLMENT_TOKEN) });
+  t.match(rejected, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
 });
 
 /** The idempotency data of the actor's last call of this kind. */
@@ -173,8 +173,8 @@ async function idempotencyOf(
   sent: { bearer?: string; body?: unknown; key: string },
 ): Promise<Idempotency> {
   const headers = { 'idempotency-key': sent.key };
-  const answer = await call(front.url, 'POST', path, { ...sent, headers });
-  t.ok(answer.status < 300, `${path}: ${answer.text}`);
+  const response = await call(front.url, 'POST', path, { ...sent, headers });
+  t.ok(response.status < 300, `${path}: ${response.text}`);
   return lastKeyed(front, kind);
 }
 

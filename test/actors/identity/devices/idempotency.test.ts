@@ -14,34 +14,31 @@ const key = (call: string, bodyHmac = 'h', principal = 'admin:root'): Idempotenc
 });
 const SHAPE = { name: 'laptop', platform: 'linux' };
 
-t.test(
-  'a replayed mint returns a new secret, and only one of them works',
-  async (t) => {
-    const { replicas, close } = await openReplicas();
-    t.teardown(close);
-    const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
-    const input = {
-      user: 'ann',
-      ttlSeconds: 60,
-      by: adminParty('root'),
-      idempotency: key('mint 1'),
-    };
-    const [first, second] = [await a.devices.mintToken(input), await b.devices.mintToken(input)];
-    t.equal(second.expiresAtMs, first.expiresAtMs);
-    t.not(second.token, first.token);
-    const enrolWith = (token: string): Promise<string> =>
-      codeOf(a.devices.enroll({ tokenDigest: digestOf(token), ...SHAPE }));
-    t.equal(await enrolWith(first.token), 'enrollment_token_invalid');
-    t.equal(await enrolWith(second.token), 'resolved');
-    t.equal(await codeOf(b.devices.mintToken(input)), 'replay_superseded', 'no second device');
-    t.equal(
-      await codeOf(a.devices.mintToken({ ...input, idempotency: key('mint 1', 'other') })),
-      'idempotency_mismatch',
-    );
-    const other = { ...input, idempotency: key('mint 1', 'h', 'admin:eve') };
-    t.equal(await codeOf(a.devices.mintToken(other)), 'resolved', 'keys belong to their principal');
-  },
-);
+t.test('a replayed mint returns a new secret, and only one of them works', async (t) => {
+  const { replicas, close } = await openReplicas();
+  t.teardown(close);
+  const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
+  const input = {
+    user: 'ann',
+    ttlSeconds: 60,
+    by: adminParty('root'),
+    idempotency: key('mint 1'),
+  };
+  const [first, second] = [await a.devices.mintToken(input), await b.devices.mintToken(input)];
+  t.equal(second.expiresAtMs, first.expiresAtMs);
+  t.not(second.token, first.token);
+  const enrollWith = (token: string): Promise<string> =>
+    codeOf(a.devices.enroll({ tokenDigest: digestOf(token), ...SHAPE }));
+  t.equal(await enrollWith(first.token), 'enrollment_token_invalid');
+  t.equal(await enrollWith(second.token), 'resolved');
+  t.equal(await codeOf(b.devices.mintToken(input)), 'replay_superseded', 'no second device');
+  t.equal(
+    await codeOf(a.devices.mintToken({ ...input, idempotency: key('mint 1', 'other') })),
+    'idempotency_mismatch',
+  );
+  const other = { ...input, idempotency: key('mint 1', 'h', 'admin:eve') };
+  t.equal(await codeOf(a.devices.mintToken(other)), 'resolved', 'keys belong to their principal');
+});
 
 t.test('an enrollment can be replayed until the device has authenticated', async (t) => {
   const { replicas, close } = await openReplicas();

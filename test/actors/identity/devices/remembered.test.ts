@@ -74,24 +74,24 @@ async function openForwardAuth(t: Test, Store = ModelStore): Promise<ForwardAuth
       if (message.type === 'publish') remembered.hear(message.message as ForgetCredentials);
     },
   });
-  const pass = (credential: string): Promise<string> => admitted(remembered, credential);
+  const pass = (credential: string): Promise<string> => authenticateWith(remembered, credential);
   return { replica, remembered, asked: () => kinds.splice(0), pass };
 }
 
-function admitted(remembered: CredentialCache<string>, credential: string): Promise<string> {
+function authenticateWith(cache: CredentialCache<string>, credential: string): Promise<string> {
   return new Promise((resolve) => {
-    const admission: PendingAuthentication = {
+    const pending: PendingAuthentication = {
       digest: digestOf(credential),
       startedMs: systemClock.monotonicMs(),
-      isCached: remembered.has(digestOf(credential)),
+      isCached: cache.has(digestOf(credential)),
       answered: (answer, freshSinceMs) => {
         if (isFailure(answer)) return resolve(answer.failure);
         const nowMs = systemClock.monotonicMs();
-        const allowed = remembered.allowedBy(admission, answer, freshSinceMs, nowMs);
+        const allowed = cache.allowedBy(pending, answer, freshSinceMs, nowMs);
         if (allowed !== undefined) resolve(allowed);
       },
     };
-    remembered.ask(admission);
+    cache.ask(pending);
   });
 }
 
@@ -115,7 +115,7 @@ t.test('a cached device is only revalidated, until a change invalidates it', asy
         }),
     ],
   ];
-  for (const [name, refusal, act] of acts) {
+  for (const [name, errorCode, act] of acts) {
     const device = await enrol(forwardAuth.replica);
     const passed = `${device.id}ann`;
     t.equal(await forwardAuth.pass(device.credential), passed);
@@ -124,7 +124,7 @@ t.test('a cached device is only revalidated, until a change invalidates it', asy
     t.equal(await forwardAuth.pass(device.credential), passed);
     t.same(forwardAuth.asked(), ['stillAllowed'], 'it is not looked up again');
     await act(device.id);
-    t.equal(await forwardAuth.pass(device.credential), refusal, name);
+    t.equal(await forwardAuth.pass(device.credential), errorCode, name);
     t.same(forwardAuth.asked(), ['authenticate']);
   }
 });
@@ -157,43 +157,43 @@ t.test('no actor is called while the shared revision is unchanged', async (t) =>
 });
 
 t.test('during a read lease, the actor is called only to renew it', (t) => {
-  const asked: { kind: string; sink: AnswerSink }[] = [];
+  const calls: { kind: string; sink: AnswerSink }[] = [];
   const ref: ActorRef = {
-    ask: (kind, _, sink) => asked.push({ kind, sink }),
+    ask: (kind, _, sink) => calls.push({ kind, sink }),
   };
   let nowMs = 5_000;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
-  const remembered = new CredentialCache(clientOf(devices, ref), letIn, clock);
+  const cache = new CredentialCache(clientOf(devices, ref), letIn, clock);
   const answered = (isCached: boolean, answer: unknown): unknown => {
-    const admission = { digest: 'd', startedMs: nowMs, isCached, answered: () => undefined };
-    return remembered.allowedBy(admission, answer, nowMs, nowMs);
+    const pending = { digest: 'd', startedMs: nowMs, isCached, answered: () => undefined };
+    return cache.allowedBy(pending, answer, nowMs, nowMs);
   };
-  const word = { view: 'v', leaseMs: 20 };
+  const confirmation = { view: 'v', leaseMs: 20 };
   const device = 'dev_'.padEnd(40, '1');
-  answered(true, word);
+  answered(true, confirmation);
   answered(false, packAllowed(device, 'ann', 'lasting'));
-  asked.length = 0;
-  t.equal(answered(true, word), `${device}ann`);
+  calls.length = 0;
+  t.equal(answered(true, confirmation), `${device}ann`);
   nowMs += 9;
-  t.equal(remembered.now('d'), `${device}ann`);
-  t.equal(remembered.now('unknown'), undefined);
-  t.same(asked, []);
+  t.equal(cache.now('d'), `${device}ann`);
+  t.equal(cache.now('unknown'), undefined);
+  t.same(calls, []);
   nowMs += 2;
-  for (let time = 0; time < 3; time += 1) t.equal(remembered.now('d'), `${device}ann`);
+  for (let time = 0; time < 3; time += 1) t.equal(cache.now('d'), `${device}ann`);
   t.same(
-    asked.map(({ kind }) => kind),
+    calls.map(({ kind }) => kind),
     ['stillAllowed'],
     'the next lease is asked for once, when half of this one is over',
   );
   const since = nowMs;
   nowMs += 9;
-  t.equal(remembered.now('d'), undefined, 'whoever comes after the lease has to ask');
-  asked[0]?.sink.answered(word, since);
-  t.equal(remembered.now('d'), `${device}ann`, 'the next one counts from when it was asked for');
+  t.equal(cache.now('d'), undefined, 'whoever comes after the lease has to ask');
+  calls[0]?.sink.answered(confirmation, since);
+  t.equal(cache.now('d'), `${device}ann`, 'the next one counts from when it was asked for');
   nowMs = since + 20;
-  t.equal(remembered.now('d'), undefined);
-  answered(true, { ...word, leaseMs: 0 });
-  t.equal(remembered.now('d'), undefined, 'a store without leases gives none');
+  t.equal(cache.now('d'), undefined);
+  answered(true, { ...confirmation, leaseMs: 0 });
+  t.equal(cache.now('d'), undefined, 'a store without leases gives none');
   t.end();
 });
 
@@ -214,7 +214,7 @@ t.test('a restarted actor’s confirmation does not validate earlier entries', a
   const forwardAuth = await openForwardAuth(t);
   const { id, credential } = await enrol(forwardAuth.replica);
   for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
-  const admission = {
+  const pending = {
     digest: digestOf(credential),
     startedMs: 0,
     isCached: true,
@@ -222,9 +222,9 @@ t.test('a restarted actor’s confirmation does not validate earlier entries', a
   };
   forwardAuth.asked();
   const nowMs = 1;
-  const word = (view: string): unknown =>
-    forwardAuth.remembered.allowedBy({ ...admission }, { view }, nowMs, nowMs);
-  t.equal(word('another'), undefined);
+  const revalidate = (view: string): unknown =>
+    forwardAuth.remembered.allowedBy({ ...pending }, { view }, nowMs, nowMs);
+  t.equal(revalidate('another'), undefined);
   t.same(forwardAuth.asked(), ['authenticate'], 'it is asked');
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
 });
@@ -235,32 +235,32 @@ t.test('the cache is bounded in entries and in characters', (t) => {
     [50, 32_768],
     [1_000_000, 8],
   ] as const) {
-    const remembered = new CredentialCache(clientOf(devices, ref), () => '', systemClock);
+    const cache = new CredentialCache(clientOf(devices, ref), () => '', systemClock);
     const packed = packAllowed('', 'x'.repeat(length - 1), 'lasting');
-    const admit = (digest: string): unknown => {
-      const admission = { digest, startedMs: 1, isCached: false, answered: () => undefined };
-      return remembered.allowedBy(admission, packed, 1, 1);
+    const store = (digest: string): unknown => {
+      const pending = { digest, startedMs: 1, isCached: false, answered: () => undefined };
+      return cache.allowedBy(pending, packed, 1, 1);
     };
-    for (let at = 0; at <= most; at += 1) admit(`${at}`);
-    t.ok(remembered.has(`${most - 1}`));
-    t.notOk(remembered.has(`${most}`), `${length} characters each`);
-    remembered.age();
-    admit('after');
-    t.ok(remembered.has('after'), 'there is room again');
+    for (let at = 0; at <= most; at += 1) store(`${at}`);
+    t.ok(cache.has(`${most - 1}`));
+    t.notOk(cache.has(`${most}`), `${length} characters each`);
+    cache.age();
+    store('after');
+    t.ok(cache.has('after'), 'there is room again');
   }
   t.end();
 });
 
 t.test('a request that waited long for revalidation fails instead of waiting again', async (t) => {
   const forwardAuth = await openForwardAuth(t);
-  const admission = {
+  const pending = {
     digest: digestOf('unknown'),
     startedMs: 1,
     isCached: true,
     answered: () => undefined,
   };
   const nowMs = 2_000;
-  const word = forwardAuth.remembered.allowedBy(admission, { view: 'v' }, nowMs, nowMs);
-  t.equal(word, 'stale');
+  const revalidated = forwardAuth.remembered.allowedBy(pending, { view: 'v' }, nowMs, nowMs);
+  t.equal(revalidated, 'stale');
   t.same(forwardAuth.asked(), []);
 });

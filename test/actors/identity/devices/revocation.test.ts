@@ -12,25 +12,22 @@ import { ModelStore } from '../../../simulation/model/model-store.js';
 
 keepAlive(t);
 
-t.test(
-  'an acknowledged revocation applies to the next request on another replica',
-  async (t) => {
-    const { replicas, close } = await openReplicas();
-    t.teardown(close);
-    const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
-    const device = await enrol(a);
-    t.equal(await b.authenticate(device.credential), `${device.id}ann`);
-    const view = await a.devices.revoke({ id: device.id, reason: 'lost', by: adminParty('root') });
-    t.equal(view.revokedReason, 'lost');
-    t.equal(await b.authenticate(device.credential), 'device_revoked');
-    const again = await b.devices.revoke({
-      id: device.id,
-      reason: 'other',
-      by: adminParty('root'),
-    });
-    t.same(again, view, 'revoking again changes nothing');
-  },
-);
+t.test('an acknowledged revocation applies to the next request on another replica', async (t) => {
+  const { replicas, close } = await openReplicas();
+  t.teardown(close);
+  const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
+  const device = await enrol(a);
+  t.equal(await b.authenticate(device.credential), `${device.id}ann`);
+  const view = await a.devices.revoke({ id: device.id, reason: 'lost', by: adminParty('root') });
+  t.equal(view.revokedReason, 'lost');
+  t.equal(await b.authenticate(device.credential), 'device_revoked');
+  const again = await b.devices.revoke({
+    id: device.id,
+    reason: 'other',
+    by: adminParty('root'),
+  });
+  t.same(again, view, 'revoking again changes nothing');
+});
 
 t.test('a device record written after the revocation does not bring the device back', async (t) => {
   const { clock, database, replicas, close } = await openReplicas();

@@ -195,8 +195,8 @@ t.test('a device rotates with its credential, an administrator with a token', as
     [freshSecret('gateway'), 401],
     [freshSecret('admin'), 401],
   ] as const) {
-    const refused = await call(front.url, 'POST', path, { bearer: token });
-    t.match(refused, { status, json: { code: 'token_unknown' } });
+    const rejected = await call(front.url, 'POST', path, { bearer: token });
+    t.match(rejected, { status, json: { code: 'token_unknown' } });
   }
 });
 
@@ -220,10 +220,10 @@ t.test('a rotation error from the actor keeps its message', async (t) => {
   for (const [name, status] of Object.entries(statuses)) {
     code = name;
     const path = `/api/v1/devices/${DEVICE_ID}/rotate`;
-    const refused = await call(front.url, 'POST', path, { bearer: CREDENTIAL });
-    t.match(refused, { status, json: { code: name, status } });
+    const rejected = await call(front.url, 'POST', path, { bearer: CREDENTIAL });
+    t.match(rejected, { status, json: { code: name, status } });
     const isDeviceCode = name !== 'outcome_unknown';
-    t.equal(refused.json.detail, isDeviceCode ? 'In words.' : undefined);
+    t.equal(rejected.json.detail, isDeviceCode ? 'In words.' : undefined);
   }
 });
 

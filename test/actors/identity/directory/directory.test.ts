@@ -25,7 +25,7 @@ async function mint(ask: Ask, user = 'ann'): Promise<string> {
   return digestOf(token);
 }
 
-async function enrol(ask: Ask, user = 'ann'): Promise<{ id: string; credential: string }> {
+async function enroll(ask: Ask, user = 'ann'): Promise<{ id: string; credential: string }> {
   const enrolled = await ask(devices).enroll({ tokenDigest: await mint(ask, user), ...SHAPE });
   return { id: enrolled.device.id, credential: enrolled.credential };
 }
@@ -38,47 +38,51 @@ function authenticate(ask: Ask, credential: string): Promise<string> {
   });
 }
 
-onEachBackend('deprovisioning applies immediately on every replica', WANTED, async (one, two, t) => {
-  const device = await enrol(one.ask);
-  const neighbour = await enrol(one.ask, 'bob');
-  const unspent = await mint(one.ask);
-  t.equal(await authenticate(two.ask, device.credential), `${device.id}ann`);
-  t.equal((await one.ask(directory).get('ann')).generation, 0, 'nobody has provisioned her');
+onEachBackend(
+  'deprovisioning applies immediately on every replica',
+  WANTED,
+  async (one, two, t) => {
+    const device = await enroll(one.ask);
+    const neighbor = await enroll(one.ask, 'bob');
+    const unspent = await mint(one.ask);
+    t.equal(await authenticate(two.ask, device.credential), `${device.id}ann`);
+    t.equal((await one.ask(directory).get('ann')).generation, 0, 'nobody has provisioned her');
 
-  const beganMs = systemClock.monotonicMs();
-  const out = await one.ask(directory).deprovision(LEFT);
-  const tookMs = systemClock.monotonicMs() - beganMs;
-  t.ok(
-    !one.store.isShared || tookMs >= COMMIT_WAIT_MS,
-    'no read lease is left when it is answered',
-  );
-  t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
-  for (const { ask } of [two, one]) {
-    t.equal(await authenticate(ask, device.credential), 'device_revoked');
-    t.equal(await authenticate(ask, neighbour.credential), `${neighbour.id}bob`);
-    t.equal(await ask(devices).endedOf('ann'), 1);
-    t.equal(
-      await codeOf(ask(devices).enroll({ tokenDigest: unspent, ...SHAPE })),
-      'enrollment_token_invalid',
+    const beganMs = systemClock.monotonicMs();
+    const out = await one.ask(directory).deprovision(LEFT);
+    const tookMs = systemClock.monotonicMs() - beganMs;
+    t.ok(
+      !one.store.isShared || tookMs >= COMMIT_WAIT_MS,
+      'no read lease is left when it is answered',
     );
-    t.equal(await codeOf(mint(ask)), 'user_inactive');
-    t.ok((await ask(devices).get(device.id)).revokedAtMs, 'lists show it');
-  }
-  t.same(await two.ask(directory).deprovision(LEFT), out, 'again it changes nothing');
+    t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
+    for (const { ask } of [two, one]) {
+      t.equal(await authenticate(ask, device.credential), 'device_revoked');
+      t.equal(await authenticate(ask, neighbor.credential), `${neighbor.id}bob`);
+      t.equal(await ask(devices).endedOf('ann'), 1);
+      t.equal(
+        await codeOf(ask(devices).enroll({ tokenDigest: unspent, ...SHAPE })),
+        'enrollment_token_invalid',
+      );
+      t.equal(await codeOf(mint(ask)), 'user_inactive');
+      t.ok((await ask(devices).get(device.id)).revokedAtMs, 'lists show it');
+    }
+    t.same(await two.ask(directory).deprovision(LEFT), out, 'again it changes nothing');
 
-  const back = await two.ask(directory).reinstate(BACK);
-  t.match(back, { active: true, generation: 1 });
-  const late = { tokenDigest: unspent, ...SHAPE };
-  t.equal(await codeOf(one.ask(devices).enroll(late)), 'enrollment_token_invalid');
-  const renewed = await enrol(one.ask);
-  for (const { ask } of [one, two]) {
-    t.equal(await authenticate(ask, device.credential), 'device_revoked', 'old ones stay out');
-    t.equal(await authenticate(ask, renewed.credential), `${renewed.id}ann`);
-  }
-  t.equal((await one.ask(directory).deprovision(LEFT)).generation, 2);
-  t.equal(await authenticate(two.ask, renewed.credential), 'device_revoked');
-  t.equal(await two.ask(devices).endedOf('ann'), 1, 'each ending counts its own');
-});
+    const back = await two.ask(directory).reinstate(BACK);
+    t.match(back, { active: true, generation: 1 });
+    const late = { tokenDigest: unspent, ...SHAPE };
+    t.equal(await codeOf(one.ask(devices).enroll(late)), 'enrollment_token_invalid');
+    const renewed = await enroll(one.ask);
+    for (const { ask } of [one, two]) {
+      t.equal(await authenticate(ask, device.credential), 'device_revoked', 'old ones stay out');
+      t.equal(await authenticate(ask, renewed.credential), `${renewed.id}ann`);
+    }
+    t.equal((await one.ask(directory).deprovision(LEFT)).generation, 2);
+    t.equal(await authenticate(two.ask, renewed.credential), 'device_revoked');
+    t.equal(await two.ask(devices).endedOf('ann'), 1, 'each ending counts its own');
+  },
+);
 
 onEachBackend(
   'no SCIM client reinstates a user deprovisioned by a user or admin token',
@@ -94,17 +98,21 @@ onEachBackend(
   },
 );
 
-onEachBackend('each device of a deprovisioned user gets its own revocation', WANTED, async (one, two, t) => {
-  const ended = [await enrol(one.ask), await enrol(two.ask)];
-  const { endedAtMs } = await one.ask(directory).deprovision(LEFT);
-  const revoked = async (): Promise<unknown[]> =>
-    (await one.recorded()).filter(({ kind }) => kind === 'device.revoked');
-  await until('both are revoked', async () => (await revoked()).length === 2);
-  const fresh = await one.another();
-  for (const { id, credential } of ended) {
-    t.match(await fresh.ask(devices).get(id), { revokedAtMs: endedAtMs });
-    t.equal(await authenticate(fresh.ask, credential), 'device_revoked');
-  }
-  t.equal(await fresh.ask(devices).endedOf('ann'), 2);
-  t.equal((await revoked()).length, 2, 'once, whoever noticed');
-});
+onEachBackend(
+  'each device of a deprovisioned user gets its own revocation',
+  WANTED,
+  async (one, two, t) => {
+    const ended = [await enroll(one.ask), await enroll(two.ask)];
+    const { endedAtMs } = await one.ask(directory).deprovision(LEFT);
+    const revoked = async (): Promise<unknown[]> =>
+      (await one.recorded()).filter(({ kind }) => kind === 'device.revoked');
+    await until('both are revoked', async () => (await revoked()).length === 2);
+    const fresh = await one.another();
+    for (const { id, credential } of ended) {
+      t.match(await fresh.ask(devices).get(id), { revokedAtMs: endedAtMs });
+      t.equal(await authenticate(fresh.ask, credential), 'device_revoked');
+    }
+    t.equal(await fresh.ask(devices).endedOf('ann'), 2);
+    t.equal((await revoked()).length, 2, 'once, whoever noticed');
+  },
+);

@@ -30,27 +30,31 @@ function checkOf(contract: typeof devices | typeof sessions, secret: string): Ch
     });
 }
 
-async function enrol(ask: Ask, user: string): Promise<Check> {
+async function enroll(ask: Ask, user: string): Promise<Check> {
   const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, ...ROOT });
   const shape = { name: 'laptop', platform: 'linux' };
   const { credential } = await ask(devices).enroll({ tokenDigest: digestOf(token), ...shape });
   return checkOf(devices, credential);
 }
 
-onEachBackend('a user who was only missing from the directory loses nothing permanently', WANTED, async (one, two, t) => {
-  const ofDan = await enrol(one.ask, 'dan');
-  await enrol(one.ask, 'eve');
-  await one.ask(directory).require({ isRequired: true, ...ROOT });
-  await one.ask(directory).signOut({ user: 'dan', ...ROOT });
-  await two.ask(directory).deprovision({ user: 'eve', reason: 'she left', ...ROOT });
-  const revoked = async (): Promise<number> =>
-    (await one.recorded()).filter(({ kind }) => kind === 'device.revoked').length;
-  // Revocations for both users would be written in the same commit.
-  await until('her device is revoked', async () => (await revoked()) > 0);
-  await two.ask(directory).require({ isRequired: false, ...ROOT });
-  t.equal(await ofDan(two.ask), 'in');
-  t.equal(await revoked(), 1);
-});
+onEachBackend(
+  'a user who was only missing from the directory loses nothing permanently',
+  WANTED,
+  async (one, two, t) => {
+    const danCheck = await enroll(one.ask, 'dan');
+    await enroll(one.ask, 'eve');
+    await one.ask(directory).require({ isRequired: true, ...ROOT });
+    await one.ask(directory).signOut({ user: 'dan', ...ROOT });
+    await two.ask(directory).deprovision({ user: 'eve', reason: 'she left', ...ROOT });
+    const revoked = async (): Promise<number> =>
+      (await one.recorded()).filter(({ kind }) => kind === 'device.revoked').length;
+    // Revocations for both users would be written in the same commit.
+    await until('her device is revoked', async () => (await revoked()) > 0);
+    await two.ask(directory).require({ isRequired: false, ...ROOT });
+    t.equal(await danCheck(two.ask), 'in');
+    t.equal(await revoked(), 1);
+  },
+);
 
 let attempts = 0;
 
@@ -70,8 +74,8 @@ onEachBackend(
   'users missing from the directory are denied while it is required',
   WANTED,
   async (one, two, t) => {
-    const ofAnn = [await enrol(one.ask, 'ann'), await signIn(two.ask, 'ann')];
-    const ofBob = [await enrol(two.ask, 'bob'), await signIn(one.ask, 'bob')];
+    const annChecks = [await enroll(one.ask, 'ann'), await signIn(two.ask, 'ann')];
+    const bobChecks = [await enroll(two.ask, 'bob'), await signIn(one.ask, 'bob')];
     await create(one.ask, 'Ann');
     const codes = async (checks: readonly Check[]): Promise<string[]> =>
       (
@@ -79,7 +83,7 @@ onEachBackend(
       ).sort();
     const everywhere = (...each: string[]): string[] => [...each, ...each].sort();
     t.same(
-      await codes([...ofAnn, ...ofBob]),
+      await codes([...annChecks, ...bobChecks]),
       everywhere('in', 'in', 'in', 'in'),
       'an import shuts out nobody',
     );
@@ -94,24 +98,24 @@ onEachBackend(
     const require = (isRequired: boolean) => one.ask(directory).require({ isRequired, ...ROOT });
     await require(true);
     const out = everywhere('device_revoked', 'session_over');
-    t.same(await codes(ofBob), out);
-    t.same(await codes(ofAnn), everywhere('in', 'in'));
+    t.same(await codes(bobChecks), out);
+    t.same(await codes(annChecks), everywhere('in', 'in'));
     for (const user of ['bob', 'somebody new']) {
-      t.equal(await codeOf(enrol(two.ask, user)), 'user_inactive');
+      t.equal(await codeOf(enroll(two.ask, user)), 'user_inactive');
       t.equal(await codeOf(signIn(two.ask, user)), 'user_inactive');
     }
     const back = { user: 'bob', reason: 'he is needed', ...ROOT };
     t.equal(await codeOf(two.ask(directory).reinstate(back)), 'user_not_in_directory');
     t.equal((await two.ask(directory).get('bob')).active, false);
     const fresh = await one.another();
-    t.equal(await ofBob[0]!(fresh.ask), 'device_revoked', 'also after a replay');
+    t.equal(await bobChecks[0]!(fresh.ask), 'device_revoked', 'also after a replay');
 
     await require(false);
-    t.same(await codes(ofBob), everywhere('in', 'in'), 'it can be taken back');
+    t.same(await codes(bobChecks), everywhere('in', 'in'), 'it can be taken back');
     await require(true);
     await create(two.ask, 'bob');
-    t.same(await codes(ofBob), out, 'whoever is added gets nothing back');
-    const renewed = [await enrol(one.ask, 'bob'), await signIn(one.ask, 'bob')];
+    t.same(await codes(bobChecks), out, 'whoever is added gets nothing back');
+    const renewed = [await enroll(one.ask, 'bob'), await signIn(one.ask, 'bob')];
     t.same(await codes(renewed), everywhere('in', 'in'));
   },
 );

@@ -10,7 +10,7 @@ import { eventually, HaloServer } from '../../../fixtures/programs/halo-server.j
 import { buildBeforeDirectory } from '../../../server/fixtures/older-build.js';
 
 /** The number of enrollments, and of sign-ins. */
-const AT_ONCE = 50;
+const CONCURRENCY = 50;
 const CLIENTS = 6;
 /** Far longer than the one second after which pending revocations are written. */
 const SOON_MS = 15_000;
@@ -33,8 +33,8 @@ t.before(async () => {
 });
 t.teardown(() => Promise.all([halo.stop(), provider.stop()]));
 
-function act(on: HaloServer, word: string, user: string): Promise<{ status: number; json: any }> {
-  return on.admin('POST', `/api/v1/users/${user}/${word}`, { reason: 'as a test wants it' });
+function act(on: HaloServer, verb: string, user: string): Promise<{ status: number; json: any }> {
+  return on.admin('POST', `/api/v1/users/${user}/${verb}`, { reason: 'as a test wants it' });
 }
 
 // Runs first: failed attempts in the other tests would block this address for a minute.
@@ -47,7 +47,7 @@ t.test('the release before the directory rejects the devices, and keeps working'
   const user = 'carl';
   const devices = [await newer.enrol(user), await older.enrol(user)];
   const mint = () => older.admin('POST', '/api/v1/enrollment-tokens', { user });
-  const enrolWith = ({ json }: { json: any }) =>
+  const enrollWith = ({ json }: { json: any }) =>
     older.call('POST', '/api/v1/enroll', {
       body: { token: json.token, name: 'laptop', platform: 'linux' },
     });
@@ -60,8 +60,8 @@ t.test('the release before the directory rejects the devices, and keeps working'
       SOON_MS,
     );
   }
-  t.equal((await enrolWith(unspent)).status, 401, 'a token of before is void there as well');
-  await enrolWith(await mint());
+  t.equal((await enrollWith(unspent)).status, 401, 'a token of before is void there as well');
+  await enrollWith(await mint());
   const path = `/api/v1/devices?user=${user}`;
   await eventually(async () => {
     const { json } = await older.admin('GET', path);
@@ -85,7 +85,7 @@ type Check = (server: HaloServer, query?: string) => Promise<string>;
 /** One attempt to obtain a credential. Returns undefined if it was rejected. */
 type Attempt = (at: HaloServer) => Promise<Check | undefined>;
 
-async function enrolments(on: HaloServer, user: string): Promise<Attempt[]> {
+async function enrollments(on: HaloServer, user: string): Promise<Attempt[]> {
   const attempt = async (): Promise<Attempt> => {
     const { json } = await on.admin('POST', '/api/v1/enrollment-tokens', { user });
     const body = { token: json.token, name: 'laptop', platform: 'linux' };
@@ -95,11 +95,11 @@ async function enrolments(on: HaloServer, user: string): Promise<Attempt[]> {
       return (server) => server.authenticate(enrolled.json.credential);
     };
   };
-  return Promise.all(Array.from({ length: AT_ONCE }, attempt));
+  return Promise.all(Array.from({ length: CONCURRENCY }, attempt));
 }
 
 /** Runs sign-ins up to the provider's redirect. Each attempt delivers the callback. */
-async function signIns(on: HaloServer, user: string, count = AT_ONCE): Promise<Attempt[]> {
+async function signIns(on: HaloServer, user: string, count = CONCURRENCY): Promise<Attempt[]> {
   provider.account = user;
   const attempt = async (): Promise<Attempt> => {
     let url = on.url;
@@ -134,7 +134,7 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
     bob: () => service('PUT', `/Users/${bob.id}`, { userName: 'Bob', active: false }),
   };
   for (const [user, deprovision] of Object.entries(ways)) {
-    const devices = await enrolments(first, user);
+    const devices = await enrollments(first, user);
     const sessions = await signIns(first, user);
     const attempts = devices.flatMap((device, at) => [device, sessions[at]!]).values();
     let isBlocked = false;
@@ -150,22 +150,22 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
       }
     };
     const clients = Array.from({ length: CLIENTS }, (_, at) => client(at % 2 ? first : ahead));
-    await eventually(() => got.length >= AT_ONCE / 2, SOON_MS);
+    await eventually(() => got.length >= CONCURRENCY / 2, SOON_MS);
     t.equal((await deprovision()).status, 200);
     isBlocked = true;
     await Promise.all(clients);
     t.notOk(late.has('in'), `nobody got in late: ${[...late].join()}`);
-    const nobodyIn = async (when: string): Promise<void> => {
+    const assertNoneAllowed = async (when: string): Promise<void> => {
       for (const server of [first, ahead]) {
         const codes = await Promise.all(got.map((check) => check(server)));
         t.same([...new Set(codes)].sort(), ['device_revoked', 'session_over'], `${user}, ${when}`);
       }
     };
-    await nobodyIn(`${got.length} devices and sessions`);
+    await assertNoneAllowed(`${got.length} devices and sessions`);
     const { ended } = (await first.admin('GET', `/api/v1/users/${user}`)).json;
     t.equal(ended.devices + ended.sessions, got.length);
     t.equal((await act(ahead, 'reinstate', user)).json.active, true);
-    await nobodyIn('reinstated');
+    await assertNoneAllowed('reinstated');
     t.equal(await ahead.authenticate((await first.enrol(user)).credential), 'in');
     const [again] = await signIns(ahead, user);
     t.equal(await (await again?.(first))?.(ahead), 'in');

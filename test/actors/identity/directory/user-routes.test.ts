@@ -26,33 +26,37 @@ onEachBackend('the audit record names the signed-in user', WANTED, async (one, t
   t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their own end');
 });
 
-onEachBackend('a user without a role can list and end their own sessions', WANTED, async (one, _two, t) => {
-  const send = await openPage(t, one, ACTORS);
-  const [bob, again, ann] = [
-    await signIn(one, 'bob'),
-    await signIn(one, 'bob'),
-    await signIn(one, 'ann', 'ops'),
-  ];
-  const idsFor = async (secret: string, query = ''): Promise<unknown[]> => {
-    const { json } = await send(secret, 'GET', `/api/v1/sessions${query}`);
-    return json.items.map((item: any) => [item.id, item.current]);
-  };
-  const own = [
-    [bob.session.id, true],
-    [again.session.id, undefined],
-  ];
-  t.same(await idsFor(bob.secret), own);
-  t.same(await idsFor(bob.secret, '?user=BOB'), own);
-  t.equal((await idsFor(ann.secret)).length, 3, 'an administrator sees all');
-  const admin = { status: 403, json: { code: 'role_missing', detail: /role admin/ } };
-  t.match(await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
-  t.match(await send(bob.secret, 'POST', REVOKE, { user: 'ann' }), admin);
-  t.match(await send(bob.secret, 'POST', DEPROVISION, LEFT), admin);
-  const others = await send(bob.secret, 'POST', REVOKE, { sessionId: ann.session.id });
-  t.match(others, { status: 404, json: { code: 'session_not_found' } });
-  const single = await send(bob.secret, 'POST', REVOKE, { sessionId: again.session.id });
-  t.match(single, { status: 200, json: { revoked: 1 } });
-  t.match(await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
-  t.equal((await send(bob.secret, 'GET', '/api/v1/sessions')).status, 401);
-  t.same(await idsFor(ann.secret), [[ann.session.id, true]]);
-});
+onEachBackend(
+  'a user without a role can list and end their own sessions',
+  WANTED,
+  async (one, _two, t) => {
+    const send = await openPage(t, one, ACTORS);
+    const [bob, again, ann] = [
+      await signIn(one, 'bob'),
+      await signIn(one, 'bob'),
+      await signIn(one, 'ann', 'ops'),
+    ];
+    const idsFor = async (secret: string, query = ''): Promise<unknown[]> => {
+      const { json } = await send(secret, 'GET', `/api/v1/sessions${query}`);
+      return json.items.map((item: any) => [item.id, item.current]);
+    };
+    const own = [
+      [bob.session.id, true],
+      [again.session.id, undefined],
+    ];
+    t.same(await idsFor(bob.secret), own);
+    t.same(await idsFor(bob.secret, '?user=BOB'), own);
+    t.equal((await idsFor(ann.secret)).length, 3, 'an administrator sees all');
+    const admin = { status: 403, json: { code: 'role_missing', detail: /role admin/ } };
+    t.match(await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
+    t.match(await send(bob.secret, 'POST', REVOKE, { user: 'ann' }), admin);
+    t.match(await send(bob.secret, 'POST', DEPROVISION, LEFT), admin);
+    const others = await send(bob.secret, 'POST', REVOKE, { sessionId: ann.session.id });
+    t.match(others, { status: 404, json: { code: 'session_not_found' } });
+    const single = await send(bob.secret, 'POST', REVOKE, { sessionId: again.session.id });
+    t.match(single, { status: 200, json: { revoked: 1 } });
+    t.match(await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
+    t.equal((await send(bob.secret, 'GET', '/api/v1/sessions')).status, 401);
+    t.same(await idsFor(ann.secret), [[ann.session.id, true]]);
+  },
+);

@@ -28,11 +28,11 @@ const get = async (server: HaloServer, path: string) =>
   (await server.admin('GET', `/api/v1${path}`)).json;
 
 function pointerIs(server: HaloServer, wanted: string | number): Promise<unknown> {
-  const isSo = async (): Promise<boolean> => {
+  const isReached = async (): Promise<boolean> => {
     const { pointer } = await get(server, '/fleet');
     return (pointer?.error?.code ?? pointer?.sequence) === wanted;
   };
-  return eventually(isSo, WITHIN_MS, `the pointer ${wanted}`);
+  return eventually(isReached, WITHIN_MS, `the pointer ${wanted}`);
 }
 
 function expiryIs(server: HaloServer, seconds: number): Promise<unknown> {
@@ -54,12 +54,12 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   const data = { releaseDigest: 'release-5', halodVersion: '0.9.1' };
   const body = { kind: 'device', at: new Date().toISOString(), data };
   await before.call('POST', '/api/v1/fleet/reports', { token: credential, body });
-  const admit = (server: HaloServer) =>
+  const checkCompliant = (server: HaloServer) =>
     server.call('GET', '/api/v1/auth/compliant-device', { token: credential });
 
   await pointerIs(before, 'unreachable');
   await expiryIs(before, 0);
-  t.equal((await admit(before)).json.code, 'posture_unknown');
+  t.equal((await checkCompliant(before)).json.code, 'posture_unknown');
   t.match(await halo('show'), /pointer +missing, channel stable\nerror +.*status 503/);
   t.match(await halo('show', id), /posture +unknown.*hint +Ask an.*releaseDigest +"release-5"/s);
   await eventually(async () => (await problems()).includes('release_pointer_invalid'), WITHIN_MS);
@@ -101,11 +101,11 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
     await pointerIs(two, code);
   }
   t.match((await get(one, '/fleet')).pointer, { state: 'valid', sequence: 5, digest: 'release-5' });
-  t.same([(await admit(one)).status, (await admit(two)).status], [200, 200]);
+  t.same([(await checkCompliant(one)).status, (await checkCompliant(two)).status], [200, 200]);
 
   registry.serves = await pointerJws(6);
   await eventually(stepDown, WITHIN_MS);
   await pointerIs(one, 6);
-  const isBlocked = async () => (await admit(two)).json.code === 'posture_noncompliant';
+  const isBlocked = async () => (await checkCompliant(two)).json.code === 'posture_noncompliant';
   await eventually(isBlocked, 30_000, 'the end of the cached result');
 });

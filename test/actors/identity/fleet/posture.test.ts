@@ -97,17 +97,17 @@ onEachBackend(
   'kills, revocations and the worst device decide a user’s posture',
   WANTED,
   async (one, two, t) => {
-    const ofAnn = () => two.ask(fleet).userPosture('ann');
-    t.match(await ofAnn(), { posture: 'unknown', reasons: [{ code: 'no_devices' }] });
+    const annPosture = () => two.ask(fleet).userPosture('ann');
+    t.match(await annPosture(), { posture: 'unknown', reasons: [{ code: 'no_devices' }] });
     const [good, silent, bad] = [await enroll(one), await enroll(one), await enroll(one)];
     await report(one, good, GOOD);
     await report(one, bad, BAD);
-    t.match(await ofAnn(), { posture: 'noncompliant', device: bad.id });
+    t.match(await annPosture(), { posture: 'noncompliant', device: bad.id });
     await one.ask(devices).revoke({ id: bad.id, reason: 'lost', by });
-    t.match(await ofAnn(), { posture: 'unknown', device: silent.id });
+    t.match(await annPosture(), { posture: 'unknown', device: silent.id });
     await one.ask(devices).revoke({ id: silent.id, reason: 'lost', by });
     t.equal(await postureAt(two, silent), 'noncompliant revoked report_missing');
-    t.match(await ofAnn(), { posture: 'compliant' });
+    t.match(await annPosture(), { posture: 'compliant' });
     await one.ask(killList).kill({ kind: 'user', id: 'ann', reason: 'incident', by });
     t.equal(await postureAt(two, good), 'noncompliant killed');
     await t.rejects(two.ask(fleet).authenticate(good.digest), { code: 'device_killed' });

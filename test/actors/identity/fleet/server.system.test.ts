@@ -69,12 +69,12 @@ async function signIn(user: string): Promise<CallOptions> {
 
 t.test('a cached authentication ends with a failing report, a kill or a revocation', async (t) => {
   const { id, credential } = await server.enrol();
-  const admit = async () => {
+  const assertAllowed = async () => {
     for (let n = 0; n < 3; n += 1) t.equal(await enforced(server, credential), 'admitted');
   };
   t.equal(await enforced(server, credential), '403 posture_unknown');
   await sendReport(server, credential, GOOD);
-  await admit();
+  await assertAllowed();
   const { headers } = await server.call('DELETE', '/api/v1/auth/compliant-device/a/b', {
     token: credential,
   });
@@ -83,11 +83,11 @@ t.test('a cached authentication ends with a failing report, a kill or a revocati
   t.equal(await enforced(server, credential), '403 posture_noncompliant');
   t.equal((await get('/auth/device', { token: credential })).status, 200);
   await sendReport(server, credential, GOOD);
-  await admit();
+  await assertAllowed();
   await server.admin('PUT', `/api/v1/kill-list/device/${id}`, { reason: 'a test' });
   t.equal(await enforced(server, credential), '403 device_killed');
   await server.admin('DELETE', `/api/v1/kill-list/device/${id}`);
-  await admit();
+  await assertAllowed();
   await post(`/devices/${id}/revoke`, { reason: 'a test' });
   t.equal(await enforced(server, credential), '403 device_revoked');
   t.equal((await sendReport(server, credential, GOOD)).json.code, 'device_revoked');

@@ -120,15 +120,15 @@ t.test('a storage outage never yields compliant', async (t) => {
   // A read lease may outlast the connection by a few milliseconds.
   await eventually(async () => (await check()) !== 200, 10_000);
   const unknown = { posture: 'unknown', reasons: [{ code: 'store_unavailable' }] };
-  const [status, ofDevice, ofUser, own] = await Promise.all([
+  const [status, deviceResponse, userResponse, own] = await Promise.all([
     check(),
     two.admin('GET', path),
     two.admin('GET', '/api/v1/users/ann/posture'),
     two.call('GET', path, { token }),
   ]);
   t.same([status, own.status], [503, 503]);
-  t.match(ofDevice.json, unknown);
-  t.match(ofUser.json, unknown);
+  t.match(deviceResponse.json, unknown);
+  t.match(userResponse.json, unknown);
   proxy.heal();
   await afterOutage(() => two.call('GET', '/api/v1/auth/compliant-device', { token }));
   t.equal(await enforced(two, token), 'admitted');

@@ -67,9 +67,9 @@ const BOSS = { by: adminParty('boss'), roles: ['approver'], ...REASON } as const
 
 async function give({ ask }: BackendReplica, user: string): Promise<string> {
   const item = { kind: 'repository', item: 'payments' };
-  const asked = await ask(requests).create({ user, by: userParty(user), ...item, ...REASON });
-  await ask(requests).approve({ id: asked.request.id, ...BOSS });
-  return asked.request.id;
+  const result = await ask(requests).create({ user, by: userParty(user), ...item, ...REASON });
+  await ask(requests).approve({ id: result.request.id, ...BOSS });
+  return result.request.id;
 }
 
 onEachBackend('policies see a grant while it is active', WANTED, async (one, two, t) => {

@@ -75,100 +75,117 @@ onEachBackend('a role is granted temporarily, on every replica', WANTED, async (
   t.match(await one.ask(requests).get({ id }), { status: 'ended' });
 });
 
-onEachBackend('a session gains and loses a granted role immediately', WANTED, async (one, two, t) => {
-  const [sendOne, sendTwo] = [await openPage(t, one, ACTORS), await openPage(t, two, ACTORS)];
-  const ann = (await signIn(one, 'ann')).secret;
-  const bob = (await signIn(one, 'bob')).secret;
-  const devicesFor = async (): Promise<number> =>
-    (await sendTwo(ann, 'GET', '/api/v1/devices')).status;
-  t.equal(await devicesFor(), 403);
-  const body = { kind: 'role', item: 'approver', reason: 'on call' };
-  const asked = await sendTwo(ann, 'POST', '/api/v1/requests', body);
-  t.match(asked, { status: 201, json: { status: 'pending', user: 'ann', seconds: 3600 } });
-  const path = `/api/v1/requests/${asked.json.id}`;
-  const again = await sendOne(ann, 'POST', '/api/v1/requests', body);
-  t.match(again, { status: 409, json: { code: 'request_pending', id: asked.json.id } });
-  t.match(await sendOne(ann, 'POST', `${path}/approve`, body), { status: 403 });
-  t.equal((await sendOne(bob, 'POST', `${path}/approve`, { reason: 'yes' })).status, 200);
-  t.equal(await devicesFor(), 200, 'without another sign-in');
-  t.equal((await sendOne(ann, 'POST', `${path}/end`, { reason: 'done' })).status, 200);
-  t.equal(await devicesFor(), 403);
-  const late = await sendOne(bob, 'POST', `${path}/end`, { reason: 'done' });
-  const decision = { status: 'ended', by: 'bob' };
-  t.match(late, { status: 409, json: { code: 'not_in_force', decision } });
-  t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
-    ...{ status: 409, json: { code: 'already_decided', decision } },
-  });
-  await make(one, { user: 'eve' });
-  const listed = async (who: string, query = ''): Promise<unknown> =>
-    (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
-      ({ user }: RequestView) => user,
-    );
-  t.same(await listed(bob), ['eve', 'ann'], 'the newest first');
-  t.same(await listed(bob, '?status=pending'), ['eve']);
-  t.same(await listed(ann), ['ann'], 'without a role only one’s own');
-  t.same(await listed(ann, '?user=eve'), []);
-});
+onEachBackend(
+  'a session gains and loses a granted role immediately',
+  WANTED,
+  async (one, two, t) => {
+    const [sendOne, sendTwo] = [await openPage(t, one, ACTORS), await openPage(t, two, ACTORS)];
+    const ann = (await signIn(one, 'ann')).secret;
+    const bob = (await signIn(one, 'bob')).secret;
+    const devicesFor = async (): Promise<number> =>
+      (await sendTwo(ann, 'GET', '/api/v1/devices')).status;
+    t.equal(await devicesFor(), 403);
+    const body = { kind: 'role', item: 'approver', reason: 'on call' };
+    const result = await sendTwo(ann, 'POST', '/api/v1/requests', body);
+    t.match(result, { status: 201, json: { status: 'pending', user: 'ann', seconds: 3600 } });
+    const path = `/api/v1/requests/${result.json.id}`;
+    const again = await sendOne(ann, 'POST', '/api/v1/requests', body);
+    t.match(again, { status: 409, json: { code: 'request_pending', id: result.json.id } });
+    t.match(await sendOne(ann, 'POST', `${path}/approve`, body), { status: 403 });
+    t.equal((await sendOne(bob, 'POST', `${path}/approve`, { reason: 'yes' })).status, 200);
+    t.equal(await devicesFor(), 200, 'without another sign-in');
+    t.equal((await sendOne(ann, 'POST', `${path}/end`, { reason: 'done' })).status, 200);
+    t.equal(await devicesFor(), 403);
+    const late = await sendOne(bob, 'POST', `${path}/end`, { reason: 'done' });
+    const decision = { status: 'ended', by: 'bob' };
+    t.match(late, { status: 409, json: { code: 'not_in_force', decision } });
+    t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
+      ...{ status: 409, json: { code: 'already_decided', decision } },
+    });
+    await make(one, { user: 'eve' });
+    const listed = async (who: string, query = ''): Promise<unknown> =>
+      (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
+        ({ user }: RequestView) => user,
+      );
+    t.same(await listed(bob), ['eve', 'ann'], 'the newest first');
+    t.same(await listed(bob, '?status=pending'), ['eve']);
+    t.same(await listed(ann), ['ann'], 'without a role only one’s own');
+    t.same(await listed(ann, '?user=eve'), []);
+  },
+);
 
-onEachBackend('users cannot approve their own requests or grant more than they may', WANTED, async (one, two, t) => {
-  const { id } = await make(one, { item: 'admin' });
-  const { approve, deny, end } = two.ask(requests);
-  t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
-  t.equal(await codeOf(deny({ id, ...by('ann', 'admin') })), 'request_own');
-  t.equal(await codeOf(approve({ id, ...by('bob') })), 'role_not_held');
-  t.match(await end({ id, ...by('bob') }), { isDone: false, request: { status: 'pending' } });
-  t.match(await approve({ id, ...by('root', 'admin') }), { isDone: true });
+onEachBackend(
+  'users cannot approve their own requests or grant more than they may',
+  WANTED,
+  async (one, two, t) => {
+    const { id } = await make(one, { item: 'admin' });
+    const { approve, deny, end } = two.ask(requests);
+    t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
+    t.equal(await codeOf(deny({ id, ...by('ann', 'admin') })), 'request_own');
+    t.equal(await codeOf(approve({ id, ...by('bob') })), 'role_not_held');
+    t.match(await end({ id, ...by('bob') }), { isDone: false, request: { status: 'pending' } });
+    t.match(await approve({ id, ...by('root', 'admin') }), { isDone: true });
 
-  const token = adminParty('Root');
-  const forEve = await make(one, { user: 'eve', by: token });
-  const asEve = { ...by('eve'), id: forEve.id };
-  t.equal(await codeOf(approve(asEve)), 'request_own', 'who gets it did not ask');
-  t.equal(await codeOf(approve({ ...asEve, by: token })), 'request_own');
-  t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
-  const mistaken = await make(one, { user: 'dan', by: token });
-  const takenBack = { id: mistaken.id, by: token, reason: 'not him' };
-  t.match(await end(takenBack), { isDone: true, request: { status: 'ended' } }, 'who asked may');
-  t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
-  t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'it bars no new one');
-});
+    const token = adminParty('Root');
+    const forEve = await make(one, { user: 'eve', by: token });
+    const asEve = { ...by('eve'), id: forEve.id };
+    t.equal(await codeOf(approve(asEve)), 'request_own', 'who gets it did not ask');
+    t.equal(await codeOf(approve({ ...asEve, by: token })), 'request_own');
+    t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
+    const mistaken = await make(one, { user: 'dan', by: token });
+    const withdrawal = { id: mistaken.id, by: token, reason: 'not him' };
+    t.match(await end(withdrawal), { isDone: true, request: { status: 'ended' } }, 'who asked may');
+    t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
+    t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'it bars no new one');
+  },
+);
 
-onEachBackend('only listed items are granted, up to their maximum duration', WANTED, async (one, _two, t) => {
-  const ask = (changes: Partial<CreateRequest>): Promise<unknown> => codeOf(make(one, changes));
-  t.equal(await ask({ item: 'auditor' }), 'request_not_listed');
-  t.equal(await ask({ kind: 'Role' }), 'request_not_listed');
-  t.equal(await ask({ seconds: 3601 }), 'request_too_long');
-  const payments = { kind: 'repository', item: 'payments' };
-  t.match(await make(one, payments), { seconds: 60 }, 'an hour, or the longest');
-  const { id } = await make(one, { item: 'admin', seconds: 7200 });
-  const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
-  const changed = await one.another(shorter);
-  const approve = { id, ...by('bob', 'admin') };
-  t.equal(await codeOf(changed.ask(requests).approve(approve)), 'request_too_long');
-  const without = await one.another({});
-  t.equal(await codeOf(without.ask(requests).approve(approve)), 'request_not_listed');
-  t.match(await one.ask(requests).approve(approve), { isDone: true });
-});
+onEachBackend(
+  'only listed items are granted, up to their maximum duration',
+  WANTED,
+  async (one, _two, t) => {
+    const requestAccess = (changes: Partial<CreateRequest>): Promise<unknown> =>
+      codeOf(make(one, changes));
+    t.equal(await requestAccess({ item: 'auditor' }), 'request_not_listed');
+    t.equal(await requestAccess({ kind: 'Role' }), 'request_not_listed');
+    t.equal(await requestAccess({ seconds: 3601 }), 'request_too_long');
+    const payments = { kind: 'repository', item: 'payments' };
+    t.match(await make(one, payments), { seconds: 60 }, 'an hour, or the longest');
+    const { id } = await make(one, { item: 'admin', seconds: 7200 });
+    const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
+    const changed = await one.another(shorter);
+    const approve = { id, ...by('bob', 'admin') };
+    t.equal(await codeOf(changed.ask(requests).approve(approve)), 'request_too_long');
+    const without = await one.another({});
+    t.equal(await codeOf(without.ask(requests).approve(approve)), 'request_not_listed');
+    t.match(await one.ask(requests).approve(approve), { isDone: true });
+  },
+);
 
-onEachBackend('undecided requests expire, and a deprovisioned user’s requests end', WANTED, async (one, two, t) => {
-  const { id } = await make(one);
-  const out = await make(one, { user: 'eve' });
-  const given = await make(one, { user: 'eve', item: 'admin' });
-  await one.ask(requests).approve({ id: given.id, ...by('bob', 'admin') });
-  const left = { user: 'eve', reason: 'she left', by: adminParty('root') };
-  await two.ask(directory).deprovision(left);
-  t.equal(await one.ask(requests).endedOf('eve'), 2);
-  t.equal(await codeOf(make(one, { user: 'eve' })), 'user_inactive');
-  await two.ask(directory).reinstate(left);
-  for (const one of [out, given]) {
-    t.match(await two.ask(requests).get({ id: one.id }), { status: 'ended' });
-  }
-  await one.pass(7 * DAY_MS - MINUTE_MS);
-  t.match(await two.ask(requests).get({ id }), { status: 'pending' });
-  await one.pass(MINUTE_MS);
-  t.match(await two.ask(requests).get({ id }), { status: 'expired' });
-  const late = await two.ask(requests).approve({ id, ...by('bob') });
-  t.match(late, { isDone: false, request: { status: 'expired' } });
-});
+onEachBackend(
+  'undecided requests expire, and a deprovisioned user’s requests end',
+  WANTED,
+  async (one, two, t) => {
+    const { id } = await make(one);
+    const out = await make(one, { user: 'eve' });
+    const given = await make(one, { user: 'eve', item: 'admin' });
+    await one.ask(requests).approve({ id: given.id, ...by('bob', 'admin') });
+    const left = { user: 'eve', reason: 'she left', by: adminParty('root') };
+    await two.ask(directory).deprovision(left);
+    t.equal(await one.ask(requests).endedOf('eve'), 2);
+    t.equal(await codeOf(make(one, { user: 'eve' })), 'user_inactive');
+    await two.ask(directory).reinstate(left);
+    for (const one of [out, given]) {
+      t.match(await two.ask(requests).get({ id: one.id }), { status: 'ended' });
+    }
+    await one.pass(7 * DAY_MS - MINUTE_MS);
+    t.match(await two.ask(requests).get({ id }), { status: 'pending' });
+    await one.pass(MINUTE_MS);
+    t.match(await two.ask(requests).get({ id }), { status: 'expired' });
+    const late = await two.ask(requests).approve({ id, ...by('bob') });
+    t.match(late, { isDone: false, request: { status: 'expired' } });
+  },
+);
 
 onEachBackend(
   'requiring the directory suspends a grant without ending it',
@@ -222,9 +239,9 @@ onEachBackend('an invalid request is rejected with its field', WANTED, async (on
     ['/until', { ...good, until: 'tomorrow' }],
   ];
   for (const [pointer, body] of bad) {
-    const answer = await send(secret, 'POST', '/api/v1/requests', body);
+    const response = await send(secret, 'POST', '/api/v1/requests', body);
     const errors = [{ pointer, detail: /^(is missing; )?must be / }];
-    t.match(answer, { status: 422, json: { errors } }, JSON.stringify(body));
+    t.match(response, { status: 422, json: { errors } }, JSON.stringify(body));
   }
   t.equal((await send(secret, 'GET', '/api/v1/requests?status=open')).status, 422);
   t.match(await send(secret, 'GET', '/api/v1/requests/req_1'), { status: 404 });
@@ -245,12 +262,17 @@ function unrecorded(environment: StreamEnvironment): ActorDefinition {
 }
 
 const UNRECORDED = { ...WANTED, actors: [unrecorded, 'directory'] } as const;
-onEachBackend('an approval fails if its audit event cannot be created', UNRECORDED, async (one, two, t) => {
-  BROKEN.isBroken = true;
-  const { id } = await make(one);
-  const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });
-  t.equal(await codeOf(approve()), 'internal_error');
-  for (const { ask } of [one, two]) t.match(await ask(requests).get({ id }), { status: 'pending' });
-  BROKEN.isBroken = false;
-  t.match(await approve(), { isDone: true });
-});
+onEachBackend(
+  'an approval fails if its audit event cannot be created',
+  UNRECORDED,
+  async (one, two, t) => {
+    BROKEN.isBroken = true;
+    const { id } = await make(one);
+    const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });
+    t.equal(await codeOf(approve()), 'internal_error');
+    for (const { ask } of [one, two])
+      t.match(await ask(requests).get({ id }), { status: 'pending' });
+    BROKEN.isBroken = false;
+    t.match(await approve(), { isDone: true });
+  },
+);

@@ -46,13 +46,13 @@ t.before(async () => {
 });
 t.teardown(() => Promise.all([halo?.stop(), receiver?.close()]));
 
-function ask(server: HaloServer, item: string, others: object = {}): Promise<HaloAnswer> {
+function requestAccess(server: HaloServer, item: string, others: object = {}): Promise<HaloAnswer> {
   const body = { kind: 'repository', item, reason: 'a release', user: 'ann', ...others };
   return server.admin('POST', '/api/v1/requests', body);
 }
 
-function decide(server: HaloServer, id: string, word: string): Promise<HaloAnswer> {
-  const path = `/api/v1/requests/${id}/${word}`;
+function decide(server: HaloServer, id: string, verb: string): Promise<HaloAnswer> {
+  const path = `/api/v1/requests/${id}/${verb}`;
   return server.call('POST', path, { token: APPROVER_TOKEN, body: { reason: 'fine' } });
 }
 
@@ -65,20 +65,20 @@ function eventsOf(calls: WebhookReceiver['calls'], id: string): unknown[] {
 t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) => {
   const [one, two, three] = halo.servers as [HaloServer, HaloServer, HaloServer];
   for (const item of ITEMS) {
-    const asked = await Promise.all([ask(one, item), ask(two, item)]);
-    const [made, refused] = asked.sort((first, second) => first.status - second.status);
+    const attempts = await Promise.all([requestAccess(one, item), requestAccess(two, item)]);
+    const [made, refused] = attempts.sort((first, second) => first.status - second.status);
     t.equal(made?.status, 201);
     const { id } = made?.json ?? {};
     t.match(refused, { status: 409, json: { code: 'request_pending', id } });
     const words = Array.from({ length: 20 }, (_, at) => (at % 2 === 0 ? 'approve' : 'deny'));
     const replicas = [one, two, three];
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       words.map((word, at) => decide(replicas[at % 3] as HaloServer, id, word)),
     );
-    const done = answers.filter(({ status }) => status === 200);
+    const done = responses.filter(({ status }) => status === 200);
     t.equal(done.length, 1);
     const { status } = done[0]?.json ?? {};
-    for (const { json, status: code } of answers) {
+    for (const { json, status: code } of responses) {
       if (code !== 200)
         t.match(json, { code: 'already_decided', decision: { status, by: 'boss' } });
     }
@@ -96,16 +96,16 @@ t.test('a device requests access for its user, and sees no other requests', asyn
   const [one, two] = halo.servers as [HaloServer, HaloServer];
   const { id: device, credential: token } = await one.enrol('carl');
   const body = { kind: 'repository', item: 'payments', reason: 'a nightly build' };
-  const made = await two.call('POST', '/api/v1/requests', { token, body });
-  t.match(made, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
+  const created = await two.call('POST', '/api/v1/requests', { token, body });
+  t.match(created, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
   const forEve = await two.call('POST', '/api/v1/requests', {
     token,
     body: { ...body, user: 'eve' },
   });
   t.equal(forEve.status, 422);
   const { json } = await one.call('GET', '/api/v1/requests', { token });
-  t.same(json.items, [made.json]);
-  const path = `/api/v1/requests/${made.json.id}`;
+  t.same(json.items, [created.json]);
+  const path = `/api/v1/requests/${created.json.id}`;
   t.equal(
     (await one.call('POST', `${path}/approve`, { token, body: { reason: 'r' } })).status,
     401,
@@ -130,7 +130,7 @@ t.test('a role applies on every replica from its approval to its end', async (t)
   const [one, two] = halo.servers as [HaloServer, HaloServer];
   const give = async (seconds: number): Promise<string> => {
     const what = { kind: 'role', user, seconds };
-    const { id } = (await ask(one, 'viewer', what)).json;
+    const { id } = (await requestAccess(one, 'viewer', what)).json;
     t.equal((await decide(two, id, 'approve')).status, 200);
     return id;
   };
@@ -152,7 +152,7 @@ t.test('an end names the grant that continues the access', async (t) => {
   const [one] = halo.servers as [HaloServer];
   const ids: string[] = [];
   for (const item of ['ledger', 'ledger', 'website']) {
-    ids.push((await ask(one, item, { user: 'rita' })).json.id);
+    ids.push((await requestAccess(one, item, { user: 'rita' })).json.id);
     await decide(one, ids.at(-1) ?? '', 'approve');
   }
   const end = async (id = ''): Promise<Record<string, unknown>> => {
@@ -173,7 +173,7 @@ t.test('every replica reports a failing webhook, and its recovery', async (t) =>
     return json.problems.find(({ code }: { code: string }) => code === 'delivery_failing');
   };
   receiver.manner = 401;
-  await decide(one, (await ask(one, 'ledger', { user: 'sam' })).json.id, 'deny');
+  await decide(one, (await requestAccess(one, 'ledger', { user: 'sam' })).json.id, 'deny');
   for (const server of halo.servers) {
     await eventually(async () => (await problemAt(server)) !== undefined, SOON_MS);
     t.match(await problemAt(server), { detail: /^1 waiting.*status 401/ });
@@ -198,7 +198,7 @@ t.test('the next leader delivers a notification after the leader is killed', asy
   const leader = halo.servers[ids.findIndex((id) => holder.startsWith(`${id}.`))] as HaloServer;
   const other = halo.servers.find((server) => server !== leader) as HaloServer;
   receiver.manner = 'swallow';
-  const { id } = (await ask(other, 'payments', { user: 'bob' })).json;
+  const { id } = (await requestAccess(other, 'payments', { user: 'bob' })).json;
   t.equal((await decide(other, id, 'approve')).status, 200);
   await eventually(() => eventsOf(receiver.calls, id).length === 1, SOON_MS, 'the first attempt');
   await leader.stop('SIGKILL');

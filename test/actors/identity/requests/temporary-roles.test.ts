@@ -142,13 +142,17 @@ onEachBackend('deprovisioning voids unused tokens, lists the rest', WANTED, asyn
   t.equal(await useGateway(two, again.token), 'ok', 'a rotation gives it a working token');
 });
 
-onEachBackend('a rotated device is listed under the user who rotated it', WANTED, async (one, two, t) => {
-  const { post } = await open(t, one);
-  const { device } = await redeem(
-    one,
-    (await post('chief', '/enrollment-tokens', { user: 'bob' })).token,
-  );
-  await post('boss', `/devices/${device.id}/rotate`, {});
-  t.same(await two.ask(devices).createdBy('chief'), []);
-  t.match(await two.ask(devices).createdBy('boss'), [{ id: device.id }]);
-});
+onEachBackend(
+  'a rotated device is listed under the user who rotated it',
+  WANTED,
+  async (one, two, t) => {
+    const { post } = await open(t, one);
+    const { device } = await redeem(
+      one,
+      (await post('chief', '/enrollment-tokens', { user: 'bob' })).token,
+    );
+    await post('boss', `/devices/${device.id}/rotate`, {});
+    t.same(await two.ask(devices).createdBy('chief'), []);
+    t.match(await two.ask(devices).createdBy('boss'), [{ id: device.id }]);
+  },
+);

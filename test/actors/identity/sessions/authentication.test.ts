@@ -44,10 +44,10 @@ t.test('a signed-in user authenticates with any method and subpath', async (t) =
   const cookie = `theme=dark; __Host-halo_session=${sessions.signIn(person)}; lang=de`;
   for (const method of METHODS) {
     for (const path of [PATH, `${PATH}/`, `${PATH}/some/page?x=%zz`, `${PATH}//a%2Fb`]) {
-      const answer = await call(front.url, method, path, { headers: { cookie } });
-      t.equal(answer.status, 200, `${method} ${path}`);
-      t.same(answer.json, { session: person });
-      t.match(answer.headers, {
+      const response = await call(front.url, method, path, { headers: { cookie } });
+      t.equal(response.status, 200, `${method} ${path}`);
+      t.same(response.json, { session: person });
+      t.match(response.headers, {
         'x-halo-user': 'ann',
         'x-halo-groups': 'staff,ops',
         'x-halo-roles': 'viewer',
@@ -101,9 +101,9 @@ t.test('without a session cookie, a request fails without an actor call', async 
     `a=__Host-halo_session=${secret}`,
   ];
   for (const cookie of without) {
-    const answer = await get(cookie);
+    const response = await get(cookie);
     const json = { code: 'session_missing', detail: /Sign in at \/auth\/login/ };
-    t.match(answer, { status: 401, json }, cookie.slice(0, 30));
+    t.match(response, { status: 401, json }, cookie.slice(0, 30));
   }
   t.same(sessions.kinds(), []);
 });
@@ -121,9 +121,9 @@ t.test('an unknown, malformed or ended session gets 401 but is not rate limited'
     freshSecret('access'),
   ];
   for (const value of malformed) {
-    const answer = await get(`__Host-halo_session=${value}`);
-    t.match(answer, { status: 401, json: { code: 'session_over' } });
-    t.notOk(answer.text.includes(value), 'the answer does not repeat it');
+    const response = await get(`__Host-halo_session=${value}`);
+    t.match(response, { status: 401, json: { code: 'session_over' } });
+    t.notOk(response.text.includes(value), 'the answer does not repeat it');
   }
   t.same(sessions.kinds(), [], 'nobody is asked about what cannot be');
   const unknown = await get(`__Host-halo_session=${freshSecret('session')}`);
@@ -149,9 +149,9 @@ t.test('a storage outage returns 503, never 401, and changes no cookie', async (
   for (const code of ['store_unavailable', 'overloaded', 'deadline_exceeded', 'actor_restarted']) {
     sessions.away = failure(code, 'connect ECONNREFUSED', 3);
     const cookies = `halo_session=${freshSecret('session')}; halo_session=${secret}`;
-    const answer = await get(cookies, '?login=redirect', navigating);
-    t.match(answer, { status: 503, json: { code }, headers: { 'retry-after': '3' } });
-    t.equal(answer.headers['set-cookie'], undefined);
+    const response = await get(cookies, '?login=redirect', navigating);
+    t.match(response, { status: 503, json: { code }, headers: { 'retry-after': '3' } });
+    t.equal(response.headers['set-cookie'], undefined);
   }
   sessions.away = undefined;
   const unclear = freshSecret('session');
@@ -192,15 +192,15 @@ t.test('a slow lookup for one cookie is not followed by others', async (t) => {
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   const sessions = new ScriptedSessions();
   const { respond } = sessions;
-  sessions.respond = (asked) => {
+  sessions.respond = (call) => {
     nowMs += 2_000;
-    return respond(asked);
+    return respond(call);
   };
   const front = await startFront({ clock, actors: { sessions } });
   t.teardown(() => front.close());
   const cookie = [1, 2, 3].map(() => `halo_session=${freshSecret('session')}`).join('; ');
-  const answer = await call(front.url, 'GET', PATH, { headers: { cookie } });
-  t.match(answer, { status: 503, json: { code: 'stale' } });
+  const response = await call(front.url, 'GET', PATH, { headers: { cookie } });
+  t.match(response, { status: 503, json: { code: 'stale' } });
   t.same(sessions.kinds(), ['authenticate']);
 });
 
@@ -223,8 +223,12 @@ t.test('a cookie that sibling hosts can set never overrides the __Host- cookie',
   for (let time = 0; time < 3; time += 1) await get(`__Secure-halo_access=${planted}`);
   const cookie = `__Secure-halo_access=${planted}; __Host-halo_session=${own}`;
   t.equal((await get(cookie)).headers['x-halo-user'], 'ann');
-  const refused = await get(`halo_session=${plain}`);
-  t.match(refused.json, { code: 'session_missing' }, 'the plain name is for where there is no TLS');
+  const rejected = await get(`halo_session=${plain}`);
+  t.match(
+    rejected.json,
+    { code: 'session_missing' },
+    'the plain name is for where there is no TLS',
+  );
 });
 
 t.test('only members of one of the required groups are allowed', async (t) => {
@@ -249,9 +253,9 @@ t.test('only members of one of the required groups are allowed', async (t) => {
     ['?group=staff&path=/page?a=b&group=other', true],
   ];
   for (const [query, isIn] of rows) {
-    const answer = await get(cookie, query);
-    t.equal(answer.status, isIn ? 200 : 403, query);
-    if (!isIn) t.equal(answer.json.code, 'group_missing');
+    const response = await get(cookie, query);
+    t.equal(response.status, isIn ? 200 : 403, query);
+    if (!isIn) t.equal(response.json.code, 'group_missing');
   }
 });
 
@@ -268,7 +272,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
   t.equal((await get(cookie, '?group=other')).status, 403);
   const length = (await get(cookie)).headers['content-length'];
   // Repeated HEAD requests on one connection, as nginx sends them.
-  const asked = `HEAD ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${cookie}\r\n\r\n`;
+  const head = `HEAD ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${cookie}\r\n\r\n`;
   const socket = connect(front.port, '127.0.0.1');
   t.teardown(() => socket.destroy());
   let text = '';
@@ -276,7 +280,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
     text += chunk.toString('latin1');
   });
   for (const count of [1, 2, 3]) {
-    socket.write(asked);
+    socket.write(head);
     await until(() => text.split('\r\n\r\n').length === count + 1);
   }
   t.equal(text.split(`content-length: ${length}\r\n`).length, 4);
@@ -304,13 +308,13 @@ t.test('a navigation is redirected to the sign-in with a return URL', async (t) 
   for (const headers of rows) {
     const cookie = `__Host-halo_session=${freshSecret('session')}`;
     for (const sent of ['', cookie]) {
-      const answer = await get(sent, '?login=redirect', headers);
-      t.equal(answer.status, 302);
-      const at = new URL(answer.headers['location'] ?? '');
+      const response = await get(sent, '?login=redirect', headers);
+      t.equal(response.status, 302);
+      const at = new URL(response.headers['location'] ?? '');
       t.equal(at.origin + at.pathname, 'https://halo.example.com/auth/login');
       t.equal(at.searchParams.get('return'), page);
-      t.match(answer.headers, { 'cache-control': 'no-store', 'x-request-id': /./ });
-      t.equal(answer.headers['set-cookie'], undefined);
+      t.match(response.headers, { 'cache-control': 'no-store', 'x-request-id': /./ });
+      t.equal(response.headers['set-cookie'], undefined);
     }
   }
   const others: [string, Record<string, string>][] = [
@@ -365,13 +369,13 @@ t.test('an allow based on a view that is too old returns stale', async (t) => {
   const { sessions, get } = await open(t);
   const secret = sessions.signIn();
   const respond = sessions.respond;
-  sessions.respond = (asked) => {
-    const { answer } = respond(asked) ?? {};
+  sessions.respond = (call) => {
+    const { answer } = respond(call) ?? {};
     return { answer, freshSinceMs: systemClock.monotonicMs() - 60_000 };
   };
-  const answer = await get(`halo_session=${secret}`);
-  t.match(answer, { status: 503, json: { code: 'stale' } });
-  t.equal(answer.headers['x-halo-user'], undefined);
+  const response = await get(`halo_session=${secret}`);
+  t.match(response, { status: 503, json: { code: 'stale' } });
+  t.equal(response.headers['x-halo-user'], undefined);
 });
 
 t.test('a mistyped restriction allows no one', async (t) => {

@@ -16,8 +16,8 @@ onEachBackend(
     const client = one.ask(sessions);
     const signIn = async (user: string): Promise<string> => {
       const times = { idleMs: IDLE_MS, maxMs: 10 * IDLE_MS };
-      const asked = { user, groups: [], attempt: user, withNeighbors: false, ...times };
-      return digestOf((await client.signIn(asked)).secret);
+      const input = { user, groups: [], attempt: user, withNeighbors: false, ...times };
+      return digestOf((await client.signIn(input)).secret);
     };
     const [polling, working] = [await signIn('ann'), await signIn('bob')];
     await one.pass(0.6 * IDLE_MS);

@@ -31,9 +31,9 @@ type Ask = (server: HaloServer) => Promise<HaloAnswer>;
 /** Retries a lost connection, which a killed replica causes. A surviving one must not fail. */
 async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloAnswer> {
   for (let attempt = 0; attempt < 200; attempt += 1) {
-    const answer = await ask(anyOf(servers())).catch(() => undefined);
-    if (answer !== undefined && answer.status >= 500) throw new Error(answer.text);
-    if (answer !== undefined) return answer;
+    const respond = await ask(anyOf(servers())).catch(() => undefined);
+    if (respond !== undefined && respond.status >= 500) throw new Error(respond.text);
+    if (respond !== undefined) return respond;
     await pause(50);
   }
   throw new Error('no replica answers');

@@ -14,9 +14,9 @@ t.before(async () => {
 t.teardown(() => halo.stop());
 
 /** The user, or the error code. */
-async function whoIs(server: HaloServer, { secret }: LoadUser): Promise<string> {
-  const answer = await checkSession(server.url, secret);
-  const { session, code } = (await answer.json()) as { session?: { user: string }; code: string };
+async function userOrError(server: HaloServer, { secret }: LoadUser): Promise<string> {
+  const response = await checkSession(server.url, secret);
+  const { session, code } = (await response.json()) as { session?: { user: string }; code: string };
   return session?.user ?? code;
 }
 
@@ -36,23 +36,23 @@ t.test('no replica accepts a session after its end is acknowledged', async (t) =
   ];
   for (const [index, person] of people.entries()) {
     const [code, end] = ends[index % ends.length]!;
-    let isOver = false;
+    let hasEnded = false;
     const late: string[] = [];
     // Repeated, so that both HTTP threads cache the session.
-    const ask = async (server: HaloServer): Promise<void> => {
-      for (let times = 0; times < 10 || !isOver; times += 1) {
-        const beganAfter = isOver;
-        const who = await whoIs(server, person);
+    const poll = async (server: HaloServer): Promise<void> => {
+      for (let times = 0; times < 10 || !hasEnded; times += 1) {
+        const beganAfter = hasEnded;
+        const who = await userOrError(server, person);
         if (beganAfter) late.push(who);
         else if (who !== person.user && who !== code) t.fail(who);
       }
-      late.push(await whoIs(server, person));
+      late.push(await userOrError(server, person));
     };
-    const asking = [ask(one), ask(two), ask(two)];
-    for (let times = 0; times < 5; times += 1) t.equal(await whoIs(two, person), person.user);
+    const pollers = [poll(one), poll(two), poll(two)];
+    for (let times = 0; times < 5; times += 1) t.equal(await userOrError(two, person), person.user);
     t.equal((await end(person)).status, 200);
-    isOver = true;
-    await Promise.all(asking);
+    hasEnded = true;
+    await Promise.all(pollers);
     t.same([...new Set(late)], [code], person.user);
   }
 });
@@ -61,18 +61,18 @@ t.test('a database outage signs no user out', async (t) => {
   const [one] = halo.servers as [HaloServer];
   const person = people[3]!;
   await one.admin('DELETE', `/api/v1/kill-list/user/${person.user}`);
-  t.equal(await whoIs(one, person), person.user);
+  t.equal(await userOrError(one, person), person.user);
   halo.cluster.server.pause();
-  const answers = [];
+  const responses = [];
   for (let times = 0; times < 4; times += 1)
-    answers.push(await checkSession(one.url, person.secret));
+    responses.push(await checkSession(one.url, person.secret));
   halo.cluster.server.resume();
-  const last = answers.at(-1);
+  const last = responses.at(-1);
   t.equal(last?.status, 503);
-  for (const { status, headers } of answers) {
+  for (const { status, headers } of responses) {
     t.not(status, 401);
     t.equal(headers.get('set-cookie'), null);
   }
   await afterOutage(() => checkSession(one.url, person.secret));
-  t.equal(await whoIs(one, person), person.user, 'they are still signed in');
+  t.equal(await userOrError(one, person), person.user, 'they are still signed in');
 });

@@ -52,7 +52,7 @@ function from(more: Partial<ProviderSession> = {}): { provider: ProviderSession 
 }
 
 /** The user's name, or the error code. */
-async function whoIs(ask: Ask, secret: string): Promise<string> {
+async function userOrError(ask: Ask, secret: string): Promise<string> {
   return new Promise((resolve) => {
     ask(sessions).authenticate(digestOf(secret), {
       answered: (answer) =>
@@ -61,29 +61,33 @@ async function whoIs(ask: Ask, secret: string): Promise<string> {
   });
 }
 
-onEachBackend('a session and its roles are visible on every replica', WANTED, async (one, two, t) => {
-  const {
-    session,
-    secret,
-    neighbourSecret = '',
-  } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
-  const known = await two.ask(sessions).authenticate(digestOf(secret));
-  const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
-  t.same(personIn(known), { ...person, isNeighbor: false });
-  const neighbour = await two.ask(sessions).authenticate(digestOf(neighbourSecret));
-  t.same(personIn(neighbour), { ...person, isNeighbor: true });
-  t.equal(await whoIs(two.ask, 'halo_session_unknown'), 'session_over');
+onEachBackend(
+  'a session and its roles are visible on every replica',
+  WANTED,
+  async (one, two, t) => {
+    const {
+      session,
+      secret,
+      neighbourSecret = '',
+    } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
+    const known = await two.ask(sessions).authenticate(digestOf(secret));
+    const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
+    t.same(personIn(known), { ...person, isNeighbor: false });
+    const neighbor = await two.ask(sessions).authenticate(digestOf(neighbourSecret));
+    t.same(personIn(neighbor), { ...person, isNeighbor: true });
+    t.equal(await userOrError(two.ask, 'halo_session_unknown'), 'session_over');
 
-  const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
-  const there = await other.ask(sessions).authenticate(digestOf(secret));
-  t.same(personIn(there).roles, ['auditor'], 'roles are those of the settings in force');
+    const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
+    const there = await other.ask(sessions).authenticate(digestOf(secret));
+    t.same(personIn(there).roles, ['auditor'], 'roles are those of the settings in force');
 
-  const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
-  await two.ask(killList).kill(kill);
-  t.equal(await whoIs(one.ask, secret), 'user_killed');
-  await two.ask(killList).lift(kill);
-  t.equal(await whoIs(one.ask, secret), 'ann');
-});
+    const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
+    await two.ask(killList).kill(kill);
+    t.equal(await userOrError(one.ask, secret), 'user_killed');
+    await two.ask(killList).lift(kill);
+    t.equal(await userOrError(one.ask, secret), 'ann');
+  },
+);
 
 onEachBackend('a deprovisioned user is signed out permanently', WANTED, async (one, two, t) => {
   const reason = { user: 'ann', reason: 'she left', by: adminParty('root') };
@@ -101,16 +105,16 @@ onEachBackend('a deprovisioned user is signed out permanently', WANTED, async (o
   const raced = await Promise.all(racing);
   for (const { ask } of [one, two]) {
     for (const secret of [before.secret, ...raced])
-      t.equal(await whoIs(ask, secret), 'session_over');
-    t.equal(await whoIs(ask, bob.secret), 'bob');
+      t.equal(await userOrError(ask, secret), 'session_over');
+    t.equal(await userOrError(ask, bob.secret), 'bob');
     t.equal(await codeOf(ask(sessions).signIn(attempt())), 'user_inactive');
   }
   const got = raced.filter((secret) => secret !== 'user_inactive').length;
   t.equal(await one.ask(sessions).endedOf('ann'), 1 + got);
   await one.ask(directory).reinstate(reason);
-  t.equal(await whoIs(two.ask, before.secret), 'session_over', 'old ones stay out');
+  t.equal(await userOrError(two.ask, before.secret), 'session_over', 'old ones stay out');
   const back = await two.ask(sessions).signIn(attempt());
-  t.equal(await whoIs(one.ask, back.secret), 'ann');
+  t.equal(await userOrError(one.ask, back.secret), 'ann');
 });
 
 onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (one, two, t) => {
@@ -122,7 +126,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   const out = await two.ask(sessions).signOut({ digests: [digestOf(first.secret)] });
   t.same(out, { sealedIdToken: 'sealed' });
   t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'once');
-  t.equal(await whoIs(one.ask, first.secret), 'session_over');
+  t.equal(await userOrError(one.ask, first.secret), 'session_over');
 
   const { id } = second.session;
   const not = one.ask(sessions).revoke({ id, by: adminParty('root'), ofUser: 'bob' });
@@ -132,13 +136,13 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
     await codeOf(two.ask(sessions).revoke({ id, by: adminParty('root') })),
     'session_not_found',
   );
-  t.equal(await whoIs(two.ask, second.secret), 'session_over');
+  t.equal(await userOrError(two.ask, second.secret), 'session_over');
 
   await two.ask(directory).signOut({ user: 'ann', by: adminParty('root') });
   t.equal(await one.ask(sessions).signedOutOf('ann'), 1);
-  t.equal(await whoIs(one.ask, third.secret), 'session_over');
+  t.equal(await userOrError(one.ask, third.secret), 'session_over');
   const again = await one.ask(sessions).signIn(attempt());
-  t.equal(await whoIs(two.ask, again.secret), 'ann', 'she may sign in again');
+  t.equal(await userOrError(two.ask, again.secret), 'ann', 'she may sign in again');
   const kinds = (await one.recorded()).map(({ kind, data }) => data['how'] ?? kind);
   const ended = ['signed-out', 'revoked', 'user.signed-out', 'session.started'];
   t.same(kinds.slice(-4), ended);
@@ -152,11 +156,11 @@ onEachBackend(
     await one.pass(1_000);
     const others = Array.from({ length: 99 }, () => one.ask(sessions).signIn(attempt()));
     const [next] = await Promise.all(others);
-    t.equal(await whoIs(two.ask, oldest.secret), 'ann', 'a hundred are none too many');
+    t.equal(await userOrError(two.ask, oldest.secret), 'ann', 'a hundred are none too many');
     const newest = await two.ask(sessions).signIn(attempt());
-    t.equal(await whoIs(one.ask, oldest.secret), 'session_over');
+    t.equal(await userOrError(one.ask, oldest.secret), 'session_over');
     for (const { secret = '' } of [next ?? {}, newest])
-      t.equal(await whoIs(one.ask, secret), 'ann');
+      t.equal(await userOrError(one.ask, secret), 'ann');
   },
 );
 
@@ -178,8 +182,8 @@ onEachBackend(
     const elsewhere = await one.ask(sessions).signIn(attempt(from({ session: 'sid-2' })));
     const bySession = { issuer: ISSUER, session: 'sid-1', issuedAtMs: 0 };
     t.match(await two.ask(sessions).signOutByProvider(bySession), { revoked: 1 });
-    t.equal(await whoIs(one.ask, here.secret), 'session_over');
-    t.equal(await whoIs(one.ask, elsewhere.secret), 'ann');
+    t.equal(await userOrError(one.ask, here.secret), 'session_over');
+    t.equal(await userOrError(one.ask, elsewhere.secret), 'ann');
     const late = one.ask(sessions).signIn(attempt(from({ issuedAtMs: 9_000 })));
     t.equal(await codeOf(late), 'login_state_invalid', 'also whose sign-in was under way');
 
@@ -188,8 +192,8 @@ onEachBackend(
       .ask(sessions)
       .signIn(attempt(from({ session: 's3', issuedAtMs: 2_001 })));
     t.match(await two.ask(sessions).signOutByProvider(byPerson), { revoked: 1 });
-    t.equal(await whoIs(one.ask, elsewhere.secret), 'session_over');
-    t.equal(await whoIs(one.ask, newer.secret), 'ann', 'who signed in since stays');
+    t.equal(await userOrError(one.ask, elsewhere.secret), 'session_over');
+    t.equal(await userOrError(one.ask, newer.secret), 'ann', 'who signed in since stays');
     const older = two.ask(sessions).signIn(attempt(from({ session: 's4', issuedAtMs: 2_000 })));
     t.equal(await codeOf(older), 'login_state_invalid');
   },
@@ -200,23 +204,23 @@ onEachBackend('an idle session expires, and its slot is reused', WANTED, async (
   const idle = await one.ask(sessions).signIn(attempt());
   for (const past of [1.5, 3]) {
     await one.pass(1.5 * HOUR_MS);
-    t.equal(await whoIs(two.ask, secret), 'ann', `used after ${past} hours`);
+    t.equal(await userOrError(two.ask, secret), 'ann', `used after ${past} hours`);
     await written(two.store, session.id, past * HOUR_MS + session.signedInAtMs);
   }
-  t.equal(await whoIs(one.ask, secret), 'ann', 'a use elsewhere counts here');
-  t.equal(await whoIs(one.ask, idle.secret), 'session_over');
+  t.equal(await userOrError(one.ask, secret), 'ann', 'a use elsewhere counts here');
+  t.equal(await userOrError(one.ask, idle.secret), 'session_over');
   const [listed, ...more] = (await one.ask(sessions).list({ limit: 10, after: 0 })).items;
   t.equal(more.length, 0, 'and is in no list');
   t.ok((listed?.lastUsedAtMs ?? 0) - session.signedInAtMs > 2.9 * HOUR_MS);
 
   for (let hours = 3; hours < 12; hours += 1) {
     await one.pass(HOUR_MS);
-    if (hours < 11) t.equal(await whoIs(two.ask, secret), 'ann');
+    if (hours < 11) t.equal(await userOrError(two.ask, secret), 'ann');
   }
-  t.equal(await whoIs(two.ask, secret), 'session_over', 'at its greatest age');
+  t.equal(await userOrError(two.ask, secret), 'session_over', 'at its greatest age');
   await one.pass(25 * HOUR_MS);
   const next = await two.ask(sessions).signIn(attempt());
-  t.equal(await whoIs(one.ask, next.secret), 'ann');
+  t.equal(await userOrError(one.ask, next.secret), 'ann');
   const keys = new Set<string | null>();
   await one.store.replay(['sessions'], (records) => {
     for (const { key } of records) keys.add(key);
@@ -241,14 +245,14 @@ t.test('HTTP threads are notified when the role settings change', async (t) => {
   const actor = sessionsActor({ ...common, evidence: testRecorder, settings });
   const host = new ActorHost([actor], { ...common, onExhausted: () => undefined });
   t.teardown(() => host.close());
-  const heard: unknown[] = [];
+  const broadcasts: unknown[] = [];
   host.subscribe({
     postMessage: (message) => {
-      if (message.type === 'publish') heard.push(message.message);
+      if (message.type === 'publish') broadcasts.push(message.message);
     },
   });
   await host.open();
   settings.accept({ digest: 'another', files: { 'roles.yaml': { ...rolesFile.absent } } });
-  await until('the news', () => heard.length > 0);
-  t.same(heard, [{ credentials: 'all' }], 'what they remember has the roles of before');
+  await until('the news', () => broadcasts.length > 0);
+  t.same(broadcasts, [{ credentials: 'all' }], 'what they remember has the roles of before');
 });

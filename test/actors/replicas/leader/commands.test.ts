@@ -60,17 +60,17 @@ t.test('the terms of a lease are listed, the newest first', async (t) => {
 });
 
 t.test('step-down asks the holder to release the lease', async (t) => {
-  const asked: unknown[] = [];
+  const calls: unknown[] = [];
   const setup: FrontSetup = {
     leader: ({ kind, payload }) => {
-      asked.push([kind, payload]);
+      calls.push([kind, payload]);
       return { answer: { lease: 'controller', holder: 'r1.1', token: 7 } };
     },
   };
   const { exitCode, out } = await leader(t, setup, 'step-down', 'controller');
   t.equal(exitCode, 0);
   t.equal(out, 'r1.1 was asked to release controller, term 7.\n');
-  t.same(asked, [['stepDown', { lease: 'controller', by: ROOT }]]);
+  t.same(calls, [['stepDown', { lease: 'controller', by: ROOT }]]);
 });
 
 t.test('an unknown lease and a malformed name have their own errors', async (t) => {

@@ -12,9 +12,9 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
     t.same({ holder, token }, { holder: held.holder, token: held.token });
     t.match(await termsOf(server), [{ token: held.token, holder: held.holder }]);
   }
-  const asked = await other.admin('POST', '/api/v1/leases/controller/step-down');
-  t.equal(asked.status, 200);
-  t.same(asked.json, { lease: 'controller', holder: held.holder, token: held.token });
+  const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
+  t.equal(result.status, 200);
+  t.same(result.json, { lease: 'controller', holder: held.holder, token: held.token });
   const next = await led(leader, held.holder);
   t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other one has it');
   t.ok(next.token > held.token);
@@ -37,22 +37,19 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   t.match(records, [{ data, masked: [] }], 'which says whose term was to end');
 });
 
-t.test(
-  'a file backend server leads from the start, and again after a step-down',
-  async (t) => {
-    const installation = newInstallation();
-    const storage = ['--data-dir', join(installation.directory, 'data')];
-    const server = await HaloServer.start(installation, storage);
-    t.teardown(() => server.stop('SIGKILL'));
-    const held = await led(server);
-    t.ok(held.holder.startsWith(`${await idOf(server)}.`));
-    t.equal(
-      (await server.admin('POST', '/api/v1/leases/nothing/step-down')).json.code,
-      'lease_unknown',
-    );
-    t.equal((await server.admin('GET', '/api/v1/leases/nothing/terms')).json.code, 'lease_unknown');
-    t.equal((await server.admin('POST', '/api/v1/leases/controller/step-down')).status, 200);
-    const next = await led(server, held.holder);
-    t.ok(next.token > held.token, 'nobody else is there: it takes the lease again');
-  },
-);
+t.test('a file backend server leads from the start, and again after a step-down', async (t) => {
+  const installation = newInstallation();
+  const storage = ['--data-dir', join(installation.directory, 'data')];
+  const server = await HaloServer.start(installation, storage);
+  t.teardown(() => server.stop('SIGKILL'));
+  const held = await led(server);
+  t.ok(held.holder.startsWith(`${await idOf(server)}.`));
+  t.equal(
+    (await server.admin('POST', '/api/v1/leases/nothing/step-down')).json.code,
+    'lease_unknown',
+  );
+  t.equal((await server.admin('GET', '/api/v1/leases/nothing/terms')).json.code, 'lease_unknown');
+  t.equal((await server.admin('POST', '/api/v1/leases/controller/step-down')).status, 200);
+  const next = await led(server, held.holder);
+  t.ok(next.token > held.token, 'nobody else is there: it takes the lease again');
+});

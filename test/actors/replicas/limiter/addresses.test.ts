@@ -91,18 +91,18 @@ t.test('addresses that a client prepends to the proxy’s header are ignored', a
 t.test('a header that the proxy does not set gains no extra budget', async (t) => {
   const front = await startLimitedFront({ options: { trustedProxies: ['127.0.0.1'] } });
   t.teardown(() => front.close());
-  const asked: ((index: number) => Record<string, string>)[] = [
+  const cases: ((index: number) => Record<string, string>)[] = [
     // The proxy sets one header and the client forges the other; the server cannot tell which.
     (i) => ({ 'x-forwarded-for': '203.0.113.7', forwarded: `for=198.51.100.${i}` }),
     (i) => ({ 'x-forwarded-for': `198.51.100.${i}`, forwarded: 'for=203.0.113.7' }),
   ];
   const statuses: number[] = [];
   for (let i = 0; i < 12; i += 1) {
-    statuses.push(await failFrom(front, (asked[i % 2] as (typeof asked)[0])(i)));
+    statuses.push(await failFrom(front, (cases[i % 2] as (typeof cases)[0])(i)));
   }
   t.same(statuses, [...Array(10).fill(401), 429, 429]);
   t.equal(lastAddress(front), '127.0.0.1', 'the proxy stands for whoever says two things');
-  await call(front.url, 'GET', '/v1/status', { bearer: 'x', headers: asked[0]?.(99) ?? {} });
+  await call(front.url, 'GET', '/v1/status', { bearer: 'x', headers: cases[0]?.(99) ?? {} });
   t.equal(lastAddress(front), '127.0.0.1', 'on the other routes too');
   t.equal(await failFrom(front, { 'x-forwarded-for': '203.0.113.7' }), 401, 'the others go on');
 });

@@ -21,14 +21,14 @@ import { startLimitedFront } from '../fixtures/limited-front.js';
 const AUTH = '/api/v1/auth/device';
 const ENROLL = '/api/v1/enroll';
 
-function enrolment(token: string): Sent {
+function enrollment(token: string): Sent {
   return { body: { token, name: 'laptop', platform: 'linux' } };
 }
 
 /** A failing request for each failure class that has one. */
 const FAILING: Readonly<Record<string, (front: Front) => Promise<Received>>> = {
   device: ({ url }) => call(url, 'GET', AUTH, { bearer: freshSecret('device') }),
-  enrolment: ({ url }) => call(url, 'POST', ENROLL, enrolment(freshSecret('enroll'))),
+  enrolment: ({ url }) => call(url, 'POST', ENROLL, enrollment(freshSecret('enroll'))),
   admin: ({ url }) => call(url, 'GET', '/api/v1/devices', { bearer: freshSecret('admin') }),
 };
 
@@ -50,8 +50,8 @@ for (const failureClass of Object.keys(FAILING)) {
     const front = await startLimitedFront();
     t.teardown(() => front.close());
     t.same(await fail(front, failureClass, 10), Array(10).fill(401));
-    const refused = await FAILING[failureClass]!(front);
-    t.match(refused, {
+    const rejected = await FAILING[failureClass]!(front);
+    t.match(rejected, {
       status: 429,
       headers: { 'content-type': 'application/problem+json', 'cache-control': 'no-store' },
       json: {
@@ -61,11 +61,11 @@ for (const failureClass of Object.keys(FAILING)) {
         retryable: true,
       },
     });
-    const waitSeconds = Number(refused.headers['retry-after']);
+    const waitSeconds = Number(rejected.headers['retry-after']);
     t.ok(waitSeconds > 50 && waitSeconds <= 60, `${waitSeconds} s`);
-    t.equal(refused.json.retryAfterSeconds, waitSeconds);
-    t.equal(refused.json.requestId, refused.headers['x-request-id']);
-    t.notOk('www-authenticate' in refused.headers);
+    t.equal(rejected.json.retryAfterSeconds, waitSeconds);
+    t.equal(rejected.json.requestId, rejected.headers['x-request-id']);
+    t.notOk('www-authenticate' in rejected.headers);
     const failures = new Map(
       front.server.snapshot().failures.map(({ code, count }) => [code, count]),
     );
@@ -86,23 +86,23 @@ t.test('valid requests pass from an address that is blocked in every class', asy
   for (const failureClass of Object.keys(FAILING)) {
     t.equal((await fail(front, failureClass, 11)).at(-1), 429, failureClass);
   }
-  const asked = front.limiter.asked.length;
+  const callCount = front.limiter.asked.length;
   t.equal((await call(url, 'GET', AUTH, { bearer: CREDENTIAL })).status, 200);
-  t.equal((await call(url, 'POST', ENROLL, enrolment(ENROLLMENT_TOKEN))).status, 201);
+  t.equal((await call(url, 'POST', ENROLL, enrollment(ENROLLMENT_TOKEN))).status, 201);
   t.equal((await call(url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN })).status, 200);
   const rotate = `/api/v1/devices/${DEVICE_ID}/rotate`;
   t.equal((await call(url, 'POST', rotate, { bearer: CREDENTIAL })).status, 200);
   t.equal((await call(url, 'GET', AUTH, { bearer: REVOKED_CREDENTIAL })).status, 403);
   t.equal((await call(url, 'GET', AUTH)).json.code, 'credential_missing');
   t.equal((await call(url, 'GET', '/api/v1/devices')).json.code, 'credential_missing');
-  t.equal(front.limiter.asked.length, asked, 'none of them even asks the limiter');
+  t.equal(front.limiter.asked.length, callCount, 'none of them even asks the limiter');
 });
 
 t.test('errors other than failed attempts are not counted', async (t) => {
   const front = await startFront({
-    respond: (asked) => {
-      if (asked.kind === 'authenticate' && unavailable) return { answer: failure('overloaded') };
-      return respondAsDevices(asked);
+    respond: (call) => {
+      if (call.kind === 'authenticate' && unavailable) return { answer: failure('overloaded') };
+      return respondAsDevices(call);
     },
   });
   t.teardown(() => front.close());
@@ -142,8 +142,8 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   t.same(counted(front), Array(8).fill({ class: 'device', address: '127.0.0.1' }));
   front.limiter.asked.length = 0;
   for (const token of [freshSecret('enroll'), ENROLLMENT_TOKEN.slice(0, -1), CREDENTIAL]) {
-    const refused = await call(url, 'POST', ENROLL, enrolment(token));
-    t.match(refused, { status: 401, json: { code: 'enrollment_token_invalid' } });
+    const rejected = await call(url, 'POST', ENROLL, enrollment(token));
+    t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
   }
   t.same(counted(front), Array(3).fill({ class: 'enrolment', address: '127.0.0.1' }));
   front.limiter.asked.length = 0;

@@ -55,7 +55,7 @@ async function openLimiter(t: Test, url: string, clock: Clock): Promise<Limiter>
   };
 }
 
-function withinOf(outcomes: readonly string[]): number {
+function countWithinBudget(outcomes: readonly string[]): number {
   return outcomes.filter((outcome) => outcome === 'within_budget').length;
 }
 
@@ -68,7 +68,7 @@ t.test('one address that fails on three replicas concurrently has one budget', a
     return outcomes;
   };
   const outcomes = (await Promise.all(limiters.map(one))).flat();
-  t.equal(withinOf(outcomes), 10);
+  t.equal(countWithinBudget(outcomes), 10);
   t.equal(outcomes.filter((outcome) => outcome === 'too_many_failures').length, 50);
   const rows = await sql(
     'SELECT key, count::int, expires_at - now() AS left, ' +

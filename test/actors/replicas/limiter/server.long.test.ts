@@ -10,7 +10,7 @@ import type { HaloServer } from '../../../fixtures/programs/halo-server.js';
 
 const AUTH = '/api/v1/auth/device';
 
-function guess(server: HaloServer, headers: Record<string, string>): Promise<number> {
+function failedAttempt(server: HaloServer, headers: Record<string, string>): Promise<number> {
   const token = mintSecret('device', systemRandom);
   return server.call('GET', AUTH, { token, headers }).then(({ status }) => status);
 }
@@ -33,23 +33,23 @@ async function storeErrors(halo: HaloCluster): Promise<number> {
 }
 
 /** The statuses of concurrent failed attempts from one address on all replicas. */
-async function guessEverywhere(halo: HaloCluster, times: number): Promise<number[]> {
+async function failOnAllReplicas(halo: HaloCluster, times: number): Promise<number[]> {
   const headers = fromAnotherAddress();
   const each = async (server: HaloServer): Promise<number[]> => {
     const statuses: number[] = [];
-    for (let i = 0; i < times; i += 1) statuses.push(await guess(server, headers));
+    for (let i = 0; i < times; i += 1) statuses.push(await failedAttempt(server, headers));
     return statuses;
   };
   return (await Promise.all(halo.servers.map(each))).flat();
 }
 
 /** Repeats the run if storage timed out under load, because only local budgets apply then. */
-async function guessWhileStoreAnswers(t: Test, halo: HaloCluster): Promise<number[]> {
+async function failWithHealthyStore(t: Test, halo: HaloCluster): Promise<number[]> {
   for (let attempt = 1; ; attempt += 1) {
     // The first failure opens a database connection, which may be slow.
-    await Promise.all(halo.servers.map((server) => guess(server, fromAnotherAddress())));
+    await Promise.all(halo.servers.map((server) => failedAttempt(server, fromAnotherAddress())));
     const before = await storeErrors(halo);
-    const statuses = await guessEverywhere(halo, 20);
+    const statuses = await failOnAllReplicas(halo, 20);
     const errors = (await storeErrors(halo)) - before;
     if (errors === 0 || attempt === 5) return statuses;
     t.comment(`the store was late ${errors} times`);
@@ -60,7 +60,7 @@ const halo = await startHaloCluster(3, {}, [...TRUST_LOOPBACK, '--front-threads'
 t.teardown(() => halo.stop());
 
 t.test('one address that brute-forces three replicas gets one budget', async (t) => {
-  const statuses = await guessWhileStoreAnswers(t, halo);
+  const statuses = await failWithHealthyStore(t, halo);
   const refused = statuses.filter((status) => status === 401).length;
   t.ok(refused >= 10 && refused <= 10 + 3, `${refused} times 401`);
   t.equal(statuses.filter((status) => status === 429).length, statuses.length - refused);
@@ -72,12 +72,12 @@ t.test('a device, a token and an administrator work from a blocked address', asy
   const device = await server.enrol();
   const minted = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
   for (let i = 0; i < 11; i += 1) {
-    await guess(server, headers);
+    await failedAttempt(server, headers);
     const token = mintSecret('enroll', systemRandom);
     const body = { token, name: 'n', platform: 'p' };
     await server.call('POST', '/api/v1/enroll', { headers, body });
   }
-  t.equal(await guess(server, headers), 429);
+  t.equal(await failedAttempt(server, headers), 429);
   const valid = await server.call('GET', AUTH, { token: device.credential, headers });
   t.equal(valid.status, 200);
   const body = { token: minted.json.token, name: 'n', platform: 'p' };
@@ -99,13 +99,13 @@ t.test('brute force from 10,000 addresses blocks no device', async (t) => {
     });
   const failures = () => metric(server, 'halo_limiter_failures_total{class="device"}');
   const before = await failures();
-  const guesses: Promise<number>[] = [];
+  const attempts: Promise<number>[] = [];
   const valid: Promise<number>[] = [];
   for (let i = 0; i < 10_000; i += 1) {
-    guesses.push(status(mintSecret('device', systemRandom)));
+    attempts.push(status(mintSecret('device', systemRandom)));
     if (i % 20 === 0) valid.push(status(device.credential));
   }
-  const statuses = await Promise.all(guesses);
+  const statuses = await Promise.all(attempts);
   t.same([...new Set(await Promise.all(valid))], [200], 'every valid one passed');
   t.ok(statuses.every((got) => got === 401 || got === 503));
   const rejected = statuses.filter((got) => got === 401).length;

@@ -17,11 +17,11 @@ import {
 type Two = [LimiterReplica, LimiterReplica];
 type Three = [LimiterReplica, LimiterReplica, LimiterReplica];
 
-const away = (): never => {
+const failAsUnavailable = (): never => {
   throw new StoreError('store_unavailable', 'The database is away.');
 };
 
-function withinOf(outcomes: readonly Outcome[]): number {
+function countWithinBudget(outcomes: readonly Outcome[]): number {
   return outcomes.filter((outcome) => outcome === 'in budget').length;
 }
 
@@ -70,7 +70,7 @@ t.test('simultaneous failures use one statement, and ten are within the budget',
   const [a, b, c] = replicas as Three;
   const times = Array.from({ length: 30 }, () => ADDRESS);
   const outcomes = await Promise.all([a.failAll(times), b.failAll(times), c.failAll(times)]);
-  t.equal(withinOf(outcomes.flat()), 10);
+  t.equal(countWithinBudget(outcomes.flat()), 10);
   for (const { written } of replicas) {
     t.same(
       written.map((counts) => counts.map(({ delta }) => delta)),
@@ -129,7 +129,7 @@ t.test('failures at the end of a window are not erased by those of the next', as
   const together = await Promise.all(
     [a, b, c].map((replica) => replica.failAll([ADDRESS, ADDRESS])),
   );
-  t.equal(withinOf(together.flat()), 6, 'six in the next');
+  t.equal(countWithinBudget(together.flat()), 6, 'six in the next');
   t.equal(await c.withinBudget(20), 4, 'and four more');
 });
 
@@ -137,7 +137,7 @@ t.test('in a storage outage, each replica uses its own budget and logs it once',
   const { clock, replicas, close } = await openLimiters(2);
   t.teardown(close);
   const [a, b] = replicas as Two;
-  for (const replica of replicas) replica.before = away;
+  for (const replica of replicas) replica.before = failAsUnavailable;
   t.equal(await a.withinBudget(30), 10);
   t.equal(await b.withinBudget(30), 10);
   for (let second = 0; second < 10; second += 1) {
@@ -163,8 +163,8 @@ t.test('slow storage causes only a short delay, and its late response still bloc
   t.teardown(close);
   const [a, b] = replicas as Two;
   t.equal(await a.withinBudget(10), 10);
-  let answer = (): void => undefined;
-  b.before = () => new Promise((resolve) => (answer = resolve));
+  let respond = (): void => undefined;
+  b.before = () => new Promise((resolve) => (respond = resolve));
   const beganMs = clock.monotonicMs();
   t.equal(await b.fail(), 'in budget', 'as far as this replica knows');
   t.ok(clock.monotonicMs() - beganMs <= STORE_WAIT_MAX_MS + 1);
@@ -173,7 +173,7 @@ t.test('slow storage causes only a short delay, and its late response still bloc
   await clock.advance(5_000);
   t.equal(await b.fail(), 'in budget');
   t.equal(b.written.length, 1, 'never two calls at a time');
-  answer();
+  respond();
   await clock.advance(1);
   t.equal(await b.fail(), 60);
   t.match(b.facts, { storeErrors: 1, writesDropped: 2, blocked: 1 });
@@ -201,7 +201,11 @@ t.test('storage writes for a flood of new addresses are capped', async (t) => {
   const beganMs = clock.monotonicMs();
   for (let batch = 0; batch < 25; batch += 1) {
     const addresses = Array.from({ length: 400 }, (_, i) => `2001:db8:${batch}:${i}::/64`);
-    t.equal(withinOf(await replica.failAll(addresses)), 400, 'the local budgets are there');
+    t.equal(
+      countWithinBudget(await replica.failAll(addresses)),
+      400,
+      'the local budgets are there',
+    );
     await clock.advance(100);
   }
   const seconds = (clock.monotonicMs() - beganMs) / 1000;
@@ -221,9 +225,9 @@ t.test('above the cap one address still has no more than its local budget', asyn
   t.teardown(close);
   const [replica] = replicas as [LimiterReplica];
   const flood = Array.from({ length: 4_000 }, (_, i) => `2001:db8:0:${i}::/64`);
-  const guesses = Array.from({ length: 100 }, () => ADDRESS);
-  const outcomes = await replica.failAll([...flood, ...guesses]);
-  t.equal(withinOf(outcomes.slice(flood.length)), 10);
+  const attempts = Array.from({ length: 100 }, () => ADDRESS);
+  const outcomes = await replica.failAll([...flood, ...attempts]);
+  t.equal(countWithinBudget(outcomes.slice(flood.length)), 10);
 });
 
 t.test('a restart loses the local counts but not the shared ones', async (t) => {

@@ -18,23 +18,27 @@ const BUDGETS = `budgets:
 `;
 const WANTED = { actors: ['budgets'], policy: { 'budgets.yaml': BUDGETS } } as const;
 
-onEachBackend('of 200 concurrent holds, exactly as many as fit are granted', WANTED, async (one, two, t) => {
-  const replicas = [one, two, await one.another()];
-  const made = await Promise.all(
-    Array.from({ length: 200 }, (_, i) =>
-      replicas[i % 3]!.ask(budgets).hold(holdOf(`h${i}`, item('calls', 1))),
-    ),
-  );
-  t.equal(made.filter(({ allowed }) => allowed).length, 10);
-  t.same(await useOf(two, 'calls'), [10, 10]);
-  // Calls in one event-loop iteration form a batch, in which each sees the earlier holds.
-  await one.ask(budgets).hold(holdOf('most', item('spend', 98)));
-  const three = ['a', 'b', 'c'].map((id) => one.ask(budgets).hold(holdOf(id, item('spend', 1))));
-  t.same(
-    (await Promise.all(three)).map(({ allowed }) => allowed),
-    [true, true, false],
-  );
-});
+onEachBackend(
+  'of 200 concurrent holds, exactly as many as fit are granted',
+  WANTED,
+  async (one, two, t) => {
+    const replicas = [one, two, await one.another()];
+    const made = await Promise.all(
+      Array.from({ length: 200 }, (_, i) =>
+        replicas[i % 3]!.ask(budgets).hold(holdOf(`h${i}`, item('calls', 1))),
+      ),
+    );
+    t.equal(made.filter(({ allowed }) => allowed).length, 10);
+    t.same(await useOf(two, 'calls'), [10, 10]);
+    // Calls in one event-loop iteration form a batch, in which each sees the earlier holds.
+    await one.ask(budgets).hold(holdOf('most', item('spend', 98)));
+    const three = ['a', 'b', 'c'].map((id) => one.ask(budgets).hold(holdOf(id, item('spend', 1))));
+    t.same(
+      (await Promise.all(three)).map(({ allowed }) => allowed),
+      [true, true, false],
+    );
+  },
+);
 
 onEachBackend('a hold reserves all of its items or none', WANTED, async (one, two, t) => {
   await one.ask(budgets).hold(holdOf('full', item('calls', 10)));
@@ -265,30 +269,26 @@ onEachBackend('the adjusted part of a hold is not refunded again', WANTED, async
   t.same(await correct(-2), { applied: -2, used: 1 });
 });
 
-onEachBackend(
-  'huge amounts saturate at the maximum safe integer',
-  WANTED,
-  async (one, _, t) => {
-    const amount = 999_999_999_999_999;
-    for (const batchId of ['a', 'b']) {
-      const { atMs } = await one.ask(budgets).check(item('spend', 1));
-      const records = Array.from({ length: 12 }, () => ({ ...item('spend', amount), atMs }));
-      const usage = { gateway: 'gw_1', batchId, records };
-      t.match(await one.ask(budgets).addUsage(usage), { applied: true });
-      await one.pass(3_600_000);
-    }
-    const ann = {
-      budget: 'spend',
-      subject: 'ann',
-      by: adminParty('root'),
-      reason: 'a slip',
-      amount,
-    };
-    const used = Number.MAX_SAFE_INTEGER;
-    t.same(await one.ask(budgets).adjust(ann), { applied: 0, used });
-    t.match(await one.ask(budgets).hold(holdOf('h', item('spend', 1))), { allowed: false });
-  },
-);
+onEachBackend('huge amounts saturate at the maximum safe integer', WANTED, async (one, _, t) => {
+  const amount = 999_999_999_999_999;
+  for (const batchId of ['a', 'b']) {
+    const { atMs } = await one.ask(budgets).check(item('spend', 1));
+    const records = Array.from({ length: 12 }, () => ({ ...item('spend', amount), atMs }));
+    const usage = { gateway: 'gw_1', batchId, records };
+    t.match(await one.ask(budgets).addUsage(usage), { applied: true });
+    await one.pass(3_600_000);
+  }
+  const ann = {
+    budget: 'spend',
+    subject: 'ann',
+    by: adminParty('root'),
+    reason: 'a slip',
+    amount,
+  };
+  const used = Number.MAX_SAFE_INTEGER;
+  t.same(await one.ask(budgets).adjust(ann), { applied: 0, used });
+  t.match(await one.ask(budgets).hold(holdOf('h', item('spend', 1))), { allowed: false });
+});
 
 onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t) => {
   const fill = (round: string) =>

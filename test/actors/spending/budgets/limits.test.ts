@@ -89,9 +89,9 @@ onEachBackend('an alert on a hold does not suppress one on usage', WANTED, async
 onEachBackend('a released hold is refunded once', WANTED, async (one, two, t) => {
   await use(one, 'earlier', 30);
   await one.ask(budgets).hold(holdOf('dead', item('spend', 20)));
-  const asked = { ...ANN, gateway: 'gw_1', id: 'dead', items: [item('spend', 20)] };
-  t.match(await two.ask(budgets).releaseAsAdmin(asked), [{ amount: 20, unit: 'microusd' }]);
-  t.same(await two.ask(budgets).releaseAsAdmin(asked), []);
+  const input = { ...ANN, gateway: 'gw_1', id: 'dead', items: [item('spend', 20)] };
+  t.match(await two.ask(budgets).releaseAsAdmin(input), [{ amount: 20, unit: 'microusd' }]);
+  t.same(await two.ask(budgets).releaseAsAdmin(input), []);
   await use(one, 'late', 1, 'dead');
   t.same(await useOf(two, 'spend'), [31, 0]);
   const events = await one.recorded();

@@ -65,18 +65,18 @@ function waiting(count: number, what: 'Lock' | 'SyncRep'): Promise<number> {
 }
 
 /** Holds a lock until the replicas wait for it, so that they race regardless of scheduling. */
-async function atOnce<Answer>(count: number, ask: (number: number) => Promise<Answer>) {
-  const letGo = await holdLocks(t, database.ownerUrl, 'LOCK halo_documents IN SHARE MODE');
-  const [answers] = await Promise.all([
-    Promise.all(Array.from({ length: count }, (_, number) => ask(number))),
-    waiting(Math.min(count, servers.length), 'Lock').finally(letGo),
+async function concurrently<Answer>(count: number, send: (number: number) => Promise<Answer>) {
+  const release = await holdLocks(t, database.ownerUrl, 'LOCK halo_documents IN SHARE MODE');
+  const [responses] = await Promise.all([
+    Promise.all(Array.from({ length: count }, (_, number) => send(number))),
+    waiting(Math.min(count, servers.length), 'Lock').finally(release),
   ]);
-  return answers;
+  return responses;
 }
 
 t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', async (t) => {
   const beforeMs = Date.now();
-  const answers = await atOnce(200, (number) => hold(number, 'many', 'spend', 'ten'));
+  const answers = await concurrently(200, (number) => hold(number, 'many', 'spend', 'ten'));
   const made = answers.filter(({ allowed }) => allowed);
   t.equal(made.length, 10);
   t.equal(await usedOf('ten', 'many'), 10);
@@ -89,7 +89,9 @@ t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', asyn
 
 t.test('a batch sent to two replicas concurrently counts once', async (t) => {
   const records = [{ budget: 'spend', subject: 'twice', amount: 7, at: new Date().toISOString() }];
-  const answers = await atOnce(2, (at) => answered(at, 'usage', { batchId: 'twice', records }));
+  const answers = await concurrently(2, (at) =>
+    answered(at, 'usage', { batchId: 'twice', records }),
+  );
   t.strictSame(answers.map(({ applied }) => applied).sort(), [false, true]);
   t.equal(await usedOf('spend', 'twice'), 7);
 });
@@ -98,22 +100,22 @@ t.test('rows are locked in a fixed order, regardless of item order', async (t) =
   await hold(0, 'order', 'spend', 'ten');
   const lock = (budget: string): string => `SELECT id FROM halo_documents
     WHERE kind = 'budget-use/${budget}' AND id = 'order' FOR UPDATE SKIP LOCKED`;
-  const letGo = await holdLocks(t, database.url, lock('spend'));
+  const release = await holdLocks(t, database.url, lock('spend'));
   const made = hold(1, 'order', 'ten', 'spend');
   await waiting(1, 'Lock');
   t.equal((await database.sql(lock('ten'))).length, 1, 'who waits for a row has no later one');
-  await letGo();
+  await release();
   t.match(await made, { allowed: true });
 });
 
 t.test('a limit lowered under load applies on every replica immediately', async (t) => {
-  let [asked, allowed, askedSince] = [0, 0, 0];
+  let [sentCount, allowed, sentSince] = [0, 0, 0];
   let isLowered = false;
   const load = Array.from({ length: 12 }, async () => {
-    while (askedSince < 30) {
-      asked += 1;
-      if (isLowered) askedSince += 1;
-      if ((await hold(asked, 'busy', 'spend')).allowed) allowed += 1;
+    while (sentSince < 30) {
+      sentCount += 1;
+      if (isLowered) sentSince += 1;
+      if ((await hold(sentCount, 'busy', 'spend')).allowed) allowed += 1;
     }
   });
   await eventually(() => allowed >= 30, WITHIN_MS, 'load');
@@ -165,13 +167,13 @@ t.test('usage stays exact across a database crash, and outages grant nothing', a
   await waiting(1, 'SyncRep');
   await database.sql('ALTER SYSTEM RESET synchronous_standby_names');
   await cluster.server.kill();
-  const away = [
+  const duringOutage = [
     post(0, 'holds', { id: 'h', items: [{ budget: 'spend', subject, amount: 1 }] }),
     post(1, 'budgets/spend/check', { subject }),
     post(2, 'usage', batch(199)),
     first.call('DELETE', '/api/v1/holds/h', { token }),
   ];
-  for (const { status } of await Promise.all(away)) t.equal(status, 503);
+  for (const { status } of await Promise.all(duringOutage)) t.equal(status, 503);
   await cluster.server.restart();
   const unanswered = (await rest).filter(({ applied }) => !applied).length;
   t.ok(unanswered > 0, `${unanswered} batches were committed without an answer`);

@@ -30,9 +30,9 @@ const BUDGETS = `budgets:
 const WANTED = { actors: ['budgets'], policy: { 'budgets.yaml': BUDGETS } } as const;
 
 /** Advances the storage clock to that time of the next day, and returns the new time. */
-async function passTo({ ask, pass }: BackendReplica, ofDayMs: number): Promise<number> {
+async function passTo({ ask, pass }: BackendReplica, timeOfDayMs: number): Promise<number> {
   const { atMs } = await ask(budgets).check(item('all', 0));
-  const thenMs = Math.ceil(atMs / DAY_MS) * DAY_MS + ofDayMs;
+  const thenMs = Math.ceil(atMs / DAY_MS) * DAY_MS + timeOfDayMs;
   await pass(thenMs - atMs);
   return thenMs;
 }
@@ -66,27 +66,35 @@ root.test('gateways spend, viewers read, and only administrators change limits',
   });
 });
 
-onEachBackend('with 2 left, two of three holds of 1 are granted in one write', WANTED, async (one, _, t) => {
-  await one.ask(budgets).hold(holdOf('most', item('all', 98)));
-  const { version } = (await rowOf(one, 'all'))!;
-  const three = ['c', 'b', 'a'].map((id) => one.ask(budgets).hold(holdOf(id, item('all', 1))));
-  t.match(await Promise.all(three), [{ allowed: true }, { allowed: true }, { allowed: false }]);
-  t.equal((await rowOf(one, 'all'))?.version, version + 1);
-});
+onEachBackend(
+  'with 2 left, two of three holds of 1 are granted in one write',
+  WANTED,
+  async (one, _, t) => {
+    await one.ask(budgets).hold(holdOf('most', item('all', 98)));
+    const { version } = (await rowOf(one, 'all'))!;
+    const three = ['c', 'b', 'a'].map((id) => one.ask(budgets).hold(holdOf(id, item('all', 1))));
+    t.match(await Promise.all(three), [{ allowed: true }, { allowed: true }, { allowed: false }]);
+    t.equal((await rowOf(one, 'all'))?.version, version + 1);
+  },
+);
 
-onEachBackend('a release after midnight frees nothing in the new day', WANTED, async (one, two, t) => {
-  const atMs = (await passTo(one, DAY_MS - MINUTE_MS)) + 2 * MINUTE_MS;
-  await one.ask(budgets).hold(holdOf('settled', item('daily', 6)));
-  await one.ask(budgets).hold(holdOf('released', item('daily', 4)));
-  await one.pass(2 * MINUTE_MS);
-  t.match(await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
-  await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
-  t.ok(await giveBack(two, 'released'));
-  t.same(await useOf(one, 'daily'), [10, 10]);
-  const { slots } = JSON.parse((await rowOf(one, 'daily'))!.body).counts[0];
-  const yesterday = new Date(atMs - DAY_MS).toISOString().slice(0, 10);
-  t.same(slots[yesterday], [1, 0], 'the day before is corrected');
-});
+onEachBackend(
+  'a release after midnight frees nothing in the new day',
+  WANTED,
+  async (one, two, t) => {
+    const atMs = (await passTo(one, DAY_MS - MINUTE_MS)) + 2 * MINUTE_MS;
+    await one.ask(budgets).hold(holdOf('settled', item('daily', 6)));
+    await one.ask(budgets).hold(holdOf('released', item('daily', 4)));
+    await one.pass(2 * MINUTE_MS);
+    t.match(await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
+    await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
+    t.ok(await giveBack(two, 'released'));
+    t.same(await useOf(one, 'daily'), [10, 10]);
+    const { slots } = JSON.parse((await rowOf(one, 'daily'))!.body).counts[0];
+    const yesterday = new Date(atMs - DAY_MS).toISOString().slice(0, 10);
+    t.same(slots[yesterday], [1, 0], 'the day before is corrected');
+  },
+);
 
 onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one, _, t) => {
   const nowMs = await passTo(one, 0);
@@ -100,13 +108,13 @@ onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one
   t.same(refused, [{ index: 1, code: 'time_out_of_range' }]);
   t.same(await useOf(one, 'all'), [1, 0]);
   const resetAtMs = nowMs + 62 * MINUTE_MS;
-  const standing = () => one.ask(budgets).check(item('hourly', 1));
-  t.match(await standing(), { used: 4, resetAtMs }, 'what is ahead counts as now');
+  const budgetState = () => one.ask(budgets).check(item('hourly', 1));
+  t.match(await budgetState(), { used: 4, resetAtMs }, 'what is ahead counts as now');
   await one.pass(61 * MINUTE_MS);
   await one.ask(budgets).hold(holdOf('h', item('hourly', 1)));
-  t.match(await standing(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
+  t.match(await budgetState(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
   await one.pass(2 * MINUTE_MS);
-  t.match(await standing(), { used: 1 });
+  t.match(await budgetState(), { used: 1 });
 });
 
 onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async (one, two, t) => {
@@ -184,11 +192,11 @@ onEachBackend('alertAt fires once per length of a rolling period', WANTED, async
 
 onEachBackend('a replica without the budget still recognizes a hold', WANTED, async (one, _, t) => {
   const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
-  const asked = holdOf('h', item('all', 20, ' Ann'), item('all', 30, 'Ann'));
-  const made = await one.ask(budgets).hold(asked);
-  t.same(await without.ask(budgets).hold(asked), made);
-  for (const items of [asked.items.slice(1), [...asked.items, item('daily', 0)]]) {
-    t.equal(await codeOf(() => without.ask(budgets).hold({ ...asked, items })), 'hold_mismatch');
+  const input = holdOf('h', item('all', 20, ' Ann'), item('all', 30, 'Ann'));
+  const made = await one.ask(budgets).hold(input);
+  t.same(await without.ask(budgets).hold(input), made);
+  for (const items of [input.items.slice(1), [...input.items, item('daily', 0)]]) {
+    t.equal(await codeOf(() => without.ask(budgets).hold({ ...input, items })), 'hold_mismatch');
   }
   await report(without, 'b', { ...item('all', 5, ' Ann'), hold: 'h', atMs: 0 });
   t.same(await useOf(one, 'all', 'Ann'), [5, 0]);
@@ -214,14 +222,14 @@ onEachBackend(
   'a batch writes a hold once, however many items it settles',
   WANTED,
   async (one, _, t) => {
-    const asked = holdOf('h', ...Array.from({ length: 32 }, (_, at) => item('all', 2, `s${at}`)));
-    await one.ask(budgets).hold(asked);
+    const input = holdOf('h', ...Array.from({ length: 32 }, (_, at) => item('all', 2, `s${at}`)));
+    await one.ask(budgets).hold(input);
     await report(
       one,
       'b',
-      ...asked.items.map((use) => ({ ...use, amount: 1, hold: 'h', atMs: 0 })),
+      ...input.items.map((use) => ({ ...use, amount: 1, hold: 'h', atMs: 0 })),
     );
-    t.match(await one.store.documents([holdKey(asked)]), [{ version: 2 }]);
+    t.match(await one.store.documents([holdKey(input)]), [{ version: 2 }]);
     t.same(await useOf(one, 'all', 's31'), [1, 0]);
   },
 );
@@ -231,17 +239,17 @@ root.test('a cursor fits a name that grows when it is canonicalized', async (t) 
 });
 
 root.test('budgets.yaml reports values that are likely to be misread', async (t) => {
-  const said = (fields: string): string => {
+  const issuesFor = (fields: string): string => {
     const issues: PolicyIssue[] = [];
     const text = `budgets: [{name: b, unit: tokens, ${fields}}]`;
     readSettings([{ name: budgetsFile.name, text }], [budgetsFile], issues);
     return issues.map(({ severity, message }) => `${severity} ${message}`).join('; ');
   };
-  t.equal(said('period: week, zone: UTC, weekStart: sunday, limit: 5e7'), '');
-  t.match(said('period: 1m, zone: UTC, limit: 1'), /^warning .*1m is a minute/);
-  t.match(said('period: 7d, weekStart: sunday, limit: 1'), /^warning .*weekStart/);
-  t.match(said('period: day, limit: 50.000'), /^warning 50.000 is parsed as 50:/);
+  t.equal(issuesFor('period: week, zone: UTC, weekStart: sunday, limit: 5e7'), '');
+  t.match(issuesFor('period: 1m, zone: UTC, limit: 1'), /^warning .*1m is a minute/);
+  t.match(issuesFor('period: 7d, weekStart: sunday, limit: 1'), /^warning .*weekStart/);
+  t.match(issuesFor('period: day, limit: 50.000'), /^warning 50.000 is parsed as 50:/);
   for (const limit of ['50,000', '50,000,000', '1,500']) {
-    t.match(said(`period: day, limit: ${limit}`), /^error .*remove the thousands separator/);
+    t.match(issuesFor(`period: day, limit: ${limit}`), /^error .*remove the thousands separator/);
   }
 });

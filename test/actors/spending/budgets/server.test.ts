@@ -37,14 +37,14 @@ async function holdsTogether(
   { call }: Awaited<ReturnType<typeof newGateway>>,
   item: { readonly amount: number },
 ): Promise<void> {
-  const asked = [
+  const input = [
     { id: 'h2', items: [item] },
     { id: 'h3', items: [{ ...item, amount: 2 }] },
     { id: 'h/1', items: [{ ...item, amount: 1 }] },
     { id: 'h4', items: [{ ...item, budget: 'none' }] },
     { id: 'h5', items: [{ ...item, amount: 1 }] },
   ];
-  t.match((await call('POST', 'hold-batches', { holds: asked })).json.holds, [
+  t.match((await call('POST', 'hold-batches', { holds: input })).json.holds, [
     { id: 'h2', allowed: false, refusedBy: [{ used: 8 }] },
     { id: 'h3', allowed: true, expiresAt: /Z$/ },
     { id: 'h/1', allowed: false, problem: 'hold_mismatch' },
@@ -135,17 +135,17 @@ type Halo = ReturnType<typeof budgetCommand>;
 function budgetCommand({ url }: HaloServer, tokenFile: string) {
   chmodSync(tokenFile, 0o600);
   return async (...args: string[]) => {
-    const said = { out: '', err: '' };
+    const output = { out: '', err: '' };
     const exitCode = await runHalo(['budget', ...args], {
       environment: { HALO_URL: url, HALO_TOKEN_FILE: tokenFile },
       out: (text) => {
-        said.out += text;
+        output.out += text;
       },
       err: (text) => {
-        said.err += text;
+        output.err += text;
       },
     });
-    return { exitCode, ...said };
+    return { exitCode, ...output };
   };
 }
 

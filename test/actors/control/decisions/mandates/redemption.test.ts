@@ -84,14 +84,14 @@ onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) =
   t.equal(await outcomeOf(deploy(two, retry, cost(10))), held('revoked'));
   t.match(await one.ask(decisions).mandate(mandate), { remainingUses: 1, revoked: { by: 'root' } });
 
-  const lasting = await register(one);
+  const longLived = await register(one);
   const page = await two.ask(decisions).mandates({ after: '', limit: 5, status: 'active' });
   t.same(
     page.items.map(({ id }) => id),
-    [lasting],
+    [longLived],
   );
   await one.pass(8 * 3_600_000);
-  t.equal(await outcomeOf(deploy(two, { mandate: lasting })), held('expired'));
+  t.equal(await outcomeOf(deploy(two, { mandate: longLived })), held('expired'));
 });
 
 onEachBackend('the signer must be entitled at redemption', WANTED, async (one, two, t) => {

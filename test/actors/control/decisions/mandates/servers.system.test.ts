@@ -156,19 +156,19 @@ t.test('a crash and retries never exceed the uses or the budget', async (t) => {
   const redeem = async (n: number): Promise<any> => {
     const fields = { mandate: n % 2 ? counted : capped, context: { cost: 30 } };
     for (let server = [three, one, two][n % 3]!; ; server = one) {
-      const answer = await decide(server, fields, { 'idempotency-key': `key-${n}` }).catch(
+      const respond = await decide(server, fields, { 'idempotency-key': `key-${n}` }).catch(
         () => undefined,
       );
       // The first response of any replica interrupts the third one's requests.
       if (!three.exited) three.signal('SIGKILL');
-      if (answer?.status === 200) return answer.json;
-      if (answer && answer.status < 500 && answer.status !== 409) throw new Error(answer.text);
+      if (respond?.status === 200) return respond.json;
+      if (respond && respond.status < 500 && respond.status !== 409) throw new Error(respond.text);
     }
   };
-  const answers = await Promise.all(Array.from({ length: 200 }, (_, n) => redeem(n)));
-  const allowed = (id: string): number => answers.filter(({ mandate }) => mandate === id).length;
+  const responses = await Promise.all(Array.from({ length: 200 }, (_, n) => redeem(n)));
+  const allowed = (id: string): number => responses.filter(({ mandate }) => mandate === id).length;
   t.same([allowed(counted), allowed(capped)], [5, 3]);
-  t.equal(answers.filter(({ decision }) => decision === 'allow').length, 8);
+  t.equal(responses.filter(({ decision }) => decision === 'allow').length, 8);
 });
 
 t.test('SCIM groups give the role, and devices act only for their user', async (t) => {

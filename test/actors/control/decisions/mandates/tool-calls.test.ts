@@ -18,8 +18,8 @@ const REORDERED = {
 
 const inbox = async ({ ask }: BackendReplica) =>
   (await ask(decisions).waiting({ after: '', limit: 50 })).items;
-const answer = ({ ask }: BackendReplica, word: 'approve' | 'deny' | 'withdraw', ref = '') =>
-  settle(ask, word, { ref, ...BY_ROOT });
+const answer = ({ ask }: BackendReplica, verb: 'approve' | 'deny' | 'withdraw', ref = '') =>
+  settle(ask, verb, { ref, ...BY_ROOT });
 
 onEachBackend('policies see only the declared scalars', WANTED, async (one, _, t) => {
   const inspect = (all: JsonObject, context = {}) =>
@@ -102,13 +102,13 @@ onEachBackend('retries, rejections, kills and expiry', WANTED, async (one, two, 
   await one.ask(killList).lift(target);
   t.equal(await outcomeOf(deploy(two, CALL)), 'needs_approval changes');
 
-  for (const [word, status] of [
+  for (const [verb, status] of [
     ['deny', 'denied'],
     ['withdraw', 'withdrawn'],
   ] as const) {
     const approval = await open();
     await one.pass(HOUR_MS / 2);
-    await answer(two, word, approval);
+    await answer(two, verb, approval);
     await one.pass(HOUR_MS * 0.75);
     t.match(await deploy(two, CALL), {
       decision: 'deny',

@@ -19,21 +19,18 @@ function feedOf(mirror: KillListMirror) {
   return { mirror, caughtUp: async () => ({ epoch: EPOCH, version: mirror.version }) };
 }
 
-t.test(
-  'ETag, version and entries stay consistent when the list changes later',
-  async (t) => {
-    const mirror = new KillListMirror();
-    mirror.replace(at(1, 'one'));
-    const document = new KillListDocument(feedOf(mirror));
-    const answer = await document.current();
-    mirror.replace(at(2, 'one', 'two'));
-    t.equal(answer.entityTag, `"${EPOCH}.1"`);
-    t.match(JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
-    t.equal(JSON.parse(answer.body().toString()).entries.length, 1);
-    const next = await document.current();
-    t.match(JSON.parse(next.body().toString()), { version: 2, entries: [{}, { id: 'two' }] });
-  },
-);
+t.test('ETag, version and entries stay consistent when the list changes later', async (t) => {
+  const mirror = new KillListMirror();
+  mirror.replace(at(1, 'one'));
+  const document = new KillListDocument(feedOf(mirror));
+  const answer = await document.current();
+  mirror.replace(at(2, 'one', 'two'));
+  t.equal(answer.entityTag, `"${EPOCH}.1"`);
+  t.match(JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
+  t.equal(JSON.parse(answer.body().toString()).entries.length, 1);
+  const next = await document.current();
+  t.match(JSON.parse(next.body().toString()), { version: 2, entries: [{}, { id: 'two' }] });
+});
 
 t.test('each version is serialized once, with a current asOf', async (t) => {
   const mirror = new KillListMirror();

@@ -95,24 +95,21 @@ t.test('a silent peer is dropped, and one that responds to pings stays', async (
   t.ok(heartbeats >= 3 * alive.pings - 2, `${heartbeats} heartbeats, ${alive.pings} pings`);
 });
 
-t.test(
-  'after 10 s without updates, a replica closes and rejects connections',
-  async (t) => {
-    const push = await start(tickClock());
-    const stop = confirming(push);
-    const client = await push.open();
-    await until(() => client.ofType('heartbeat').length >= 3, WITHIN_MS);
-    t.equal(client.closed, undefined, 'while it is confirmed it stays');
-    stop();
-    await until(() => client.closed !== undefined, WITHIN_MS);
-    t.equal(client.closed?.code, 1013);
-    const refused = await push.open().catch((error: unknown) => error);
-    t.match(refused, { status: 503, code: 'store_unavailable' });
-    push.confirm();
-    const again = await push.open();
-    await until(() => again.frames.length > 0);
-  },
-);
+t.test('after 10 s without updates, a replica closes and rejects connections', async (t) => {
+  const push = await start(tickClock());
+  const stop = confirming(push);
+  const client = await push.open();
+  await until(() => client.ofType('heartbeat').length >= 3, WITHIN_MS);
+  t.equal(client.closed, undefined, 'while it is confirmed it stays');
+  stop();
+  await until(() => client.closed !== undefined, WITHIN_MS);
+  t.equal(client.closed?.code, 1013);
+  const refused = await push.open().catch((error: unknown) => error);
+  t.match(refused, { status: 503, code: 'store_unavailable' });
+  push.confirm();
+  const again = await push.open();
+  await until(() => again.frames.length > 0);
+});
 
 t.test('a stalled process handles pending updates before it checks staleness', async (t) => {
   let aheadMs = 0;

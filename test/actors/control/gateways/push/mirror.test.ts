@@ -79,7 +79,7 @@ t.test('every gateway converges despite lost and repeated broadcasts', async (t)
     { maxLength: 30 },
   );
   fc.assert(
-    fc.property(acts, steps, (done, told) => {
+    fc.property(acts, steps, (done, broadcast) => {
       const history = new History(done);
       const last = history.views.length - 1;
       const mirror = new KillListMirror();
@@ -87,7 +87,7 @@ t.test('every gateway converges despite lost and repeated broadcasts', async (t)
       mirror.replace(history.views[0]!);
       let at = 0;
       let before = 0;
-      for (const { how, count } of told) {
+      for (const { how, count } of broadcast) {
         const to = Math.min(last, at + count);
         const versionBefore = mirror.version;
         if (how === 'again') mirror.hear(history.broadcast(before, at));

@@ -19,7 +19,7 @@ async function start(t: { teardown(close: () => void): void }): Promise<PushFron
   return push;
 }
 
-async function refusal(opened: Promise<StreamClient>): Promise<NotUpgraded> {
+async function rejectionOf(opened: Promise<StreamClient>): Promise<NotUpgraded> {
   try {
     (await opened).destroy();
   } catch (error) {
@@ -68,50 +68,44 @@ t.test('a current client gets a heartbeat immediately, and a stale one a delta',
   });
 });
 
-t.test(
-  'a foreign or invalid since gets a snapshot, and a future one must retry',
-  async (t) => {
-    const push = await start(t);
-    push.kill('a');
-    const other = await push.open({ since: 'fedcba9876543210.1' });
-    await until(() => other.frames.length > 0);
-    t.equal(other.frames[0].type, 'snapshot');
-    for (const since of ['7', '', 'x.1', `${push.epoch}.01`, `${push.epoch}.${'9'.repeat(20)}`]) {
-      const unread = await push.open({ since });
-      await until(() => unread.frames.length > 0);
-      t.match(unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” holds nothing`);
-    }
-    const ahead = await push.open({ since: `${push.epoch}.2` });
-    await until(() => ahead.closed !== undefined);
-    t.equal(ahead.closed?.code, 1013);
-    t.same(ahead.frames, []);
-    const old = await start(t);
-    for (let id = 0; id < 1_100; id += 1) old.kill(`a${id}`);
-    const unknown = await old.open({ since: `${old.epoch}.5` });
-    await until(() => unknown.list.version === 1_100);
-    t.same(unknown.ofType('delta'), []);
-    t.ok(unknown.frames.length > 1, 'a long one is paged');
-    t.equal(unknown.list.entries.size, 1_100);
-  },
-);
+t.test('a foreign or invalid since gets a snapshot, and a future one must retry', async (t) => {
+  const push = await start(t);
+  push.kill('a');
+  const other = await push.open({ since: 'fedcba9876543210.1' });
+  await until(() => other.frames.length > 0);
+  t.equal(other.frames[0].type, 'snapshot');
+  for (const since of ['7', '', 'x.1', `${push.epoch}.01`, `${push.epoch}.${'9'.repeat(20)}`]) {
+    const unread = await push.open({ since });
+    await until(() => unread.frames.length > 0);
+    t.match(unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” holds nothing`);
+  }
+  const ahead = await push.open({ since: `${push.epoch}.2` });
+  await until(() => ahead.closed !== undefined);
+  t.equal(ahead.closed?.code, 1013);
+  t.same(ahead.frames, []);
+  const old = await start(t);
+  for (let id = 0; id < 1_100; id += 1) old.kill(`a${id}`);
+  const unknown = await old.open({ since: `${old.epoch}.5` });
+  await until(() => unknown.list.version === 1_100);
+  t.same(unknown.ofType('delta'), []);
+  t.ok(unknown.frames.length > 1, 'a long one is paged');
+  t.equal(unknown.list.entries.size, 1_100);
+});
 
-t.test(
-  'new connections wait for a catch-up read, shared per event-loop iteration',
-  async (t) => {
-    const push = await start(t);
-    const before = push.asked.length;
-    push.telling = false;
-    push.kill('a');
-    const clients = await Promise.all(
-      Array.from({ length: 50 }, () => push.open({ since: `${push.epoch}.0` })),
-    );
-    await until(() => clients.every(({ frames }) => frames.length > 0));
-    for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
-    const asked = push.asked.slice(before);
-    // With in-process clients, the portable server accepts one connection per iteration.
-    if (!IS_PORTABLE) t.ok(asked.length < 30, `${asked.length} asks for 50 streams`);
-  },
-);
+t.test('new connections wait for a catch-up read, shared per event-loop iteration', async (t) => {
+  const push = await start(t);
+  const before = push.asked.length;
+  push.telling = false;
+  push.kill('a');
+  const clients = await Promise.all(
+    Array.from({ length: 50 }, () => push.open({ since: `${push.epoch}.0` })),
+  );
+  await until(() => clients.every(({ frames }) => frames.length > 0));
+  for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
+  const calls = push.asked.slice(before);
+  // With in-process clients, the portable server accepts one connection per iteration.
+  if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} asks for 50 streams`);
+});
 
 t.test(
   'a kill that happens during a long snapshot comes after it, once and in order',
@@ -141,7 +135,7 @@ const UPGRADE = {
 t.test('a request is rejected before the upgrade with the usual error responses', async (t) => {
   const push = await start(t);
   const { url } = push.front;
-  const open = (options: object) => refusal(StreamClient.open(url, options));
+  const open = (options: object) => rejectionOf(StreamClient.open(url, options));
   const token = GATEWAY_TOKEN;
   t.match(await open({}), { status: 401, code: 'credential_missing' });
   const cookie = `${SESSION_COOKIE}=${SESSIONS.get('admin')}`;
@@ -162,7 +156,7 @@ t.test('connections are rejected until the list is loaded', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   push.failing = failure('store_unavailable');
-  t.match(await refusal(push.open()), { status: 503, code: 'store_unavailable' });
+  t.match(await rejectionOf(push.open()), { status: 503, code: 'store_unavailable' });
   push.failing = undefined;
   await until(() => push.asked.filter((kind) => kind === 'list').length > 1);
   const client = await push.open();
@@ -188,11 +182,11 @@ t.test('a future ack or any other message closes the connection', async (t) => {
     await until(() => client.closed !== undefined);
     t.same(client.closed, { code: 1008, reason }, text.slice(0, 40));
   }
-  const talker = await push.open();
-  await until(() => talker.frames.length > 0);
-  for (let count = 0; count < 200; count += 1) talker.ack(1);
-  await until(() => talker.closed !== undefined);
-  t.same(talker.closed, { code: 1008, reason: 'too many frames' });
+  const sender = await push.open();
+  await until(() => sender.frames.length > 0);
+  for (let count = 0; count < 200; count += 1) sender.ack(1);
+  await until(() => sender.closed !== undefined);
+  t.same(sender.closed, { code: 1008, reason: 'too many frames' });
   const pinger = await push.open();
   await until(() => pinger.frames.length > 0);
   for (let count = 0; count < 60; count += 1) pinger.ping();
@@ -245,7 +239,7 @@ t.test('an invalidated token closes only its own connections', async (t) => {
 t.test('connections per token are limited', async (t) => {
   const push = await start(t);
   await Promise.all(Array.from({ length: 100 }, () => push.open()));
-  t.match(await refusal(push.open()), { status: 429, code: 'too_many_streams' });
+  t.match(await rejectionOf(push.open()), { status: 429, code: 'too_many_streams' });
   push.clients[0]?.destroy();
   await until(() => push.front.server.snapshot().push?.streams === 99);
   await push.open();
@@ -283,27 +277,24 @@ t.test('shutdown sends every connection a retry delay', async (t) => {
   t.ok(new Set(waits).size > 10, 'spread out');
 });
 
-t.test(
-  'missed broadcasts cause one list reload and a delta to open connections',
-  async (t) => {
-    const push = await start(t);
-    const client = await push.open({ list: new GatewayList() });
-    await until(() => client.frames.length > 0);
-    push.telling = false;
-    push.kill('a', 'b');
-    push.lift('a');
-    push.telling = true;
-    push.kill('c');
-    await until(() => client.list.version === 4);
-    t.same(client.list.names, ['agent/b', 'agent/c']);
-    t.same(client.list.faults, []);
-    t.equal(client.ofType('snapshot').length, 1);
-    push.tell({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
-    push.kill('d');
-    await until(() => client.list.version === 5);
-    t.same(client.list.faults, [], 'late news take nothing back');
-  },
-);
+t.test('missed broadcasts cause one list reload and a delta to open connections', async (t) => {
+  const push = await start(t);
+  const client = await push.open({ list: new GatewayList() });
+  await until(() => client.frames.length > 0);
+  push.telling = false;
+  push.kill('a', 'b');
+  push.lift('a');
+  push.telling = true;
+  push.kill('c');
+  await until(() => client.list.version === 4);
+  t.same(client.list.names, ['agent/b', 'agent/c']);
+  t.same(client.list.faults, []);
+  t.equal(client.ofType('snapshot').length, 1);
+  push.tell({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
+  push.kill('d');
+  await until(() => client.list.version === 5);
+  t.same(client.list.faults, [], 'late news take nothing back');
+});
 
 t.test('push activity is exported as metrics', async (t) => {
   const push = await start(t);
@@ -348,7 +339,7 @@ t.test('a request without an upgrade gets 426', async (t) => {
 
 t.test('only a request with all upgrade headers becomes a WebSocket connection', async (t) => {
   const push = await start(t);
-  const ask = async (...lines: string[]): Promise<string | undefined> => {
+  const send = async (...lines: string[]): Promise<string | undefined> => {
     const head = [
       'GET /api/v1/kill-list/stream HTTP/1.1',
       'Host: a',
@@ -367,7 +358,7 @@ t.test('only a request with all upgrade headers becomes a WebSocket connection',
     ['Connection: keep-alive, Upgrade'],
     ['Connection: keep-alive', 'Connection: upgrade'],
   ]) {
-    t.equal(await ask(version, 'Upgrade: WebSocket', ...connection), '101', connection.join());
+    t.equal(await send(version, 'Upgrade: WebSocket', ...connection), '101', connection.join());
   }
   for (const lines of [
     [version],
@@ -389,7 +380,7 @@ t.test('only a request with all upgrade headers becomes a WebSocket connection',
     ].map((connection) => [version, websocket, `Connection: ${connection}`, 'Connection: Upgrade']),
     [version, websocket, 'Connection: Upgrade', 'Connection: close'],
   ]) {
-    t.equal(await ask(...lines), '426', lines.join());
+    t.equal(await send(...lines), '426', lines.join());
   }
   t.equal((await call(push.front.url, 'GET', '/healthz')).status, 200);
 });

@@ -42,29 +42,32 @@ t.test('one replica has high latency to the database', async (t) => {
     proxy.heal();
   });
 
-  t.test('a replica without its database closes connections with 1013 within seconds', async (t) => {
-    // The network has only just recovered, and the replica returns 503 until it reconnects.
-    let opened: StreamClient | undefined;
-    await eventually(async () => {
-      opened = await StreamClient.open(far.url, { token }).catch(() => undefined);
-      return opened !== undefined;
-    }, 10_000);
-    const client = opened!;
-    const other = await StreamClient.open(near.url, { token });
-    t.teardown(() => other.destroy());
-    await eventually(() => client.frames.length > 0, 20_000);
-    proxy.refuse();
-    const tookMs = await eventually(() => client.closed !== undefined, 3 * SILENT_MAX_MS);
-    t.equal(client.closed?.code, 1013);
-    t.ok(tookMs > 0.8 * SILENT_MAX_MS && tookMs < 1.8 * SILENT_MAX_MS, `after ${tookMs} ms`);
-    t.equal(other.closed, undefined);
-    await t.rejects(StreamClient.open(far.url, { token }), /503/);
-    proxy.heal();
-    const again = await eventually(async () => {
-      const opened = await StreamClient.open(far.url, { token }).catch(() => undefined);
-      opened?.destroy();
-      return opened !== undefined;
-    }, 10_000);
-    t.ok(again < 10_000, 'and takes them again');
-  });
+  t.test(
+    'a replica without its database closes connections with 1013 within seconds',
+    async (t) => {
+      // The network has only just recovered, and the replica returns 503 until it reconnects.
+      let opened: StreamClient | undefined;
+      await eventually(async () => {
+        opened = await StreamClient.open(far.url, { token }).catch(() => undefined);
+        return opened !== undefined;
+      }, 10_000);
+      const client = opened!;
+      const other = await StreamClient.open(near.url, { token });
+      t.teardown(() => other.destroy());
+      await eventually(() => client.frames.length > 0, 20_000);
+      proxy.refuse();
+      const tookMs = await eventually(() => client.closed !== undefined, 3 * SILENT_MAX_MS);
+      t.equal(client.closed?.code, 1013);
+      t.ok(tookMs > 0.8 * SILENT_MAX_MS && tookMs < 1.8 * SILENT_MAX_MS, `after ${tookMs} ms`);
+      t.equal(other.closed, undefined);
+      await t.rejects(StreamClient.open(far.url, { token }), /503/);
+      proxy.heal();
+      const again = await eventually(async () => {
+        const opened = await StreamClient.open(far.url, { token }).catch(() => undefined);
+        opened?.destroy();
+        return opened !== undefined;
+      }, 10_000);
+      t.ok(again < 10_000, 'and takes them again');
+    },
+  );
 });

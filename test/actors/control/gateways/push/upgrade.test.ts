@@ -22,57 +22,54 @@ const WAVES = 10;
 const HANDSHAKE = { key: 'k', extensions: '', context: {} as us_socket_context_t };
 const DATA: StreamSocketData = { stream: { credential: 'c' } as KillStream };
 
-t.test(
-  'a response is upgraded outside its cork, in another connection’s callback',
-  async (t) => {
-    const events: string[] = [];
-    const noted = (name: string): HttpResponse => {
-      const res = {
-        upgrade: () => events.push(`upgrade ${name}`),
-        cork: (work: () => void) => {
-          events.push(`cork ${name}`);
-          work();
-          return res;
-        },
-      };
-      return res as unknown as HttpResponse;
-    };
-    const helperOf = (of: UpgradeBatch): WebSocket<StreamSocketData> => {
-      const subscribe = (): void => {
-        events.push('subscribing');
-        of.subscribed();
-        events.push('subscribed');
-      };
-      return { subscribe, unsubscribe: () => undefined } as never;
-    };
-    const batch: UpgradeBatch = new UpgradeBatch(() => helperOf(batch));
-    for (const name of ['a', 'b']) batch.add(noted(name), HANDSHAKE, DATA);
-    t.same(events, [], 'not yet: the batch is what one turn brings');
-    await Promise.resolve();
-    t.same(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
-    events.length = 0;
-    let open: WebSocket<StreamSocketData> | undefined;
-    const lonely: UpgradeBatch = new UpgradeBatch(() => open);
-    const opening = {
-      upgrade: () => {
-        open = helperOf(lonely);
-        events.push('upgrade first');
+t.test('a response is upgraded outside its cork, in another connection’s callback', async (t) => {
+  const events: string[] = [];
+  const noted = (name: string): HttpResponse => {
+    const res = {
+      upgrade: () => events.push(`upgrade ${name}`),
+      cork: (work: () => void) => {
+        events.push(`cork ${name}`);
+        work();
+        return res;
       },
     };
-    lonely.add(opening as unknown as HttpResponse, HANDSHAKE, DATA);
-    for (const name of ['second', 'third']) lonely.add(noted(name), HANDSHAKE, DATA);
-    await Promise.resolve();
-    t.same(
-      events,
-      ['upgrade first', 'subscribing', 'upgrade second', 'upgrade third', 'subscribed'],
-      'the first of a thread helps those that came with it',
-    );
-    events.length = 0;
-    new UpgradeBatch(() => undefined).add(noted('first'), HANDSHAKE, DATA);
-    await Promise.resolve();
-    t.same(events, ['upgrade first'], 'alone it has no other to help it');
-  },
-);
+    return res as unknown as HttpResponse;
+  };
+  const helperOf = (of: UpgradeBatch): WebSocket<StreamSocketData> => {
+    const subscribe = (): void => {
+      events.push('subscribing');
+      of.subscribed();
+      events.push('subscribed');
+    };
+    return { subscribe, unsubscribe: () => undefined } as never;
+  };
+  const batch: UpgradeBatch = new UpgradeBatch(() => helperOf(batch));
+  for (const name of ['a', 'b']) batch.add(noted(name), HANDSHAKE, DATA);
+  t.same(events, [], 'not yet: the batch is what one turn brings');
+  await Promise.resolve();
+  t.same(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
+  events.length = 0;
+  let open: WebSocket<StreamSocketData> | undefined;
+  const single: UpgradeBatch = new UpgradeBatch(() => open);
+  const opening = {
+    upgrade: () => {
+      open = helperOf(single);
+      events.push('upgrade first');
+    },
+  };
+  single.add(opening as unknown as HttpResponse, HANDSHAKE, DATA);
+  for (const name of ['second', 'third']) single.add(noted(name), HANDSHAKE, DATA);
+  await Promise.resolve();
+  t.same(
+    events,
+    ['upgrade first', 'subscribing', 'upgrade second', 'upgrade third', 'subscribed'],
+    'the first of a thread helps those that came with it',
+  );
+  events.length = 0;
+  new UpgradeBatch(() => undefined).add(noted('first'), HANDSHAKE, DATA);
+  await Promise.resolve();
+  t.same(events, ['upgrade first'], 'alone it has no other to help it');
+});
 
 t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => {
   const push = await PushFront.start();
@@ -107,35 +104,32 @@ t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => 
   t.same(lost, []);
 });
 
-t.test(
-  'the per-token limit holds for hundreds of simultaneous upgrades',
-  async (t) => {
-    const asked: Asked[] = [];
-    const front = await startFront({
-      gateways: (one) => {
-        if (one.kind === 'authenticate') asked.push(one);
-        return one.kind === 'report' ? { answer: true } : undefined;
-      },
-    });
-    t.teardown(() => front.close());
-    await until(() => front.server.snapshot().push?.version === 7);
-    const opening = Array.from({ length: 4 * STREAMS }, () =>
-      StreamClient.open(front.url, { token: GATEWAY_TOKEN }),
-    );
-    const opened = Promise.allSettled(opening);
-    await until(() => asked.length === opening.length);
-    // Like the channel, deliver all responses of one message in one event-loop iteration.
-    for (const { sink } of asked) sink.answered('gw_1', systemClock.monotonicMs());
-    const clients: StreamClient[] = [];
-    const codes: string[] = [];
-    for (const result of await opened) {
-      if (result.status === 'fulfilled') clients.push(result.value);
-      else codes.push((result.reason as NotUpgraded).code);
-    }
-    t.equal(clients.length, STREAMS);
-    t.same(codes, Array(3 * STREAMS).fill('too_many_streams'));
-    t.equal(front.server.snapshot().push?.streams, STREAMS);
-    for (const client of clients) client.destroy();
-    await until(() => front.server.snapshot().push?.streams === 0);
-  },
-);
+t.test('the per-token limit holds for hundreds of simultaneous upgrades', async (t) => {
+  const calls: Asked[] = [];
+  const front = await startFront({
+    gateways: (one) => {
+      if (one.kind === 'authenticate') calls.push(one);
+      return one.kind === 'report' ? { answer: true } : undefined;
+    },
+  });
+  t.teardown(() => front.close());
+  await until(() => front.server.snapshot().push?.version === 7);
+  const opening = Array.from({ length: 4 * STREAMS }, () =>
+    StreamClient.open(front.url, { token: GATEWAY_TOKEN }),
+  );
+  const opened = Promise.allSettled(opening);
+  await until(() => calls.length === opening.length);
+  // Like the channel, deliver all responses of one message in one event-loop iteration.
+  for (const { sink } of calls) sink.answered('gw_1', systemClock.monotonicMs());
+  const clients: StreamClient[] = [];
+  const codes: string[] = [];
+  for (const result of await opened) {
+    if (result.status === 'fulfilled') clients.push(result.value);
+    else codes.push((result.reason as NotUpgraded).code);
+  }
+  t.equal(clients.length, STREAMS);
+  t.same(codes, Array(3 * STREAMS).fill('too_many_streams'));
+  t.equal(front.server.snapshot().push?.streams, STREAMS);
+  for (const client of clients) client.destroy();
+  await until(() => front.server.snapshot().push?.streams === 0);
+});

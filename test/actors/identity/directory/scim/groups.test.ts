@@ -42,52 +42,63 @@ async function signIn(ask: Ask, groups: readonly string[]): Promise<string> {
   return secret;
 }
 
-onEachBackend('the directory decides membership of the groups that it knows', WANTED, async (one, two, t) => {
-  const service = one.ask(directory);
-  const secret = await signIn(one.ask, ['ops', 'staff', '5c1e']);
-  const assertOnBoth = async (expected: string, why: string): Promise<void> => {
-    for (const { ask } of [two, one]) t.equal(await groupsAndRoles(ask, secret), expected, why);
-  };
-  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
-  const person = { userName: 'Ann', attributes: '{}' };
-  const ann = await service.createPerson({ id: 'ann-1', person, by: BY });
-  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'no group is known yet');
+onEachBackend(
+  'the directory decides membership of the groups that it knows',
+  WANTED,
+  async (one, two, t) => {
+    const service = one.ask(directory);
+    const secret = await signIn(one.ask, ['ops', 'staff', '5c1e']);
+    const assertOnBoth = async (expected: string, why: string): Promise<void> => {
+      for (const { ask } of [two, one]) t.equal(await groupsAndRoles(ask, secret), expected, why);
+    };
+    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
+    const person = { userName: 'Ann', attributes: '{}' };
+    const ann = await service.createPerson({ id: 'ann-1', person, by: BY });
+    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'no group is known yet');
 
-  const made = { group: { displayName: 'ops', externalId: '5c1e' }, withMembers: true, by: BY };
-  const group = await service.createGroup({ id: 'ops-1', ...made });
-  await assertOnBoth('staff > viewer', 'the directory knows the group by both names, and nobody in it');
-  const members = (op: 'add' | 'remove') =>
-    service.changeGroup({
-      ...{ id: group.id, withMembers: false, by: BY },
-      change: { members: [{ op, ids: [ann.id] }] },
+    const made = { group: { displayName: 'ops', externalId: '5c1e' }, withMembers: true, by: BY };
+    const group = await service.createGroup({ id: 'ops-1', ...made });
+    await assertOnBoth(
+      'staff > viewer',
+      'the directory knows the group by both names, and nobody in it',
+    );
+    const members = (op: 'add' | 'remove') =>
+      service.changeGroup({
+        ...{ id: group.id, withMembers: false, by: BY },
+        change: { members: [{ op, ids: [ann.id] }] },
+      });
+    await members('add');
+    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'she was put into it');
+    t.same((await two.ask(directory).get('ann')).groups, ['ops']);
+    await members('remove');
+    await assertOnBoth('staff > viewer', 'and taken out');
+
+    await service.deleteGroup({ id: group.id, by: BY });
+    await assertOnBoth('staff > viewer', 'what an old sign-in said does not bring her back');
+    await one.pass(1_000);
+    const later = await signIn(two.ask, ['ops']);
+    t.equal(
+      await groupsAndRoles(one.ask, later),
+      'ops > admin',
+      'what a new one says counts again',
+    );
+
+    await service.createGroup({ id: 'ops-2', ...made });
+    await two.ask(directory).changeGroup({
+      ...{ id: 'ops-2', withMembers: false, by: BY },
+      change: {
+        displayName: 'operations',
+        externalId: null,
+        members: [{ op: 'add', ids: ['ann-1'] }],
+      },
     });
-  await members('add');
-  await assertOnBoth('5c1e,ops,staff > viewer,admin', 'she was put into it');
-  t.same((await two.ask(directory).get('ann')).groups, ['ops']);
-  await members('remove');
-  await assertOnBoth('staff > viewer', 'and taken out');
-
-  await service.deleteGroup({ id: group.id, by: BY });
-  await assertOnBoth('staff > viewer', 'what an old sign-in said does not bring her back');
-  await one.pass(1_000);
-  const later = await signIn(two.ask, ['ops']);
-  t.equal(await groupsAndRoles(one.ask, later), 'ops > admin', 'what a new one says counts again');
-
-  await service.createGroup({ id: 'ops-2', ...made });
-  await two.ask(directory).changeGroup({
-    ...{ id: 'ops-2', withMembers: false, by: BY },
-    change: {
-      displayName: 'operations',
-      externalId: null,
-      members: [{ op: 'add', ids: ['ann-1'] }],
-    },
-  });
-  t.equal(
-    await groupsAndRoles(one.ask, later),
-    'operations > ',
-    'renamed, it gives what the new name does',
-  );
-  const fresh = await one.another();
-  t.equal(await groupsAndRoles(fresh.ask, later), 'operations > ', 'so it is after a replay');
-  t.equal(await groupsAndRoles(fresh.ask, secret), 'operations,staff > viewer');
-});
+    t.equal(
+      await groupsAndRoles(one.ask, later),
+      'operations > ',
+      'renamed, it gives what the new name does',
+    );
+    const fresh = await one.another();
+    t.equal(await groupsAndRoles(fresh.ask, later), 'operations > ', 'so it is after a replay');
+    t.equal(await groupsAndRoles(fresh.ask, secret), 'operations,staff > viewer');
+  },
+);

@@ -115,15 +115,15 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
   t.equal(byAddress.json.totalResults, 1);
 
   const own = 'http://schemas.microsoft.com/2006/11/ResourceManagement/ADSCIM/2.0/Group';
-  const made = await scim('POST', '/Groups', {
+  const created = await scim('POST', '/Groups', {
     ...{ schemas: [GROUP, own], externalId: 'e-staff', displayName: 'Staff' },
     meta: { resourceType: 'Group' },
   });
-  t.match(made, { status: 201, json: { displayName: 'Staff', members: [] } });
-  const group = `/Groups/${made.json.id}`;
+  t.match(created, { status: 201, json: { displayName: 'Staff', members: [] } });
+  const group = `/Groups/${created.json.id}`;
   const value = [{ $ref: null, value: json.id }];
   t.equal((await patch(group, { op: 'Add', path: 'members', value })).status, 204);
-  const isIn = `id eq "${made.json.id}" and members eq "${json.id}"`;
+  const isIn = `id eq "${created.json.id}" and members eq "${json.id}"`;
   t.equal((await found('Groups', isIn, '&attributes=id')).json.totalResults, 1);
   t.equal((await patch(group, { op: 'Remove', path: 'members', value })).status, 204);
   t.equal((await found('Groups', isIn)).json.totalResults, 0);
@@ -169,8 +169,8 @@ t.test('JumpCloud: a trial user and group, and then the real ones', async (t) =>
     'Trial 2',
   );
   t.equal((await scim('DELETE', `/Groups/${group.id}`)).status, 204);
-  const anew = await scim('POST', '/Users', trial);
-  t.match(anew, { status: 201, json: { active: true } }, 'the same address, for good');
+  const recreated = await scim('POST', '/Users', trial);
+  t.match(recreated, { status: 201, json: { active: true } }, 'the same address, for good');
 });
 
 t.test('OneLogin: a single email instead of a list, and member filters', async (t) => {

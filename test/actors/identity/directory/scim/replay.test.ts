@@ -6,30 +6,30 @@ import { Dice } from '../../../../simulation/dice.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
 const ROUNDS = 60;
-const AT_ONCE = 12;
-const LOOK_EVERY = 10;
+const CONCURRENCY = 12;
+const COMPARE_EVERY = 10;
 const BY = { type: 'directory-service', id: 'okta' };
 const NAMES = ['ann', 'Ann', 'bob', 'eve', 'kim', 'leo', 'mia', 'Mia', 'noa', 'tom'];
 const ALL = { conditions: [], skip: 0, limit: 1_000 };
 
 /** The results of all directory queries, through every lookup path. */
 async function known({ ask }: BackendReplica): Promise<unknown> {
-  const asked = ask(directory);
+  const client = ask(directory);
   const by = (attribute: string, equals: string) => ({
     ...ALL,
     conditions: [{ attribute, equals }],
   });
-  const answers = await Promise.all([
-    asked.findPeople(ALL),
-    asked.findGroups({ ...ALL, withMembers: true }),
+  const responses = await Promise.all([
+    client.findPeople(ALL),
+    client.findGroups({ ...ALL, withMembers: true }),
     ...NAMES.flatMap((name) => [
-      ...['username', 'externalid', 'emails'].map((what) => asked.findPeople(by(what, name))),
-      asked.findGroups({ ...by('displayname', name), withMembers: false }),
-      asked.get(name.toLowerCase()),
+      ...['username', 'externalid', 'emails'].map((what) => client.findPeople(by(what, name))),
+      client.findGroups({ ...by('displayname', name), withMembers: false }),
+      client.get(name.toLowerCase()),
     ]),
   ]);
   // Members, and a user's groups, are unordered.
-  const text = JSON.stringify(answers, (key, value) =>
+  const text = JSON.stringify(responses, (key, value) =>
     key === 'members' || key === 'groups'
       ? value.map((one: unknown) => JSON.stringify(one)).sort()
       : value,
@@ -52,7 +52,7 @@ function act(
   newId: string,
   { people, groups }: { readonly people: string[]; readonly groups: string[] },
 ): Promise<unknown> {
-  const asked = ask(directory);
+  const client = ask(directory);
   const name = dice.pick(NAMES);
   const attributes = JSON.stringify({ emails: [{ value: dice.pick(NAMES) }] });
   const person = { userName: name, externalId: dice.pick(NAMES), attributes };
@@ -66,14 +66,14 @@ function act(
   const it = { id: dice.pick(groups), withMembers: true, by: BY };
   const active = dice.chance(0.6);
   return dice.pick([
-    () => asked.createPerson({ id: newId, person: created, by: BY }),
-    () => asked.changePerson({ ...them, change: { ...person, active } }),
-    () => asked.changePerson({ ...them, change: { active } }),
-    () => asked.deletePerson(them),
-    () => asked.createGroup({ id: newId, group, withMembers: true, by: BY }),
-    () => asked.changeGroup({ ...it, change: { members } }),
-    () => asked.changeGroup({ ...it, change: group }),
-    () => asked.deleteGroup(it),
+    () => client.createPerson({ id: newId, person: created, by: BY }),
+    () => client.changePerson({ ...them, change: { ...person, active } }),
+    () => client.changePerson({ ...them, change: { active } }),
+    () => client.deletePerson(them),
+    () => client.createGroup({ id: newId, group, withMembers: true, by: BY }),
+    () => client.changeGroup({ ...it, change: { members } }),
+    () => client.changeGroup({ ...it, change: group }),
+    () => client.deleteGroup(it),
   ])();
 }
 
@@ -85,14 +85,14 @@ onEachBackend(TEST, { actors: ['directory'] }, async (one, two, t) => {
   let done = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {
     const ids = await idsIn(one);
-    const acts = Array.from({ length: AT_ONCE }, (_, at) =>
+    const acts = Array.from({ length: CONCURRENCY }, (_, at) =>
       act(dice.pick([one, two]), dice, `id-${round}-${at}`, ids),
     );
     for (const result of await Promise.allSettled(acts)) {
       if (result.status === 'fulfilled') done += 1;
       else if (!(result.reason instanceof CodedError)) throw result.reason;
     }
-    if (round % LOOK_EVERY !== 0) continue;
+    if (round % COMPARE_EVERY !== 0) continue;
     const expected = await known(one);
     t.same(await known(two), expected, `the other one after ${round} rounds`);
     t.same(await known(late), expected, `a late one after ${round} rounds`);

@@ -33,8 +33,8 @@ function patch(path: string, ...Operations: readonly object[]): ReturnType<Scim>
 /** The user as the admin API returns it. */
 async function userStatus(userName: string): Promise<any> {
   const headers = { authorization: `Bearer ${ADMIN_TOKEN}` };
-  const answer = await fetch(`${url}/api/v1/users/${encodeURIComponent(userName)}`, { headers });
-  return answer.json();
+  const response = await fetch(`${url}/api/v1/users/${encodeURIComponent(userName)}`, { headers });
+  return response.json();
 }
 
 t.test('all ways to deactivate a user are equivalent and return a receipt', async (t) => {
@@ -163,9 +163,9 @@ t.test('filters find resources and report correct totals', async (t) => {
 t.test('members are added and removed independently of each other', async (t) => {
   const [a, b, c] = [await person(), await person(), await person()];
   const members = [{ value: a.id }, { value: b.id }];
-  const made = await scim('POST', '/Groups', { displayName: 'Ops', externalId: 'g-1', members });
-  t.equal(made.status, 201);
-  const path = `/Groups/${made.json.id}`;
+  const created = await scim('POST', '/Groups', { displayName: 'Ops', externalId: 'g-1', members });
+  t.equal(created.status, 201);
+  const path = `/Groups/${created.json.id}`;
   const namesOf = async (): Promise<string[]> =>
     (await scim('GET', path)).json.members.map(({ display }: any) => display);
   const change = async (
@@ -201,7 +201,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   });
   await change('and others without a path', [c, a, b], { op: 'add', value: { members } });
   await change('a replacement names all', [a], { op: 'replace', path: 'members', value });
-  const renamed = { op: 'replace', value: { id: made.json.id, displayName: 'Operations' } };
+  const renamed = { op: 'replace', value: { id: created.json.id, displayName: 'Operations' } };
   await change('Okta renames, and names the id', [a], renamed);
   const put = await scim('PUT', path, { displayName: 'Ops 2' });
   t.match(put.json, { displayName: 'Ops 2', externalId: 'g-1', members: [{ value: a.id }] });
@@ -213,7 +213,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   ).json;
   t.equal(short.totalResults, 1);
   t.notOk('members' in short.Resources[0]);
-  const both = filterBy(`id eq "${made.json.id}" and members eq "${a.id}"`);
+  const both = filterBy(`id eq "${created.json.id}" and members eq "${a.id}"`);
   t.equal((await scim('GET', `/Groups?${both}`)).json.totalResults, 1);
   await scim('DELETE', `/Users/${a.id}`);
   t.same(await namesOf(), [], 'who is deleted is in no group');
@@ -255,8 +255,8 @@ t.test('invalid requests get SCIM error responses', async (t) => {
   }
   t.same((await scim('GET', path)).json, one, 'nothing was changed');
   for (const authorization of ['something', `Bearer ${ADMIN_TOKEN}`, '']) {
-    const answer = await fetch(`${url}/scim/v2/Users`, { headers: { authorization } });
-    t.equal(answer.status, 401);
-    t.match(await answer.json(), { schemas: [ERROR], status: '401' });
+    const response = await fetch(`${url}/scim/v2/Users`, { headers: { authorization } });
+    t.equal(response.status, 401);
+    t.match(await response.json(), { schemas: [ERROR], status: '401' });
   }
 });

@@ -27,14 +27,14 @@ t.teardown(() => halo.stop());
 
 t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   const spellings = ['ann@example.com', 'Ann@Example.com', ' ANN@example.com '];
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 50 }, (_, at) =>
       services[at % 3]!('POST', '/Users', { userName: spellings[at % 3] }),
     ),
   );
-  const created = answers.filter(({ status }) => status === 201);
+  const created = responses.filter(({ status }) => status === 201);
   t.equal(created.length, 1);
-  const refused = answers.filter(({ status }) => status === 409);
+  const refused = responses.filter(({ status }) => status === 409);
   t.equal(refused.length, 49);
   t.ok(refused.every(({ json }) => json.scimType === 'uniqueness'));
   const found = await services[2]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
@@ -60,10 +60,10 @@ t.test('a group of 20,000 members is accepted, and one can be removed', async (t
     $ref: `https://halo.example.com/scim/v2/Users/${ids[at % ids.length]}`,
     display: `Somebody With A Long Name ${at}`,
   }));
-  const made = await one('POST', '/Groups', { displayName: 'Everybody', members });
-  t.equal(made.status, 201);
-  t.equal(made.json.members.length, ids.length);
-  const path = `/Groups/${made.json.id}`;
+  const created = await one('POST', '/Groups', { displayName: 'Everybody', members });
+  t.equal(created.status, 201);
+  t.equal(created.json.members.length, ids.length);
+  const path = `/Groups/${created.json.id}`;
   const Operations = [{ op: 'Remove', path: 'members', value: [{ value: ids[0] }] }];
   t.equal((await two('PATCH', path, { Operations })).status, 204);
   t.equal((await one('GET', path)).json.members.length, ids.length - 1);
@@ -87,10 +87,10 @@ async function shownUser(user: string): Promise<string> {
 
 t.test('a valid token works from a rate-limited address, and can be replaced', async (t) => {
   const [server] = halo.servers as [HaloServer];
-  const guess = (): Promise<number> =>
+  const failedAttempt = (): Promise<number> =>
     scimAt(server.url, 'halo_scim_guess')('GET', '/Users').then(({ status }) => status);
   const codes = new Set<number>();
-  for (let guesses = 0; guesses < 15; guesses += 1) codes.add(await guess());
+  for (let attempts = 0; attempts < 15; attempts += 1) codes.add(await failedAttempt());
   t.same([...codes], [401, 429], 'guesses are counted');
   t.equal((await services[0]('GET', '/Users?count=1')).status, 200);
   t.equal((await server.admin('GET', '/v1/status')).status, 200, 'nor is an administrator blocked');
@@ -129,11 +129,11 @@ t.test('a missing token file is created, and without the option SCIM gets 401', 
 t.test('without the database, a SCIM client is asked to retry', async (t) => {
   const [one] = services;
   const sent = async (): Promise<void> => {
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       one('POST', '/Users', { userName: 'late' }),
       one('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`),
     ]);
-    for (const { status, headers, json } of answers) {
+    for (const { status, headers, json } of responses) {
       t.equal(status, 503);
       t.ok(Number(headers.get('retry-after')) > 0);
       t.match(json, { status: '503', schemas: ['urn:ietf:params:scim:api:messages:2.0:Error'] });

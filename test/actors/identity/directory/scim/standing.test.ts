@@ -18,7 +18,7 @@ const BY = { type: 'directory-service', id: 'okta' };
 const ROOT = { by: adminParty('root') };
 
 /** Enrolls a device. The returned function authenticates it: 'in' or the error code. */
-async function enrol(ask: Ask, user: string): Promise<(ask: Ask) => Promise<string>> {
+async function enroll(ask: Ask, user: string): Promise<(ask: Ask) => Promise<string>> {
   const { token } = await ask(devices).mintToken({ user, ttlSeconds: 60, ...ROOT });
   const shape = { name: 'laptop', platform: 'linux' };
   const { credential } = await ask(devices).enroll({ tokenDigest: digestOf(token), ...shape });
@@ -38,19 +38,19 @@ function create(ask: Ask, userName: string): Promise<{ id: string; active: boole
   return ask(directory).createPerson({ id: `id-${ids}`, person, by: BY });
 }
 
-function change(ask: Ask, id: string, said: PersonChange): Promise<{ active: boolean }> {
-  return ask(directory).changePerson({ id, change: said, by: BY });
+function change(ask: Ask, id: string, changes: PersonChange): Promise<{ active: boolean }> {
+  return ask(directory).changePerson({ id, change: changes, by: BY });
 }
 
 onEachBackend('a changed user name is another user', WANTED, async (one, two, t) => {
   const { id } = await create(one.ask, 'ann');
-  const old = await enrol(one.ask, 'ann');
+  const old = await enroll(one.ask, 'ann');
   await change(one.ask, id, { userName: 'ANN' });
   t.equal(await old(two.ask), 'in', 'another case is the same name');
   t.match(await change(two.ask, id, { userName: 'ann.lee' }), { active: true });
   t.equal(await old(one.ask), 'device_revoked', 'what the old name had is over at once');
-  t.equal(await codeOf(enrol(one.ask, 'ann')), 'user_inactive');
-  const renewed = await enrol(one.ask, 'ann.lee');
+  t.equal(await codeOf(enroll(one.ask, 'ann')), 'user_inactive');
+  const renewed = await enroll(one.ask, 'ann.lee');
   t.equal(await renewed(two.ask), 'in');
 
   await change(one.ask, id, { active: false });
@@ -62,23 +62,27 @@ onEachBackend('a changed user name is another user', WANTED, async (one, two, t)
   t.equal(await old(two.ask), 'device_revoked');
 });
 
-onEachBackend('SCIM cannot restore access that an administrator revoked', WANTED, async (one, two, t) => {
-  const { id } = await create(one.ask, 'ann');
-  await two.ask(directory).deprovision({ user: 'ann', reason: 'stolen', ...ROOT });
-  t.match(await change(one.ask, id, { active: true }), { active: false });
-  t.equal(await codeOf(create(one.ask, 'ann')), 'user_name_taken');
-  t.match(await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
-  t.equal(await codeOf(enrol(two.ask, 'anna')), 'user_inactive', 'nor under another name');
-  await one.ask(directory).deletePerson({ id, by: BY });
-  t.match(await create(one.ask, 'anna'), { active: false }, 'nor by creating them anew');
-  const back = { user: 'anna', reason: 'found', ...ROOT };
-  t.match(await two.ask(directory).reinstate(back), { active: true });
-  t.equal(await (await enrol(two.ask, 'anna'))(one.ask), 'in');
-});
+onEachBackend(
+  'SCIM cannot restore access that an administrator revoked',
+  WANTED,
+  async (one, two, t) => {
+    const { id } = await create(one.ask, 'ann');
+    await two.ask(directory).deprovision({ user: 'ann', reason: 'stolen', ...ROOT });
+    t.match(await change(one.ask, id, { active: true }), { active: false });
+    t.equal(await codeOf(create(one.ask, 'ann')), 'user_name_taken');
+    t.match(await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
+    t.equal(await codeOf(enroll(two.ask, 'anna')), 'user_inactive', 'nor under another name');
+    await one.ask(directory).deletePerson({ id, by: BY });
+    t.match(await create(one.ask, 'anna'), { active: false }, 'nor by creating them anew');
+    const back = { user: 'anna', reason: 'found', ...ROOT };
+    t.match(await two.ask(directory).reinstate(back), { active: true });
+    t.equal(await (await enroll(two.ask, 'anna'))(one.ask), 'in');
+  },
+);
 
 onEachBackend('a deactivated user returns under the same ID', WANTED, async (one, two, t) => {
   const { id } = await create(one.ask, 'ann');
-  const old = await enrol(one.ask, 'ann');
+  const old = await enroll(one.ask, 'ann');
   t.equal(await codeOf(create(two.ask, 'Ann')), 'user_name_taken');
   await change(one.ask, id, { active: false });
   t.match(await create(two.ask, 'Ann'), { id, active: true }, 'as Okta assigns somebody again');

@@ -18,7 +18,7 @@ import { isSameOrigin } from '../../../../../src/http/request/same-origin.js';
 import { systemRandom } from '../../../../../src/runtime/random.js';
 
 t.test('a sign-in returns only to a local path or a sibling host', (t) => {
-  for (const [asked, leadsTo] of [
+  for (const [requested, leadsTo] of [
     ['/', '/'],
     ['/a/b?c=d&e=%2F#f', '/a/b?c=d&e=%2F#f'],
     ['/é ?ü', '/%C3%A9%20?%C3%BC'],
@@ -26,9 +26,9 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
     ['https://grafana.example.com/d?a=b', 'https://grafana.example.com/d?a=b'],
     ['https://EXAMPLE.com:8443', 'https://example.com:8443/'],
   ] as const) {
-    t.equal(returnAddress(asked, 'example.com'), leadsTo, asked);
+    t.equal(returnAddress(requested, 'example.com'), leadsTo, requested);
   }
-  for (const asked of [
+  for (const call of [
     undefined,
     '',
     'a',
@@ -59,7 +59,7 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
     '/x/../auth/logout',
     `/${'a'.repeat(2_000)}`,
   ]) {
-    t.equal(returnAddress(asked, 'example.com'), '/', JSON.stringify(asked));
+    t.equal(returnAddress(call, 'example.com'), '/', JSON.stringify(call));
   }
   t.equal(returnAddress('https://grafana.example.com', null), '/', 'neighbours are not let in');
   t.end();
@@ -174,7 +174,7 @@ function read(line: string, listen = '127.0.0.1'): SignInOptions {
 t.test('conflicting options are rejected with the fix', (t) => {
   const provider = '--oidc-issuer https://a.example --oidc-client-id h';
   const here = '--public-url https://halo.example.com';
-  for (const [line, said] of [
+  for (const [line, expectedMessage] of [
     [provider, /--oidc-issuer requires --public-url https:/],
     [`${provider} ${here}`, /--oidc-issuer requires --oidc-client-secret-file FILE/],
     [`${here} --oidc-issuer https://a.example`, /requires --oidc-client-id ID/],
@@ -205,7 +205,7 @@ t.test('conflicting options are rejected with the fix', (t) => {
       /must include the openid scope/,
     ],
   ] as const) {
-    t.throws(() => read(line), { name: 'UsageError', message: said }, line);
+    t.throws(() => read(line), { name: 'UsageError', message: expectedMessage }, line);
   }
   t.equal(read('--session-max 30m').idleMs, 1_800_000, 'the default gives way');
   t.equal(read(`${here} --cookie-domain .Example.com`).cookieDomain, 'example.com');

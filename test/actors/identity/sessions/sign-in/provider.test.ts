@@ -61,9 +61,9 @@ t.test('a server that starts without its provider discovers it later', async (t)
 
 t.test('a hanging provider is called once, and sign-ins fail within ten seconds', async (t) => {
   const { browser, provider } = await startSignIn(t);
-  let letGo = (): void => undefined;
+  let release = (): void => undefined;
   const held = new Promise<void>((resolve) => {
-    letGo = resolve;
+    release = resolve;
   });
   provider.before = () => held;
   const beganMs = Date.now();
@@ -71,7 +71,7 @@ t.test('a hanging provider is called once, and sign-ins fail within ten seconds'
   t.ok(Date.now() - beganMs < 10_000);
   t.same([...new Set(pages.map(({ status }) => status))], [502]);
   t.equal(provider.asked.length, 1);
-  letGo();
+  release();
 });
 
 t.test('a provider’s new keys are accepted immediately', async (t) => {
@@ -112,7 +112,7 @@ t.test('the client secret uses the provider’s method and can be replaced', asy
 /** A sessions actor with a hook that runs before each sign-in. */
 function watchedSessions(t: Test): {
   readonly sessions: ActorRef;
-  signingIn: (asked: SignIn) => Promise<void>;
+  signingIn: (signIn: SignIn) => Promise<void>;
 } {
   const shared = new RealActors();
   t.teardown(() => shared.close());
@@ -141,12 +141,12 @@ t.test('a sign-out at the provider ends the Halos session', async (t) => {
   const watched = watchedSessions(t);
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
   const { browser, userOf } = found;
-  const asked: SignIn[] = [];
-  watched.signingIn = async (one) => void asked.push(one);
+  const calls: SignIn[] = [];
+  watched.signingIn = async (one) => void calls.push(one);
   const [ann, other] = [browser(), browser()];
   await ann.open(LOGIN);
   await other.open(LOGIN);
-  const [first] = asked as [SignIn];
+  const [first] = calls as [SignIn];
   t.ok(first.provider?.session, 'the provider names its session');
   t.equal((await postLogoutToken(found, await logoutTokenFor(found, first))).status, 200);
   t.equal(await userOf(ann), undefined);
@@ -158,29 +158,29 @@ t.test('logout tokens in current and older formats are accepted', async (t) => {
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
   const { browser, provider, userOf } = found;
   let session: string | undefined;
-  watched.signingIn = async (asked) => {
-    session = asked.provider?.session;
+  watched.signingIn = async (call) => {
+    session = call.provider?.session;
   };
   const iat = Math.floor(Date.now() / 1_000);
-  const said = { iss: provider.issuer, aud: CLIENT_ID, iat, jti: 'a', events: EVENTS };
-  for (const [whose, names] of Object.entries({
+  const claims = { iss: provider.issuer, aud: CLIENT_ID, iat, jti: 'a', events: EVENTS };
+  for (const [style, names] of Object.entries({
     'Keycloak 23.0.3, without an end': () => ({ sub: 'ann', sid: session }),
     'Ory Hydra, without a person': () => ({ sid: session, exp: iat + 120 }),
     'for several clients': () => ({ sid: session, aud: [CLIENT_ID, 'other'] }),
   })) {
     const ann = browser();
     await ann.open(LOGIN);
-    const token = await provider.sign({ ...said, ...names() }, { typ: 'JWT' });
-    t.equal((await postLogoutToken(found, token)).status, 200, whose);
-    t.equal(await userOf(ann), undefined, whose);
+    const token = await provider.sign({ ...claims, ...names() }, { typ: 'JWT' });
+    t.equal((await postLogoutToken(found, token)).status, 200, style);
+    t.equal(await userOf(ann), undefined, style);
   }
 });
 
 t.test('a sign-out at the provider cancels a sign-in in progress', async (t) => {
   const watched = watchedSessions(t);
   const found = await startSignIn(t, { actors: { sessions: watched.sessions } });
-  watched.signingIn = async (asked) => {
-    t.equal((await postLogoutToken(found, await logoutTokenFor(found, asked))).status, 200);
+  watched.signingIn = async (call) => {
+    t.equal((await postLogoutToken(found, await logoutTokenFor(found, call))).status, 200);
   };
   const ann = found.browser();
   t.equal((await ann.open(LOGIN)).status, 400);

@@ -20,12 +20,12 @@ const SOON_MS = 30_000;
 
 /** The signed-in users, from the admin API. */
 async function signedIn(server: HaloServer | undefined): Promise<string[]> {
-  const answer = await server?.admin('GET', '/api/v1/sessions');
-  return (answer?.json.items ?? []).map(({ user }: { user: string }) => user);
+  const response = await server?.admin('GET', '/api/v1/sessions');
+  return (response?.json.items ?? []).map(({ user }: { user: string }) => user);
 }
 
 /** The response to 15 KB of headers that arrive in two separate reads. */
-async function answerToHalves(port: number): Promise<string> {
+async function responseToHalves(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1').setNoDelay(true);
   const head = `GET /healthz HTTP/1.1\r\nHost: a\r\nCookie: ${'x'.repeat(15_000)}\r\n\r\n`;
   socket.write(head.slice(0, 7_500));
@@ -53,9 +53,9 @@ t.test('a sign-in can span replicas, and its end applies on all', async (t) => {
   t.same(await signedIn(one), ['ann@example.com']);
   at = one;
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica knows that it was used');
-  const asked = await ann.open(`${HOME}/api/v1/auth/session`);
-  t.match(asked.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
-  t.match(await answerToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
+  const result = await ann.open(`${HOME}/api/v1/auth/session`);
+  t.match(result.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
+  t.match(await responseToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
   const out = { method: 'POST', headers: { origin: HOME }, until: provider.issuer };
   t.match(new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
   t.same(await signedIn(two), []);
@@ -74,11 +74,11 @@ t.test('a stopped database signs no user out', async (t) => {
   t.teardown(() => halo.stop());
   let at = 0;
   const here = (): string => halo.servers[at % 2]?.url ?? '';
-  const everybody = ['ann', 'bob', 'carl', 'dora'].map((name) => ({
+  const users = ['ann', 'bob', 'carl', 'dora'].map((name) => ({
     name,
     browser: new Browser({ [HOME]: here }),
   }));
-  for (const { name, browser } of everybody) {
+  for (const { name, browser } of users) {
     at += 1;
     provider.account = name;
     t.equal((await browser.open(`${HOME}/auth/login`)).status, 200);
@@ -89,7 +89,7 @@ t.test('a stopped database signs no user out', async (t) => {
 
   await halo.cluster.server.halt();
   const post = { method: 'POST', headers: { origin: HOME } };
-  for (const { browser } of everybody) {
+  for (const { browser } of users) {
     at += 1;
     const before = browser.cookiesFor(HOME);
     for (const [path, visit] of [
@@ -111,7 +111,7 @@ t.test('a stopped database signs no user out', async (t) => {
   t.equal((await late.open(unfinished)).status, 503);
 
   await halo.cluster.server.start();
-  for (const { name, browser } of everybody) {
+  for (const { name, browser } of users) {
     at += 1;
     const forwardAuth = `${HOME}/api/v1/auth/session`;
     let headers: object = {};
@@ -142,9 +142,9 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   const login = await browser.open(`${server.url}/auth/login`);
   t.equal(login.status, 404);
   t.match(login.text, 'halo login-link');
-  const asked = ['login-link', 'Ann', '--group', 'ops', '--group', 'dev <team>'];
+  const args = ['login-link', 'Ann', '--group', 'ops', '--group', 'dev <team>'];
   const to = ['--url', server.url, '--token-file', installation.tokenFile];
-  const { code, out } = await runCommand('halo', ...asked, ...to);
+  const { code, out } = await runCommand('halo', ...args, ...to);
   t.equal(code, 0);
   const address = out.trim();
   t.ok(address.startsWith(`${server.url}/auth/link?secret=halo_login_`));

@@ -19,9 +19,9 @@ t.test('a user signs in and returns to the requested page', async (t) => {
   t.equal(await userOf(ann), 'ann@example.com', 'the user is canonical');
   t.match(ann.cookie(SESSION_COOKIE), /^halo_session_/);
   t.ok(ann.cookiesFor(HOME).length < 200, 'cookies are small');
-  const asked = new URL(page.trail[1] ?? '').searchParams;
-  t.equal(asked.get('code_challenge_method'), 'S256');
-  t.ok(asked.get('nonce'));
+  const query = new URL(page.trail[1] ?? '').searchParams;
+  t.equal(query.get('code_challenge_method'), 'S256');
+  t.ok(query.get('nonce'));
   t.ok(provider.asked.includes('/me'), 'what the ID token lacks was asked for');
   const log = fronts[0]?.log.text() ?? '';
   const code = new URL(page.trail.find((url) => url.startsWith(CALLBACK)) ?? '').searchParams;
@@ -160,15 +160,15 @@ t.test('a rejected user can sign in with another account', async (t) => {
   const reason = { reason: 'left' };
   const headers = { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json' };
   const path = '/api/v1/users/ann@example.com/deprovision';
-  const said = { headers, body: JSON.stringify(reason) };
-  t.equal((await call(fronts[0]?.url ?? '', 'POST', path, said)).status, 200);
+  const sent = { headers, body: JSON.stringify(reason) };
+  t.equal((await call(fronts[0]?.url ?? '', 'POST', path, sent)).status, 200);
   const person = browser();
   const refused = await person.open(`${LOGIN}?return=/healthz`);
   t.match(refused, { status: 403, text: 'Sign in with another account' });
   const [, link = ''] = /href="([^"]+)"/.exec(refused.text) ?? [];
   const address = new URL(link.replaceAll('&amp;', '&'), HOME).href;
-  const asked = await person.open(address, { until: `${provider.issuer}/auth?` });
-  t.equal(new URL(asked.url).searchParams.get('prompt'), 'login', 'the provider is to ask');
+  const result = await person.open(address, { until: `${provider.issuer}/auth?` });
+  t.equal(new URL(result.url).searchParams.get('prompt'), 'login', 'the provider is to ask');
 });
 
 t.test('a sign-out ends the session here and at the provider', async (t) => {
@@ -217,34 +217,31 @@ t.test('sibling hosts get a separate secret and are valid return targets', async
   t.equal(ann.cookiesFor('https://grafana.example.com'), '');
 });
 
-t.test(
-  'a sign-in requested at a sibling host starts at the Halos host',
-  async (t) => {
-    const { fronts } = await startSignIn(t, { settings: { cookieDomain: 'example.com' } });
-    const from = async (host: string, query: string): Promise<string> => {
-      const answer = await call(fronts[0]?.url ?? '', 'GET', `/auth/login${query}`, {
-        headers: { host },
-      });
-      t.equal(answer.status, 302);
-      return answer.headers['location'] ?? '';
-    };
-    const back = (page: string): string => `${LOGIN}?return=${encodeURIComponent(page)}`;
-    t.equal(await from('wiki.example.com', ''), back('https://wiki.example.com/'));
-    t.equal(await from('wiki.example.com', '?return=/a%3Fb'), back('https://wiki.example.com/a?b'));
-    t.equal(
-      await from('Wiki.example.com:8443', '?return=//x'),
-      back('https://wiki.example.com:8443//x'),
-    );
-    for (const [host, query] of [
-      ['halo.example.com', '?return=/a'],
-      ['wiki.example.com', `?return=${encodeURIComponent('https://wiki.example.com/')}`],
-      ['10.0.0.1:8080', '?return=/a'],
-      ['example.com.other.example', ''],
-    ] as const) {
-      t.match(await from(host, query), /^http:\/\/127\.0\.0\.1:\d+\/auth\?/, `${host}${query}`);
-    }
-  },
-);
+t.test('a sign-in requested at a sibling host starts at the Halos host', async (t) => {
+  const { fronts } = await startSignIn(t, { settings: { cookieDomain: 'example.com' } });
+  const from = async (host: string, query: string): Promise<string> => {
+    const response = await call(fronts[0]?.url ?? '', 'GET', `/auth/login${query}`, {
+      headers: { host },
+    });
+    t.equal(response.status, 302);
+    return response.headers['location'] ?? '';
+  };
+  const back = (page: string): string => `${LOGIN}?return=${encodeURIComponent(page)}`;
+  t.equal(await from('wiki.example.com', ''), back('https://wiki.example.com/'));
+  t.equal(await from('wiki.example.com', '?return=/a%3Fb'), back('https://wiki.example.com/a?b'));
+  t.equal(
+    await from('Wiki.example.com:8443', '?return=//x'),
+    back('https://wiki.example.com:8443//x'),
+  );
+  for (const [host, query] of [
+    ['halo.example.com', '?return=/a'],
+    ['wiki.example.com', `?return=${encodeURIComponent('https://wiki.example.com/')}`],
+    ['10.0.0.1:8080', '?return=/a'],
+    ['example.com.other.example', ''],
+  ] as const) {
+    t.match(await from(host, query), /^http:\/\/127\.0\.0\.1:\d+\/auth\?/, `${host}${query}`);
+  }
+});
 
 t.test('a sign-out at a sibling host also ends the session', async (t) => {
   const { browser, userOf, fronts } = await startSignIn(t, {
@@ -264,8 +261,8 @@ t.test('a sign-out at a sibling host also ends the session', async (t) => {
 });
 
 t.test('a storage outage signs no user out', async (t) => {
-  const away = new FakeActor(() => ({ answer: failure('store_unavailable', 'Away.', 1) }));
-  const { browser } = await startSignIn(t, { actors: { sessions: away } });
+  const unavailable = new FakeActor(() => ({ answer: failure('store_unavailable', 'Away.', 1) }));
+  const { browser } = await startSignIn(t, { actors: { sessions: unavailable } });
   const page = await browser().open(`${HOME}/auth/logout`, {
     ...SAME_ORIGIN,
     headers: { ...SAME_ORIGIN.headers, cookie: `${SESSION_COOKIE}=halo_session_x` },
