@@ -97,7 +97,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await t.test('every screen shows markup as text, is accessible and fits a phone', (t) =>
       screens(t, chromium, server),
     );
-    await t.test('a poll keeps the focused row in place; a locked action says why', (t) =>
+    await t.test('a poll keeps the focused row in place; a locked action shows why', (t) =>
       steadyRows(t, chromium, server),
     );
   });

@@ -254,37 +254,34 @@ function testMigrations(charts: ChartRenderer): void {
     t.same(faultsOf([only(manifests, 'Job')]), []);
   });
 
-  t.test(
-    'a migration reaches the database as the servers do, without their pod affinity',
-    async (t) => {
-      const { extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, podLabels } = EXTRAS;
-      const sidecar = { name: 'tunnel', image: 'tunnel', restartPolicy: 'Always' };
-      const own = { extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, podLabels };
-      const extraEgress = [{ ports: [{ port: 443 }] }];
-      const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'), {
-        serviceAccount: { create: false, name: 'cloud-sql' },
-        networkPolicy: { extraEgress },
-        server: {
-          affinity: { nodeAffinity: {}, podAntiAffinity: {}, podAffinity: {} },
-          extraArgs: ['--public-url=https://halo.example.com', '--database-insecure-tls'],
-          database: { migrateJob: { ...own, extraInitContainers: [sidecar] } },
-        },
-      });
-      const { metadata, spec } = only(manifests, 'Job').spec.template;
-      const [{ args, env, envFrom, volumeMounts }] = spec.containers;
-      t.match(metadata.labels, podLabels);
-      t.same(
-        [spec.affinity, spec.serviceAccountName, spec.initContainers],
-        [{ nodeAffinity: {} }, 'cloud-sql', [sidecar]],
-      );
-      t.same([args.slice(2), env, envFrom], [['--database-insecure-tls'], extraEnv, extraEnvFrom]);
-      t.same([spec.volumes.slice(-1), volumeMounts.slice(-1)], [extraVolumes, extraVolumeMounts]);
-      const policy = manifests.find(
-        ({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === 'halos-migrate',
-      );
-      t.same(policy?.spec.egress.slice(-1), extraEgress);
-    },
-  );
+  t.test('a migration connects like the servers, without their pod affinity', async (t) => {
+    const { extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, podLabels } = EXTRAS;
+    const sidecar = { name: 'tunnel', image: 'tunnel', restartPolicy: 'Always' };
+    const own = { extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, podLabels };
+    const extraEgress = [{ ports: [{ port: 443 }] }];
+    const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'), {
+      serviceAccount: { create: false, name: 'cloud-sql' },
+      networkPolicy: { extraEgress },
+      server: {
+        affinity: { nodeAffinity: {}, podAntiAffinity: {}, podAffinity: {} },
+        extraArgs: ['--public-url=https://halo.example.com', '--database-insecure-tls'],
+        database: { migrateJob: { ...own, extraInitContainers: [sidecar] } },
+      },
+    });
+    const { metadata, spec } = only(manifests, 'Job').spec.template;
+    const [{ args, env, envFrom, volumeMounts }] = spec.containers;
+    t.match(metadata.labels, podLabels);
+    t.same(
+      [spec.affinity, spec.serviceAccountName, spec.initContainers],
+      [{ nodeAffinity: {} }, 'cloud-sql', [sidecar]],
+    );
+    t.same([args.slice(2), env, envFrom], [['--database-insecure-tls'], extraEnv, extraEnvFrom]);
+    t.same([spec.volumes.slice(-1), volumeMounts.slice(-1)], [extraVolumes, extraVolumeMounts]);
+    const policy = manifests.find(
+      ({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === 'halos-migrate',
+    );
+    t.same(policy?.spec.egress.slice(-1), extraEgress);
+  });
 }
 
 function testLabels(charts: ChartRenderer): void {

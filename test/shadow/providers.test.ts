@@ -168,29 +168,26 @@ t.test('a rejection keeps its reason, and Retry-After pauses the candidate', asy
   );
 });
 
-t.test(
-  'reasoning beyond the cap is charged and then reserved; cached input is cheaper',
-  async (t) => {
-    const usage = { prompt_tokens: 10, completion_tokens: 100, total_tokens: 1_010 };
-    const body = JSON.stringify({ choices: [{ message: { content: 'Hi' } }], usage });
-    const provider = await openProvider(t, { small: sending(200, 'application/json', body) });
-    const prices = new Map([['large', { input: 1, output: 10, cacheRead: 0.1 }]]);
-    const { worker, settled, idle } = openWorker(t, [candidateOf(provider, 'small')], { prices });
-    const cached = {
-      prompt_tokens: 20_000,
-      completion_tokens: 10,
-      prompt_tokens_details: { cached_tokens: 19_000 },
-    };
-    await worker.take({
-      ...jobOf('first', { model: 'large' }),
-      production: { response: 'Hi', latencyMs: 1, usage: cached },
-    });
-    await idle();
-    t.match(pairIn(settled[0]!), { answer: { cost: 2_010 }, production: { cost: 3_000 } });
-    const [second] = await worker.take(jobOf('second'));
-    t.ok((second?.reserved ?? 0) >= 2_010, `reserved ${second?.reserved}`);
-  },
-);
+t.test('reasoning over the cap is charged, then reserved; cached input costs less', async (t) => {
+  const usage = { prompt_tokens: 10, completion_tokens: 100, total_tokens: 1_010 };
+  const body = JSON.stringify({ choices: [{ message: { content: 'Hi' } }], usage });
+  const provider = await openProvider(t, { small: sending(200, 'application/json', body) });
+  const prices = new Map([['large', { input: 1, output: 10, cacheRead: 0.1 }]]);
+  const { worker, settled, idle } = openWorker(t, [candidateOf(provider, 'small')], { prices });
+  const cached = {
+    prompt_tokens: 20_000,
+    completion_tokens: 10,
+    prompt_tokens_details: { cached_tokens: 19_000 },
+  };
+  await worker.take({
+    ...jobOf('first', { model: 'large' }),
+    production: { response: 'Hi', latencyMs: 1, usage: cached },
+  });
+  await idle();
+  t.match(pairIn(settled[0]!), { answer: { cost: 2_010 }, production: { cost: 3_000 } });
+  const [second] = await worker.take(jobOf('second'));
+  t.ok((second?.reserved ?? 0) >= 2_010, `reserved ${second?.reserved}`);
+});
 
 t.test('an Azure deployment gets its query and its key header', async (t) => {
   let key: unknown;

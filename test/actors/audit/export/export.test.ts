@@ -53,7 +53,7 @@ t.test('a batch holds a mebibyte, or a single record', async (t) => {
   await one.stop();
 });
 
-t.test('a receiver’s size limit persists, but an outage does not shrink batches', async (t) => {
+t.test('batches adapt to a receiver’s size limit, and recover after an outage', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const sink = receiver.sink('siem', 100);

@@ -71,21 +71,18 @@ const text = (from: number, to: number): string =>
     .map((record) => `${record.text}\n`)
     .join('');
 
-t.test(
-  'a file gets each record once, also when a batch is repeated by another process',
-  async (t) => {
-    const path = join(t.testdir(), 'audit.jsonl');
-    const first = fileSink(t, path);
-    await first.deliver(batch(0, 9), open);
-    await first.deliver(batch(0, 9), open);
-    await first.deliver(batch(10, 14), open);
-    t.equal(readFileSync(path, 'utf8'), text(0, 14));
-    t.equal(statSync(path).mode & 0o777, 0o600);
-    const second = fileSink(t, path);
-    await second.deliver(batch(5, 19), open);
-    t.equal(readFileSync(path, 'utf8'), text(0, 19), 'what is there is left out');
-  },
-);
+t.test('a file gets each record once, even if another process repeats a batch', async (t) => {
+  const path = join(t.testdir(), 'audit.jsonl');
+  const first = fileSink(t, path);
+  await first.deliver(batch(0, 9), open);
+  await first.deliver(batch(0, 9), open);
+  await first.deliver(batch(10, 14), open);
+  t.equal(readFileSync(path, 'utf8'), text(0, 14));
+  t.equal(statSync(path).mode & 0o777, 0o600);
+  const second = fileSink(t, path);
+  await second.deliver(batch(5, 19), open);
+  t.equal(readFileSync(path, 'utf8'), text(0, 19), 'what is there is left out');
+});
 
 t.test('a torn line is cut off and written whole, wherever it was torn', async (t) => {
   const folder = t.testdir();

@@ -87,7 +87,7 @@ for (const [backend, start] of [
     const gateway = await newGateway(one);
     const other = await newGateway(one);
 
-    await t.test('are made, recorded, and found by their refs', async (t) => {
+    await t.test('are evaluated, recorded, and found by their refs', async (t) => {
       const { status, json } = await decide(one, gateway, decisionRequest());
       t.equal(status, 200);
       t.match(json, { decision: 'allow', reasons: ['agents-call-tools'], ref: /^ev_/ });

@@ -230,8 +230,8 @@ async function replayed(store: ModelStore): Promise<KillListState> {
   return fresh;
 }
 
-/** Counts the journal's records after a recent lift of `next` and another kill. */
-async function recordCount(list: KillListClient, store: ModelStore): Promise<number> {
+/** Counts the slots that lifts have vacated, after lifting `next` and killing another agent. */
+async function vacatedSlots(list: KillListClient, store: ModelStore): Promise<number> {
   const by = adminParty('root');
   const [next, soon] = ['next', 'soon'].map((id) => ({ kind: 'agent', id })) as [
     KillTarget,
@@ -272,7 +272,7 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
   clock.advance(LIFTED_KEPT_MS + 1);
   await a.kill({ ...KILL, kind: 'agent', id: 'next' });
   t.same([...(await replayed(store)).entries.keys()], ['agent/next'], 'its lift is not replaced');
-  t.equal(await recordCount(a, store), 1, 'what was lifted lately keeps its place');
+  t.equal(await vacatedSlots(a, store), 1, 'what was lifted lately keeps its place');
   const killed = new Set(['next']);
   for (let round = 0; round < 400; round += 1) {
     const id = `agent-${pick(6)}-${Math.floor(round / 40)}`;

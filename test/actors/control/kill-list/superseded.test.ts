@@ -23,7 +23,7 @@ import { View } from '../../../storage/contract/view.js';
 const DAY_MS = 86_400_000;
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'];
 
-/** Sixty days of kills and lifts. Until a cutover, releases without slots write some of them. */
+/** Sixty days of kills and lifts. After the fraction `slotsFrom`, most records have slots. */
 function history(random: Random, nowMs: number, changes: number, slotsFrom: number): Append[] {
   const slots = new Map<string, number | undefined>();
   return Array.from({ length: changes }, (_, index) => {

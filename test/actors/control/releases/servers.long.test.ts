@@ -123,46 +123,43 @@ if (requirePrograms(t, 'gitea', 'git')) {
     }
   });
 
-  t.test(
-    'a failing candidate is rolled back under one event ID although the leader dies',
-    async (t) => {
-      const { run } = await get('experiments/try-b');
-      const ids = (calls: typeof receiver.calls) =>
-        calls
-          .filter(({ body }) => body.includes('experiment.rolled-back'))
-          .map(({ headers }) => headers['x-halo-event-id']);
-      await eventually(
-        async () => receiver.taken.some(({ body }) => body.includes('rollout.rolled-back')),
-        SOON_MS,
-      );
-      receiver.manner = 'swallow';
-      const { gateway, callModel } = await startGateway(
-        directory,
-        access,
-        (await server().enrol()).credential,
-      );
-      t.teardown(() => gateway.stop(0));
-      let unit = 0;
-      await eventually(async () => {
-        await Promise.all(Array.from({ length: 50 }, () => callModel(`unit-${unit++}`)));
-        await gateway.releases?.flush();
-        return ids(receiver.calls).length > 0;
-      }, 2 * SOON_MS);
-      for (const one of halo.servers) {
-        if (!(await one.admin('GET', '/v1/status')).json.leader.isLeader) continue;
-        await one.stop('SIGKILL');
-        break;
-      }
-      receiver.manner = 204;
-      await eventually(() => ids(receiver.taken).length > 0, SOON_MS);
-      t.same([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
-      await eventually(() => killList.find('experiment', run) !== undefined, SOON_MS);
-      t.equal(client.variant('summarizer', 'unit-1')?.value, 'a');
-      await eventually(
-        () => gateway.releases?.variant('summarizer', '1')?.reason !== 'split',
-        SOON_MS,
-      );
-      t.same(new Set(await Promise.all([...'12345678'].map(callModel))), new Set([200]));
-    },
-  );
+  t.test('a failing candidate is rolled back under one event ID if the leader dies', async (t) => {
+    const { run } = await get('experiments/try-b');
+    const ids = (calls: typeof receiver.calls) =>
+      calls
+        .filter(({ body }) => body.includes('experiment.rolled-back'))
+        .map(({ headers }) => headers['x-halo-event-id']);
+    await eventually(
+      async () => receiver.taken.some(({ body }) => body.includes('rollout.rolled-back')),
+      SOON_MS,
+    );
+    receiver.manner = 'swallow';
+    const { gateway, callModel } = await startGateway(
+      directory,
+      access,
+      (await server().enrol()).credential,
+    );
+    t.teardown(() => gateway.stop(0));
+    let unit = 0;
+    await eventually(async () => {
+      await Promise.all(Array.from({ length: 50 }, () => callModel(`unit-${unit++}`)));
+      await gateway.releases?.flush();
+      return ids(receiver.calls).length > 0;
+    }, 2 * SOON_MS);
+    for (const one of halo.servers) {
+      if (!(await one.admin('GET', '/v1/status')).json.leader.isLeader) continue;
+      await one.stop('SIGKILL');
+      break;
+    }
+    receiver.manner = 204;
+    await eventually(() => ids(receiver.taken).length > 0, SOON_MS);
+    t.same([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
+    await eventually(() => killList.find('experiment', run) !== undefined, SOON_MS);
+    t.equal(client.variant('summarizer', 'unit-1')?.value, 'a');
+    await eventually(
+      () => gateway.releases?.variant('summarizer', '1')?.reason !== 'split',
+      SOON_MS,
+    );
+    t.same(new Set(await Promise.all([...'12345678'].map(callModel))), new Set([200]));
+  });
 }

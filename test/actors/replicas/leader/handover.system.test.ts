@@ -23,21 +23,18 @@ t.test('oban-bg/oban#1488: a killed leader is replaced before a second TTL ends'
   t.ok(tookMs < 1.8 * TTL_MS, `replaced after ${tookMs} ms`);
 });
 
-t.test(
-  'argoproj/argo-rollouts#2117: a leader stopped past its lease never leads in its old term',
-  async (t) => {
-    const { leader, other, held } = await sides(t, TTL);
-    leader.signal('SIGSTOP');
-    const next = await led(other, held.holder);
-    leader.signal('SIGCONT');
-    await eventually(() => leader.output.includes('is no longer the leader'), 10_000, 'it notices');
-    await other.stop('SIGTERM');
-    const later = await led(leader, next.holder);
-    t.not(later.holder, held.holder, 'with a new holder ID');
-    t.ok(later.token > next.token);
-    t.same(
-      (await termsOf(leader)).map(({ token }) => token),
-      [later.token, next.token, held.token],
-    );
-  },
-);
+t.test('argoproj/argo-rollouts#2117: a paused leader never resumes an expired term', async (t) => {
+  const { leader, other, held } = await sides(t, TTL);
+  leader.signal('SIGSTOP');
+  const next = await led(other, held.holder);
+  leader.signal('SIGCONT');
+  await eventually(() => leader.output.includes('is no longer the leader'), 10_000, 'it notices');
+  await other.stop('SIGTERM');
+  const later = await led(leader, next.holder);
+  t.not(later.holder, held.holder, 'with a new holder ID');
+  t.ok(later.token > next.token);
+  t.same(
+    (await termsOf(leader)).map(({ token }) => token),
+    [later.token, next.token, held.token],
+  );
+});

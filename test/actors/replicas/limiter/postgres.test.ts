@@ -26,7 +26,7 @@ const patientWhile = (isPatient: () => boolean): Clock => ({
     systemClock.schedule(callback, isPatient() ? delayMs * 50 : delayMs),
 });
 const PATIENT = patientWhile(() => true);
-/** The lock timeout. */
+/** How long a statement waits for a lock before it fails. */
 const LOCK_WAIT_MS = 3_000;
 
 interface Limiter {

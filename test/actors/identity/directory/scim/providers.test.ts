@@ -133,7 +133,7 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
   t.equal((await scim('GET', path)).status, 404);
 });
 
-t.test('authentik: existing resources are adopted, and members are added later', async (t) => {
+t.test('authentik: existing resources are adopted, and updates keep group members', async (t) => {
   const { json: config } = await scim('GET', '/ServiceProviderConfig');
   t.match(config, { patch: { supported: true }, filter: { supported: true } });
   const userName = 'ann+scim@authentik.example';
