@@ -51,18 +51,18 @@ async function onPostgres(t: Test, policy: PolicyLink): Promise<HaloServer[]> {
 }
 
 async function admin(server: HaloServer, method: string, path: string, body?: unknown) {
-  const response = await server.call(method, path, {
+  const answer = await server.call(method, path, {
     token: ADMIN_TOKEN,
     ...(body === undefined ? {} : { body }),
   });
-  return response;
+  return answer;
 }
 
 async function newGateway(server: HaloServer): Promise<string> {
   return (await admin(server, 'POST', '/api/v1/gateways', { name: 'edge' })).json.token;
 }
 
-function decisionRequest(changes: object = {}): object {
+function input(changes: object = {}): object {
   return {
     principal: { type: 'Agent', id: 'a' },
     action: 'tool:call',
@@ -75,7 +75,7 @@ async function decide(server: HaloServer, token: string, body: object, headers =
   return server.call('POST', '/api/v1/decisions', { token, body, headers });
 }
 
-const EXPENSIVE = { context: { amount: 500 } };
+const LARGE = { context: { amount: 500 } };
 
 for (const [backend, start] of [
   ['files', onFiles],
@@ -87,16 +87,12 @@ for (const [backend, start] of [
     const gateway = await newGateway(one);
     const other = await newGateway(one);
 
-    await t.test('are evaluated, recorded, and found by their refs', async (t) => {
-      const { status, json } = await decide(one, gateway, decisionRequest());
+    await t.test('are made, recorded, and found by their refs', async (t) => {
+      const { status, json } = await decide(one, gateway, input());
       t.equal(status, 200);
       t.match(json, { decision: 'allow', reasons: ['agents-call-tools'], ref: /^ev_/ });
       t.equal(json.pending, backend === 'PostgreSQL');
-      const denied = await decide(
-        two,
-        gateway,
-        decisionRequest({ principal: { type: 'User', id: 'u' } }),
-      );
+      const denied = await decide(two, gateway, input({ principal: { type: 'User', id: 'u' } }));
       t.match(denied.json, { decision: 'deny', reasons: ['no_policy_permits'] });
       await until('both are chained', async () => {
         const found = await admin(two, 'GET', `/v1/evidence/by-ref/${json.ref}`);
@@ -109,122 +105,104 @@ for (const [backend, start] of [
       t.equal(status2.policy.digest, record.data.policy, 'the digest in force');
     });
 
-    await t.test(
-      'need approval by someone other than the requester if the policy requires it',
-      async (t) => {
-        const first = (await decide(one, gateway, decisionRequest(EXPENSIVE))).json;
-        t.match(first, { decision: 'needs_approval', reasons: ['dear-calls'] });
-        const path = `/api/v1/decisions/${first.ref}`;
-        t.match((await two.call('GET', path, { token: gateway })).json, {
-          decision: 'needs_approval',
-          approval: { status: 'pending' },
-        });
-        t.equal((await two.call('GET', path, { token: other })).status, 404, 'only for who asked');
-        t.match(
-          (await decide(two, gateway, decisionRequest({ ...EXPENSIVE, approval: first.ref }))).json,
-          {
-            decision: 'deny',
-            reasons: ['approval_pending'],
-          },
-        );
-        const byGateway = { token: other, body: { reason: 'mine' } };
-        t.equal((await two.call('POST', `${path}/approve`, byGateway)).status, 401);
-        const approved = await admin(two, 'POST', `${path}/approve`, { reason: 'fine' });
-        t.match(approved, { status: 200, json: { status: 'approved', by: 'root' } });
-        const late = await admin(one, 'POST', `${path}/deny`, { reason: 'no' });
-        t.match(late, {
-          status: 409,
-          json: { code: 'already_decided', decision: { status: 'approved', by: 'root' } },
-        });
-        for (const changes of [
-          { context: { amount: 501 } },
-          { ...EXPENSIVE, resource: { type: 'Tool', id: 'else' } },
-          { ...EXPENSIVE, principal: { type: 'Agent', id: 'b' } },
-        ]) {
-          const { json } = await decide(
-            one,
-            gateway,
-            decisionRequest({ ...changes, approval: first.ref }),
-          );
-          t.match(json, { decision: 'deny', reasons: ['approval_of_another_request'] });
-        }
-        const stranger = await decide(
-          one,
-          other,
-          decisionRequest({ ...EXPENSIVE, approval: first.ref }),
-        );
-        t.match(stranger.json, { decision: 'deny', reasons: ['approval_of_another_request'] });
-        const redeemed = await Promise.all(
-          [one, two, one, two].map((server) =>
-            decide(server, gateway, decisionRequest({ ...EXPENSIVE, approval: first.ref })),
-          ),
-        );
-        const words = redeemed.map(({ json }) => `${json.decision} ${json.reasons[0]}`).sort();
-        t.strictSame(words, [
-          'allow dear-calls',
-          ...Array.from({ length: 3 }, () => 'deny approval_redeemed'),
+    await t.test('need another user’s approval if the policy requires it', async (t) => {
+      const first = (await decide(one, gateway, input(LARGE))).json;
+      t.match(first, { decision: 'needs_approval', reasons: ['dear-calls'] });
+      const path = `/api/v1/decisions/${first.ref}`;
+      t.match((await two.call('GET', path, { token: gateway })).json, {
+        decision: 'needs_approval',
+        approval: { status: 'pending' },
+      });
+      t.equal((await two.call('GET', path, { token: other })).status, 404, 'only for who asked');
+      t.match((await decide(two, gateway, input({ ...LARGE, approval: first.ref }))).json, {
+        decision: 'deny',
+        reasons: ['approval_pending'],
+      });
+      const byGateway = { token: other, body: { reason: 'mine' } };
+      t.equal((await two.call('POST', `${path}/approve`, byGateway)).status, 401);
+      const approved = await admin(two, 'POST', `${path}/approve`, { reason: 'fine' });
+      t.match(approved, { status: 200, json: { status: 'approved', by: 'root' } });
+      const late = await admin(one, 'POST', `${path}/deny`, { reason: 'no' });
+      t.match(late, {
+        status: 409,
+        json: { code: 'already_decided', decision: { status: 'approved', by: 'root' } },
+      });
+      for (const changes of [
+        { context: { amount: 501 } },
+        { ...LARGE, resource: { type: 'Tool', id: 'else' } },
+        { ...LARGE, principal: { type: 'Agent', id: 'b' } },
+      ]) {
+        const { json } = await decide(one, gateway, input({ ...changes, approval: first.ref }));
+        t.match(json, { decision: 'deny', reasons: ['approval_of_another_request'] });
+      }
+      const stranger = await decide(one, other, input({ ...LARGE, approval: first.ref }));
+      t.match(stranger.json, { decision: 'deny', reasons: ['approval_of_another_request'] });
+      const redeemed = await Promise.all(
+        [one, two, one, two].map((server) =>
+          decide(server, gateway, input({ ...LARGE, approval: first.ref })),
+        ),
+      );
+      const words = redeemed.map(({ json }) => `${json.decision} ${json.reasons[0]}`).sort();
+      t.strictSame(words, [
+        'allow dear-calls',
+        ...Array.from({ length: 3 }, () => 'deny approval_redeemed'),
+      ]);
+      t.equal((await one.call('GET', path, { token: gateway })).json.approval.status, 'redeemed');
+      for (let round = 0; round < 5; round += 1) {
+        const { ref } = (await decide(one, gateway, input(LARGE))).json;
+        const results = await Promise.all([
+          admin(one, 'POST', `/api/v1/decisions/${ref}/approve`, { reason: 'yes' }),
+          admin(two, 'POST', `/api/v1/decisions/${ref}/deny`, { reason: 'no' }),
         ]);
-        t.equal((await one.call('GET', path, { token: gateway })).json.approval.status, 'redeemed');
-        for (let round = 0; round < 5; round += 1) {
-          const { ref } = (await decide(one, gateway, decisionRequest(EXPENSIVE))).json;
-          const results = await Promise.all([
-            admin(one, 'POST', `/api/v1/decisions/${ref}/approve`, { reason: 'yes' }),
-            admin(two, 'POST', `/api/v1/decisions/${ref}/deny`, { reason: 'no' }),
-          ]);
-          t.strictSame(results.map(({ status }) => status).sort(), [200, 409]);
-          t.equal(new Set(results.map(({ json }) => (json.decision ?? json).status)).size, 1);
-        }
-        const own = (await decide(one, ADMIN_TOKEN, decisionRequest(EXPENSIVE))).json;
-        const ownPath = `/api/v1/decisions/${own.ref}/approve`;
-        t.match(await admin(one, 'POST', ownPath, { reason: 'mine' }), {
-          status: 403,
-          json: { code: 'approval_own' },
-        });
-        const denied = (await decide(one, gateway, decisionRequest(EXPENSIVE))).json;
-        await admin(one, 'POST', `/api/v1/decisions/${denied.ref}/deny`, { reason: 'no' });
-        t.match(
-          (await decide(two, gateway, decisionRequest({ ...EXPENSIVE, approval: denied.ref })))
-            .json,
-          {
-            decision: 'deny',
-            reasons: ['approval_denied'],
-          },
-        );
-        const unknown = '/api/v1/decisions/ev_00000000-0000-7000-8000-000000000000/approve';
-        t.match(await admin(one, 'POST', unknown, { reason: 'x' }), {
-          status: 404,
-          json: { code: 'approval_unknown' },
-        });
-      },
-    );
+        t.strictSame(results.map(({ status }) => status).sort(), [200, 409]);
+        t.equal(new Set(results.map(({ json }) => (json.decision ?? json).status)).size, 1);
+      }
+      const own = (await decide(one, ADMIN_TOKEN, input(LARGE))).json;
+      const ownPath = `/api/v1/decisions/${own.ref}/approve`;
+      t.match(await admin(one, 'POST', ownPath, { reason: 'mine' }), {
+        status: 403,
+        json: { code: 'approval_own' },
+      });
+      const denied = (await decide(one, gateway, input(LARGE))).json;
+      await admin(one, 'POST', `/api/v1/decisions/${denied.ref}/deny`, { reason: 'no' });
+      t.match((await decide(two, gateway, input({ ...LARGE, approval: denied.ref }))).json, {
+        decision: 'deny',
+        reasons: ['approval_denied'],
+      });
+      const unknown = '/api/v1/decisions/ev_00000000-0000-7000-8000-000000000000/approve';
+      t.match(await admin(one, 'POST', unknown, { reason: 'x' }), {
+        status: 404,
+        json: { code: 'approval_unknown' },
+      });
+    });
 
     await t.test('deny killed entities before evaluating any policy', async (t) => {
       await admin(one, 'PUT', '/api/v1/kill-list/agent/bad', { reason: 'stolen' });
       await admin(one, 'PUT', '/api/v1/kill-list/tool/poisoned', { reason: 'stolen' });
       for (const id of ['bad', 'bad ']) {
         const principal = { type: 'Agent', id };
-        t.match((await decide(two, gateway, decisionRequest({ principal }))).json, {
+        t.match((await decide(two, gateway, input({ principal }))).json, {
           decision: 'deny',
           reasons: ['killed:agent/bad'],
         });
       }
       const resource = { type: 'Tool', id: 'poisoned' };
-      t.match((await decide(two, gateway, decisionRequest({ resource }))).json, {
+      t.match((await decide(two, gateway, input({ resource }))).json, {
         reasons: ['killed:tool/poisoned'],
       });
     });
 
     await t.test('are rejected for a removed gateway, even as replays', async (t) => {
-      const created = (await admin(one, 'POST', '/api/v1/gateways', { name: 'gone' })).json;
+      const made = (await admin(one, 'POST', '/api/v1/gateways', { name: 'gone' })).json;
       const headers = { 'idempotency-key': 'before' };
-      t.equal((await decide(two, created.token, decisionRequest(), headers)).status, 200);
-      t.equal((await decide(two, created.token, decisionRequest())).status, 200);
-      await admin(one, 'DELETE', `/api/v1/gateways/${created.id}`);
+      t.equal((await decide(two, made.token, input(), headers)).status, 200);
+      t.equal((await decide(two, made.token, input())).status, 200);
+      await admin(one, 'DELETE', `/api/v1/gateways/${made.id}`);
       for (const more of [{}, headers]) {
-        const rejected = await decide(two, created.token, decisionRequest(), more);
-        t.match(rejected, { status: 401, json: { code: 'token_unknown' } });
+        const refused = await decide(two, made.token, input(), more);
+        t.match(refused, { status: 401, json: { code: 'token_unknown' } });
       }
-      t.equal((await decide(two, gateway, decisionRequest())).status, 200);
+      t.equal((await decide(two, gateway, input())).status, 200);
     });
 
     await t.test('are limited to a device’s own principals', async (t) => {
@@ -234,51 +212,45 @@ for (const [backend, start] of [
       });
       const { credential } = enrolled.json;
       const builder = { type: 'Agent', id: 'builder' };
-      t.match(await decide(two, credential, decisionRequest({ principal: builder })), {
+      t.match(await decide(two, credential, input({ principal: builder })), {
         status: 200,
         json: { decision: 'allow' },
       });
-      const prod = decisionRequest({
+      const prod = input({
         principal: builder,
         context: { env: 'prod', caller: { type: 'gateway' } },
       });
       t.match((await decide(two, credential, prod)).json, { reasons: ['not-in-prod'] });
-      t.match(await decide(two, credential, decisionRequest()), {
+      t.match(await decide(two, credential, input()), {
         status: 403,
         json: { code: 'principal_not_own' },
       });
       await admin(one, 'POST', `/api/v1/devices/${enrolled.json.device.id}/revoke`, {
         reason: 'x',
       });
-      t.equal((await decide(two, credential, decisionRequest({ principal: builder }))).status, 403);
+      t.equal((await decide(two, credential, input({ principal: builder }))).status, 403);
     });
 
     await t.test('are idempotent, and reject requests that cannot be recorded', async (t) => {
       const headers = { 'idempotency-key': 'once' };
-      const first = await decide(one, gateway, decisionRequest(EXPENSIVE), headers);
-      const again = await decide(two, gateway, decisionRequest(EXPENSIVE), headers);
+      const first = await decide(one, gateway, input(LARGE), headers);
+      const again = await decide(two, gateway, input(LARGE), headers);
       t.strictSame(again.json, first.json);
-      t.equal((await decide(one, gateway, decisionRequest(), headers)).status, 422);
+      t.equal((await decide(one, gateway, input(), headers)).status, 422);
       for (let round = 0; round < 10; round += 1) {
         const same = { 'idempotency-key': `at once ${round}` };
-        const responses = await Promise.all(
-          [one, two, one, two].map((server) =>
-            decide(server, gateway, decisionRequest(EXPENSIVE), same),
-          ),
+        const answers = await Promise.all(
+          [one, two, one, two].map((server) => decide(server, gateway, input(LARGE), same)),
         );
-        const refs = new Set(responses.map(({ json }) => json.ref));
+        const refs = new Set(answers.map(({ json }) => json.ref));
         t.equal(refs.size, 1, 'and the same calls at once');
       }
       const large = { context: { env: 'x'.repeat(261_900) } };
-      t.match((await decide(one, gateway, decisionRequest(large))).json, {
-        code: 'evidence_too_large',
-      });
+      t.match((await decide(one, gateway, input(large))).json, { code: 'evidence_too_large' });
       const larger = { context: { env: 'x'.repeat(300_000) } };
-      t.match((await decide(one, gateway, decisionRequest(larger))).json, {
-        code: 'body_too_large',
-      });
-      t.equal((await decide(one, gateway, { ...decisionRequest(), other: 1 })).status, 422);
-      t.equal((await decide(one, 'halo_gateway_x', decisionRequest())).status, 401);
+      t.match((await decide(one, gateway, input(larger))).json, { code: 'body_too_large' });
+      t.equal((await decide(one, gateway, { ...input(), other: 1 })).status, 422);
+      t.equal((await decide(one, 'halo_gateway_x', input())).status, 401);
     });
 
     await t.test('write every kind of decision audit record', async () => {
@@ -311,7 +283,7 @@ for (const [backend, start] of [
         t.equal(await digest(one), before);
         const kept = await admin(two, 'GET', `/api/v1/policies/${before}`);
         t.match(kept.json, { digest: before, files: [{}, {}, {}] }, 'it is found by its digest');
-        t.match((await decide(one, gateway, decisionRequest())).json, { decision: 'allow' });
+        t.match((await decide(one, gateway, input())).json, { decision: 'allow' });
         // The audit record may be the other replica's.
         await until('the policy is reported as stale', async () => {
           const metrics = await fetch(`${one.metricsUrl}/metrics`);
@@ -324,13 +296,13 @@ for (const [backend, start] of [
           const [a, b] = await Promise.all([digest(one), digest(two)]);
           return a !== before && a === b;
         });
-        t.match((await decide(two, gateway, decisionRequest())).json, {
+        t.match((await decide(two, gateway, input())).json, {
           decision: 'deny',
           reasons: ['none'],
         });
         policy.swap({ 'halos.yaml': 'approvals: { ttl: 1s }' });
         await until('it is back', async () => {
-          const { json } = await decide(one, gateway, decisionRequest(EXPENSIVE));
+          const { json } = await decide(one, gateway, input(LARGE));
           if (json.decision !== 'needs_approval') return false;
           const path = `/api/v1/decisions/${json.ref}`;
           const { approval } = (await one.call('GET', path, { token: gateway })).json;
@@ -353,7 +325,7 @@ t.test('no policy denies everything, and an invalid one keeps the server unready
     join(installation.directory, 'a'),
   ]);
   t.teardown(() => plain.stop('SIGKILL'));
-  const { json } = await decide(plain, ADMIN_TOKEN, decisionRequest());
+  const { json } = await decide(plain, ADMIN_TOKEN, input());
   t.match(json, { decision: 'deny', reasons: ['no_policy'], ref: /^ev_/ });
   const policy = new PolicyLink({ 'schema.cedarschema': undefined });
   const storage = ['--data-dir', join(installation.directory, 'b')];
