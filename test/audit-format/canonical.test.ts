@@ -1,4 +1,4 @@
-/** Canonical JSON: the writer's, the verifier's and a library's, which share no code, agree. */
+/** Canonical JSON: three independent implementations (writer, verifier and a library) agree. */
 import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import t from 'tap';
@@ -14,7 +14,7 @@ const jsonValue = fc.jsonValue({
   noUnicodeString: false,
 } as never) as fc.Arbitrary<any>;
 
-/** The same value with the names of every object in another order. */
+/** The same value with every object's keys reordered. */
 function shuffled(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(shuffled);
   if (typeof value !== 'object' || value === null) return value;
@@ -22,7 +22,7 @@ function shuffled(value: unknown): unknown {
   return Object.fromEntries(members.map(([name, member]) => [name, shuffled(member)]));
 }
 
-t.test('the writer, the verifier and the library make the same text of any value', async () => {
+t.test('the writer, the verifier and the library serialize any value identically', async () => {
   fc.assert(
     fc.property(jsonValue, (value) => {
       const text = canonicalJson(value);
@@ -32,7 +32,7 @@ t.test('the writer, the verifier and the library make the same text of any value
   );
 });
 
-t.test('a canonical text reads back as the same value, whatever the order of names', async (t) => {
+t.test('canonical JSON parses back to the same value, regardless of key order', async (t) => {
   fc.assert(
     fc.property(jsonValue, (value) => {
       const text = canonicalJson(value);
@@ -67,14 +67,14 @@ t.test('doubles have the text that RFC 8785 gives for them', async (t) => {
   }
 });
 
-t.test('names are sorted by code units, not by code points or as numbers', async (t) => {
+t.test('keys are sorted by code units, not by code points or as numbers', async (t) => {
   const value = { '\ufb33': 1, '😀': 2, '10': 3, '9': 4, '': 5, '€': 6 };
   const text = '{"":5,"10":3,"9":4,"€":6,"😀":2,"\ufb33":1}';
   t.equal(canonicalJson(value), text);
   t.equal(canonicalForm({ ...value }, 2), text);
 });
 
-t.test('what JSON cannot say is refused and never left out', async (t) => {
+t.test('values that JSON cannot represent are rejected, never omitted', async (t) => {
   const holed: unknown[] = [1, 2];
   delete holed[0];
   const refused: ReadonlyArray<readonly [name: string, value: unknown]> = [
@@ -96,7 +96,7 @@ t.test('what JSON cannot say is refused and never left out', async (t) => {
   }
 });
 
-t.test('containers nest to the bound and no deeper', async (t) => {
+t.test('nesting is allowed up to the limit and no deeper', async (t) => {
   const nest = (depth: number): any => (depth === 0 ? 'x' : [nest(depth - 1)]);
   t.equal(canonicalForm(nest(DEPTH_MAX), DEPTH_MAX), canonicalJson(nest(DEPTH_MAX)));
   t.throws(() => canonicalJson(nest(DEPTH_MAX + 1)), { code: 'evidence_invalid' });

@@ -1,4 +1,4 @@
-/** How events become a chain. */
+/** Linking audit events into a hash chain. */
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import t from 'tap';
@@ -44,7 +44,7 @@ const eventOf = (data: object): string =>
     TEST_MASKING,
   );
 
-t.test('a record is canonical, hashed behind its prefix and signed over the hash', async () => {
+t.test('a record is canonical, hashed with its prefix and signed over the hash', async () => {
   fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 3 })), (data) => {
       const head = { seq: 6, hash: 'ab'.repeat(32) };
@@ -63,7 +63,7 @@ t.test('a record is canonical, hashed behind its prefix and signed over the hash
   );
 });
 
-t.test('a record says its number, its predecessor, its key and when it was chained', async (t) => {
+t.test('a record has its sequence number, predecessor, key and append time', async (t) => {
   const head = { seq: 6, hash: 'ab'.repeat(32) };
   const linked = linkEvent(head, eventOf({ a: 1 }), OPTIONS);
   const fields = JSON.parse(signRecord(linked, key).text);
@@ -90,7 +90,7 @@ t.test('a batch is linked before it is signed, and signed in any order', async (
   t.throws(() => signRecord(second, nextKey), { code: 'signing_key_missing' });
 });
 
-t.test('a genesis is record 0 and record 0 is a genesis', async (t) => {
+t.test('record 0, and only record 0, is a genesis record', async (t) => {
   const genesis = genesisEvent(STATEMENT, key);
   t.equal(linkEvent(EMPTY_CHAIN, genesis, OPTIONS).seq, 0);
   t.equal(linkEvent(EMPTY_CHAIN, genesis, OPTIONS).prevHash, '0'.repeat(64));
@@ -110,7 +110,7 @@ t.test('the largest event becomes a record that a verifier reads', async (t) => 
   t.throws(() => linkEvent(afterLast, event, OPTIONS), { code: 'evidence_invalid' });
 });
 
-t.test('a checkpoint is due after a thousand records or an hour, if there is news', async (t) => {
+t.test('a checkpoint is due after 1,000 records, or an hour with new records', async (t) => {
   const due = (records: number, ageMs: number): boolean =>
     isCheckpointDue(
       { head: { seq: 50 + records, hash: '' }, lastCheckpoint: { seq: 50, atMs: 1_000 } },
@@ -132,7 +132,7 @@ t.test('a checkpoint of size n covers records 0 to n − 1 and becomes record n'
   });
 });
 
-t.test('a rotation is signed by both keys, and the next signs what follows', async (t) => {
+t.test('a rotation is signed by both keys, and the new key signs later records', async (t) => {
   const chain = new ChainBuilder().addSome(1).rotate(nextKey).addSome(1);
   const [, , rotation, after] = chain.lines.map((line) => JSON.parse(line));
   t.equal(rotation.key_id, key.id);
@@ -149,7 +149,7 @@ t.test('a rotation is signed by both keys, and the next signs what follows', asy
   });
 });
 
-t.test('an accepted restore names a range that can be lost', async (t) => {
+t.test('an accepted restore names the range that may have been lost', async (t) => {
   const head = { seq: 9, hash: 'a'.repeat(64) };
   const event = (fromSeq: number, toSeq: number) =>
     restoreAcceptedEvent(STATEMENT, head, { fromSeq, toSeq, toHash: 'b'.repeat(64) });
@@ -167,7 +167,7 @@ t.test('an accepted restore names a range that can be lost', async (t) => {
   }
 });
 
-t.test('statements are not masked, but who makes them is', async (t) => {
+t.test('statements are not masked, but their authors are', async (t) => {
   const by = { type: 'user', id: `halo_admin_${'a'.repeat(49)}` };
   const text = genesisEvent({ ...STATEMENT, by }, key);
   t.match(text, Buffer.from(key.publicKey).toString('hex'));

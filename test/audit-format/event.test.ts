@@ -1,4 +1,4 @@
-/** Events at the door and back out of storage. */
+/** Validation of audit events when they are recorded and when they are read from storage. */
 import t from 'tap';
 import {
   decodeEvent,
@@ -29,7 +29,7 @@ t.test('an event is canonical JSON with a version', async (t) => {
   );
 });
 
-t.test('an event of 256 KiB passes the door, and not a byte more, counted in UTF-8', async (t) => {
+t.test('an event may have 256 KiB of UTF-8 and not a byte more', async (t) => {
   const bare = Buffer.byteLength(encodeEvent(draftOf({ data: { note: '' } }), TEST_MASKING));
   const room = EVENT_BYTES_MAX - bare;
   const fits = encodeEvent(draftOf({ data: { note: 'x'.repeat(room) } }), TEST_MASKING);
@@ -41,12 +41,12 @@ t.test('an event of 256 KiB passes the door, and not a byte more, counted in UTF
   }
 });
 
-t.test('the bound is on what is stored: what is masked does not count', async (t) => {
+t.test('the size limit applies after masking', async (t) => {
   const data = { password: 'x'.repeat(EVENT_BYTES_MAX) };
   t.ok(encodeEvent(draftOf({ data }), TEST_MASKING).length < 1000);
 });
 
-t.test('an event without its form is refused and its values are not repeated', async (t) => {
+t.test('a malformed event is rejected without echoing its values', async (t) => {
   const secret = 'hunter2-hunter2';
   const refused: ReadonlyArray<readonly [string, Partial<EventDraft>]> = [
     ['a ref of digits', { ref: '17' }],
@@ -75,7 +75,7 @@ t.test('an event without its form is refused and its values are not repeated', a
   t.throws(statement, { code: 'evidence_invalid' }, 'nor is an event a statement');
 });
 
-t.test('a stored event comes apart into exactly the text that it was', async (t) => {
+t.test('a stored event round-trips to exactly the same text', async (t) => {
   const inner = { at: 0, data: 1, kind: ',"kind":', ref: [{ ref: 'x', v: 2 }], v: 1 };
   const data = { z: [1.5, 1e21, '\u2028'], a: { '10': 1, '9': 2 }, password: 'x', inner };
   const text = encodeEvent(draftOf({ data }), TEST_MASKING);
@@ -91,7 +91,7 @@ t.test('a stored event comes apart into exactly the text that it was', async (t)
   );
 });
 
-t.test('an event of a newer version is left to a newer binary', async (t) => {
+t.test('an event of a newer version is left for a newer binary', async (t) => {
   const text = encodeEvent(draftOf(), TEST_MASKING);
   const newer = edit(text, (fields) => {
     fields['v'] = 2;
@@ -100,7 +100,7 @@ t.test('an event of a newer version is left to a newer binary', async (t) => {
   t.throws(() => decodeEvent(newer), { code: 'evidence_newer' });
 });
 
-t.test('a stored event that nobody can have written is unreadable, never skipped', async (t) => {
+t.test('a malformed stored event is reported as unreadable, never skipped', async (t) => {
   const text = encodeEvent(draftOf(), TEST_MASKING);
   const changed = (name: string, value: unknown) =>
     edit(text, (fields) => {
@@ -133,7 +133,7 @@ t.test('a stored event that nobody can have written is unreadable, never skipped
   }
 });
 
-t.test('a MAC holds an event to its writer and its number', async (t) => {
+t.test('a MAC binds an event to its writer and sequence number', async (t) => {
   const [secret, other] = TEST_KEYS.map((key) => key.derive('evidence-outbox'));
   const text = encodeEvent(draftOf(), TEST_MASKING);
   const place = { writer: 'w1', count: 3 };

@@ -13,14 +13,14 @@ const RFC_PEM = `-----BEGIN PRIVATE KEY-----\n${Buffer.from(
   'hex',
 ).toString('base64')}\n-----END PRIVATE KEY-----\n`;
 
-t.test('a PEM block becomes a key whose id is the hash of its public half', async (t) => {
+t.test('a PEM block becomes a key whose ID is the hash of its public key', async (t) => {
   const { current } = parseKeyring(RFC_PEM);
   const publicKey = Buffer.from(RFC_PUBLIC, 'hex');
   t.equal(Buffer.from(current.publicKey).toString('hex'), RFC_PUBLIC);
   t.equal(current.id, createHash('sha256').update(publicKey).digest('hex').slice(0, 32));
 });
 
-t.test('a key signs as RFC 8032 says and verifies only its own signatures', async (t) => {
+t.test('a key signs according to RFC 8032 and verifies only its own signatures', async (t) => {
   const { current } = parseKeyring(RFC_PEM);
   const signature = current.sign(new Uint8Array());
   t.equal(
@@ -60,7 +60,7 @@ t.test('a file may hold several keys, and the chain chooses among them', async (
   t.throws(() => keyring.select('0'.repeat(32)), { code: 'signing_key_missing' });
 });
 
-t.test('a new key is PKCS 8 PEM that others can read', async (t) => {
+t.test('a new key is standard PKCS 8 PEM', async (t) => {
   const pem = newPem();
   t.match(pem, /^-----BEGIN PRIVATE KEY-----\n/);
   const message = Buffer.from('hello');
@@ -68,7 +68,7 @@ t.test('a new key is PKCS 8 PEM that others can read', async (t) => {
   t.equal(verify(null, message, createPublicKey(pem), signature), true);
 });
 
-t.test('a file that cannot be used says which block and nothing of it', async (t) => {
+t.test('an invalid key file is reported by block, without revealing its contents', async (t) => {
   const pem = newPem();
   const body = pem.split('\n')[1]!;
   const { privateKey } = generateKeyPairSync('ed25519');

@@ -1,4 +1,6 @@
-/** The linker: what makes records of events, whichever backend asks, and what it refuses. */
+/**
+ * The linker, which turns events into records for every backend, and the inputs that it rejects.
+ */
 import t from 'tap';
 import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
 import { encodeEvent, outboxMac } from '../../src/audit-format/event.js';
@@ -72,7 +74,7 @@ function verified(records: readonly ChainedRecord[]): string {
 const one = parseKeyring(pems[0]);
 const both = parseKeyring(pems[0] + pems[1]);
 
-t.test('the first events come behind a genesis, and later ones behind the newest', async (t) => {
+t.test('the first events follow a genesis record, and later ones follow the head', async (t) => {
   const options = optionsOf(one);
   const linker = directLinker(options);
   const first = linker.link(EMPTY, eventsOf(options, 2));
@@ -84,13 +86,13 @@ t.test('the first events come behind a genesis, and later ones behind the newest
   t.equal(verified([...all, checkpoint!]), 'verified');
 });
 
-t.test('a statement before the first event brings the genesis along', async (t) => {
+t.test('a statement before the first event also creates the genesis record', async (t) => {
   const records = directLinker(optionsOf(one)).state(EMPTY, { kind: 'checkpoint' });
   t.same(kinds(records), [KIND_GENESIS, KIND_CHECKPOINT]);
   t.equal(verified(records), 'verified');
 });
 
-t.test('signing elsewhere makes the same records, with one request a batch', async (t) => {
+t.test('an external signer produces the same records, with one request per batch', async (t) => {
   const here = optionsOf(one, 7);
   const events = queued(one, eventsOf(optionsOf(one, 3), 5));
   const wanted = directLinker(here).link(EMPTY, events);
@@ -111,7 +113,7 @@ t.test('signing elsewhere makes the same records, with one request a batch', asy
   await t.rejects(async () => short.link(EMPTY, events), { message: 'Record 5 was not signed.' });
 });
 
-t.test('the newest record says which key goes on', async (t) => {
+t.test('the newest record determines the next signing key', async (t) => {
   const options = optionsOf(both);
   const linker = directLinker(options);
   const begun = linker.link(EMPTY, eventsOf(options, 1));
@@ -128,7 +130,7 @@ t.test('the newest record says which key goes on', async (t) => {
   }
 });
 
-t.test('what an older key queued is chained by its successor that still has it', async (t) => {
+t.test('events queued under an older key are chained while that key is available', async (t) => {
   const waiting = queued(one, eventsOf(optionsOf(one), 2));
   const swapped = parseKeyring(pems[1] + pems[0]);
   const records = directLinker(optionsOf(swapped)).link(EMPTY, waiting);
@@ -140,7 +142,7 @@ t.test('what an older key queued is chained by its successor that still has it',
   });
 });
 
-t.test('each place in the outbox is chained once, in its order, as it was written', async (t) => {
+t.test('each outbox entry is chained once, in order and unchanged', async (t) => {
   const linker = directLinker(optionsOf(one));
   const events = eventsOf(optionsOf(one, 9), 3);
   const good = queued(one, events, 4);
@@ -166,7 +168,7 @@ t.test('each place in the outbox is chained once, in its order, as it was writte
   }
 });
 
-t.test('nothing follows on a record that is not the one of its head', async (t) => {
+t.test('nothing is appended to a record that does not match the head', async (t) => {
   const options = optionsOf(one);
   const linker = directLinker(options);
   const tail = tailOf(linker.link(EMPTY, eventsOf(options, 1)));
@@ -177,7 +179,7 @@ t.test('nothing follows on a record that is not the one of its head', async (t) 
   }
 });
 
-t.test('a statement that cannot be made is refused', async (t) => {
+t.test('an invalid statement is rejected', async (t) => {
   const options = optionsOf(both);
   const linker = directLinker(options);
   const begun = linker.link(EMPTY, eventsOf(options, 1));

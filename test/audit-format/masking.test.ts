@@ -1,4 +1,4 @@
-/** What a profile masks is nowhere in an event, and nothing else is lost. */
+/** Masked values appear nowhere in an event, and everything else is preserved. */
 import fc from 'fast-check';
 import t from 'tap';
 import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
@@ -20,7 +20,7 @@ const eventOf = (data: unknown, mask = TEST_MASKING): string => {
   return encodeEvent({ ...draft, data: data as any }, mask);
 };
 
-/** Letters that no marker and no other part of an event contains in a row. */
+/** A run of letters that occurs in no marker and no other part of an event. */
 const secretText = fc.stringMatching(/^[G-Z]{12,24}$/);
 const secretName = fc.constantFrom(
   'password',
@@ -32,33 +32,30 @@ const secretName = fc.constantFrom(
 );
 const placeName = fc.stringMatching(/^[a-f]{1,6}$/);
 
-t.test(
-  'the value of a named field is nowhere, at whatever depth and of whatever type',
-  async () => {
-    fc.assert(
-      fc.property(
-        secretName,
-        secretText,
-        fc.array(placeName, { maxLength: 6 }),
-        fc.constantFrom<(text: string) => unknown>(
-          (text) => text,
-          (text) => [text],
-          (text) => ({ inner: { deep: text } }),
-          (text) => ({ [text]: 1 }),
-        ),
-        (name, secret, path, shape) => {
-          const leaf: unknown = { [name]: shape(secret), kept: 'kept' };
-          const data = path.reduce((value: unknown, part) => ({ list: [{ [part]: value }] }), leaf);
-          const text = eventOf(data);
-          return !text.includes(secret) && text.includes('"kept":"kept"');
-        },
+t.test('a listed field is masked at any depth and for any type', async () => {
+  fc.assert(
+    fc.property(
+      secretName,
+      secretText,
+      fc.array(placeName, { maxLength: 6 }),
+      fc.constantFrom<(text: string) => unknown>(
+        (text) => text,
+        (text) => [text],
+        (text) => ({ inner: { deep: text } }),
+        (text) => ({ [text]: 1 }),
       ),
-      { seed, numRuns: 500 },
-    );
-  },
-);
+      (name, secret, path, shape) => {
+        const leaf: unknown = { [name]: shape(secret), kept: 'kept' };
+        const data = path.reduce((value: unknown, part) => ({ list: [{ [part]: value }] }), leaf);
+        const text = eventOf(data);
+        return !text.includes(secret) && text.includes('"kept":"kept"');
+      },
+    ),
+    { seed, numRuns: 500 },
+  );
+});
 
-t.test('what a pattern matches is nowhere, in values, in names, in who did it', async (t) => {
+t.test('pattern matches are masked in values, keys and the actor', async (t) => {
   const credential = `halo_device_${'Ab3'.repeat(16)}x`;
   const data = { note: `key ${credential}!`, [credential]: { list: [credential] } };
   const text = encodeEvent(
@@ -73,11 +70,11 @@ t.test('what a pattern matches is nowhere, in values, in names, in who did it', 
   t.same(masked, ['/by/id', '/data/note', `/data/${name}`, `/data/${name}/list/0`]);
 });
 
-/** In no form of its own. */
+/** A secret with no recognizable format. */
 const VALUE = 'a8Kd93jfLs02mQxZ7Tb5Vn1Yc4Re6Wu0Pi8Og3Hj';
 const HEX = 'ab12'.repeat(16);
 
-t.test('the default profile knows the usual forms of secrets', async (t) => {
+t.test('the default profile recognizes common secret formats', async (t) => {
   const secrets = [
     'Bearer abcdefgh.ijkl-mnop',
     `eyJ${'a'.repeat(20)}.${'b'.repeat(20)}.${'c'.repeat(20)}`,
@@ -104,7 +101,7 @@ t.test('the default profile knows the usual forms of secrets', async (t) => {
   );
 });
 
-t.test('a secret in no form of its own is known by what stands before it', async (t) => {
+t.test('a secret with no known format is recognized by the text before it', async (t) => {
   const before = [
     ...['Authorization: Basic ', 'authorization: token ', '{"Authorization":"', 'Cookie: sid='],
     ...[
@@ -136,7 +133,7 @@ t.test('a secret in no form of its own is known by what stands before it', async
   t.notMatch(eventOf(data), VALUE);
 });
 
-t.test('names of secrets are known in their spellings and plurals', async (t) => {
+t.test('secret field names are recognized in any spelling and in the plural', async (t) => {
   const names = [
     ...['password', 'passwords', 'credential', 'credentials', 'apiKey', 'apiKeys', 'api_keys'],
     ...['API-KEYS', 'X-Api-Key', 'secrets', 'client_secrets', 'accessTokens', 'refresh.tokens'],
@@ -148,7 +145,7 @@ t.test('names of secrets are known in their spellings and plurals', async (t) =>
   }
 });
 
-t.test('ordinary texts stay as they were', async (t) => {
+t.test('ordinary text is not masked', async (t) => {
   const texts = [
     ...[
       'tokens: 512',
@@ -180,7 +177,7 @@ t.test('ordinary texts stay as they were', async (t) => {
   );
 });
 
-t.test('what no rule names stays as it was', async (t) => {
+t.test('values that match no rule are unchanged', async (t) => {
   const data = {
     tokens: 12,
     max_tokens: 100,
@@ -207,7 +204,7 @@ t.test('a request cannot hide its action by repeating it as a password', async (
   t.equal(data.context.password, '[masked]');
 });
 
-t.test('fields are named by name, by ending and by path', async (t) => {
+t.test('fields can be selected by name, suffix or path', async (t) => {
   const mask = masking({
     fields: [
       { field: 'ssn', treatment: 'remove' },
@@ -245,7 +242,7 @@ t.test('fields are named by name, by ending and by path', async (t) => {
   ]);
 });
 
-t.test('patterns that refer back to their own groups hold beside others', async (t) => {
+t.test('patterns with backreferences work when combined with other patterns', async (t) => {
   const mask = masking({
     patterns: [
       { name: 'plain', pattern: '(a)b', treatment: 'remove' },
@@ -259,14 +256,14 @@ t.test('patterns that refer back to their own groups hold beside others', async 
   });
 });
 
-t.test('two names that are masked alike both stay', async (t) => {
+t.test('two keys that mask to the same text are both kept', async (t) => {
   const mask = masking({ patterns: [{ name: 'n', pattern: 'x\\d', treatment: 'remove' }] });
   const { data, masked } = JSON.parse(eventOf({ x1: 1, x2: 2, '[masked]': 3 }, mask));
   t.same(data, { '[masked]': 1, '[masked] 2': 2, '[masked] 3': 3 });
   t.same(masked, ['/data/[masked]', '/data/[masked] 2', '/data/[masked] 3']);
 });
 
-t.test('masking a name does not lift the rule from its value', async (t) => {
+t.test('a value is still masked when its key is masked too', async (t) => {
   const mask = masking({
     fields: [{ field: 'password', treatment: 'remove' }],
     patterns: [{ name: 'word', pattern: 'pass', treatment: 'remove' }],
@@ -274,7 +271,7 @@ t.test('masking a name does not lift the rule from its value', async (t) => {
   t.same(JSON.parse(eventOf({ password: 'hunter2' }, mask)).data, { '[masked]word': '[masked]' });
 });
 
-t.test('the same value is recognised across fields, another key sees another', async (t) => {
+t.test('equal values get equal markers across fields, but not across keys', async (t) => {
   const profile: MaskingProfile = {
     name: 'p',
     fields: [{ field: 'email', treatment: 'recognise' }],
@@ -289,7 +286,7 @@ t.test('the same value is recognised across fields, another key sees another', a
   t.not(one.email, two.email);
 });
 
-t.test('no text that a caller can send makes evidence impossible', async (t) => {
+t.test('no caller input can prevent an event from being recorded', async (t) => {
   const { data, masked } = JSON.parse(eventOf({ note: 'a\ud800b', ['\udc00']: 1 }));
   t.same(data, { note: 'a\ufffdb', '\ufffd': 1 });
   t.same(masked, ['/data/note', '/data/\ufffd']);
@@ -298,7 +295,7 @@ t.test('no text that a caller can send makes evidence impossible', async (t) => 
   t.equal(({} as any).x, undefined);
 });
 
-t.test('the default patterns take time in proportion to the text', async (t) => {
+t.test('the default patterns run in linear time', async (t) => {
   const attacks = [
     'eyJ-'.repeat(60_000),
     'eyJaaaaaaaa.'.repeat(20_000),
@@ -321,7 +318,7 @@ t.test('the default patterns take time in proportion to the text', async (t) => 
   }
 });
 
-t.test('a profile that cannot be used is refused with the rule', async (t) => {
+t.test('an invalid masking profile is rejected, naming the rule', async (t) => {
   const pattern = (source: string) => [
     { name: 'p', pattern: source, treatment: 'remove' as const },
   ];

@@ -9,7 +9,7 @@ import { allCases, caseLine } from '../fixtures/audit/vectors.js';
 const folder = join(process.cwd(), 'test/vectors');
 const cases = allCases();
 
-/** What the command prints as JSON, and its exit code. */
+/** Returns the command's JSON output and exit code. */
 async function runVerify(...args: readonly string[]) {
   let out = '';
   const console = {
@@ -25,7 +25,7 @@ async function runVerify(...args: readonly string[]) {
 
 const REFUSED = { status: 'usage', pinned: false, records: 0 };
 
-/** A result in the words of the vectors. */
+/** Converts a result to the test vectors' format. */
 function expectedOf({ status, pinned, records, firstBad, endBad, unchecked, restores }: any) {
   t.ok(endBad === undefined || endBad.check === 'end');
   return {
@@ -55,7 +55,7 @@ t.test('the vectors in the folder are those that the generator writes', async (t
   );
 });
 
-t.test('halo-verify says of every vector what it must', async (t) => {
+t.test('halo-verify returns the expected result for every vector', async (t) => {
   const exitCodes = { verified: 0, tampered: 10, incomplete: 11, unreadable: 12, usage: 2 };
   const keys = t.testdir(
     Object.fromEntries(cases.map(({ name, key }) => [name, `${key ?? ''}\n`])),
@@ -71,7 +71,7 @@ t.test('halo-verify says of every vector what it must', async (t) => {
   }
 });
 
-t.test('the page names every field, every kind and every check', async (t) => {
+t.test('the format page lists every field, kind and check', async (t) => {
   const page = readFileSync(join(process.cwd(), 'docs/reference/audit-format.md'), 'utf8');
   const checks = new Set(cases.flatMap(({ check }) => check ?? []));
   for (const check of checks) t.match(page, `\`${check}\``, check);

@@ -1,18 +1,14 @@
-/**
- * For each house rule texts that break it and near misses that do not, so that no rule can pass
- * because it looks at nothing.
- */
+/** Violations and near misses for each house rule, so that no rule can pass by checking nothing. */
 
-/** A text as it would stand at `path`. */
+/** A file's text and the path that it pretends to have. */
 export interface Example {
   readonly path: string;
   readonly text: string;
 }
 
-/** What one rule must refuse and what it must let through. */
 export interface RuleExamples {
   readonly rule: string;
-  /** Each alone must be refused; for a rule about the tree, all files of one entry together. */
+  /** Each entry must be rejected. For a tree rule, an entry's files are checked together. */
   readonly bad: ReadonlyArray<readonly Example[]>;
   readonly good: ReadonlyArray<readonly Example[]>;
 }
@@ -338,7 +334,7 @@ const texts: RuleExamples[] = [
   },
 ];
 
-/** All of them. The test demands that every rule is here. */
+/** The test requires examples for every rule. */
 export const ruleExamples: readonly RuleExamples[] = [
   ...sizes,
   ...names,

@@ -1,4 +1,4 @@
-/** The points of the house style that a program can check, and each check checked itself. */
+/** Enforces the mechanically checkable style rules, and tests the rules themselves. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -41,7 +41,7 @@ function checkOf(rule: UnitRule | TreeRule | TextRule): (files: readonly Example
 
 const allRules = [...unitRules, ...treeRules, ...textRules];
 
-t.test('every house rule refuses its bad examples and lets near misses through', async (t) => {
+t.test('every house rule rejects its bad examples and accepts near misses', async (t) => {
   t.same(
     allRules.map((rule) => rule.name).sort(),
     ruleExamples.map((examples) => examples.rule).sort(),
@@ -60,7 +60,7 @@ t.test('every house rule refuses its bad examples and lets near misses through',
   }
 });
 
-t.test('the tree keeps every house rule', async (t) => {
+t.test('the repository follows every house rule', async (t) => {
   const units = loadUnits(root);
   const texts = loadTexts(root);
   t.ok(
@@ -78,7 +78,7 @@ t.test('the tree keeps every house rule', async (t) => {
   }
 });
 
-t.test('the architecture page says of each folder what it may import', async (t) => {
+t.test('the architecture page lists the allowed imports of each folder', async (t) => {
   const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
   const rows = [...page.matchAll(/^\| `src\/([\w-]+)` \|.*\| ([^|]+) \|$/gm)];
   const said = rows.map(

@@ -1,4 +1,4 @@
-/** House rules about who may import whom. */
+/** House rules about imports. */
 import { posix } from 'node:path';
 import ts from 'typescript';
 import {
@@ -10,12 +10,12 @@ import {
   walk,
 } from './source.js';
 
-/** One import, resolved: `target` is a path of the project, `library` a package or a builtin. */
+/** A resolved import: `target` is a project path, and `library` a package or builtin. */
 interface Import {
   readonly line: number;
   readonly target?: string;
   readonly library?: string;
-  /** `import type`: nothing of it exists at run time. */
+  /** `import type`, which is erased at run time. */
   readonly isTypeOnly?: boolean;
 }
 
@@ -47,7 +47,7 @@ function importsOf(unit: SourceUnit): Import[] {
 
 const BELOW = ['runtime', 'audit-format', 'storage', 'policy'];
 
-/** What each folder of `src` may import, beside itself. Whatever is not here may import nothing. */
+/** The other folders that each folder of `src` may import. An unlisted folder may import none. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   'audit-format': ['runtime'],
@@ -104,7 +104,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The folder of `src` that a path lies in; '' for files directly in `src`. */
+/** The path's top-level folder under `src`, or '' for files directly in `src`. */
 function layerOf(path: string): string {
   const parts = path.split('/');
   return parts.length > 2 ? (parts[1] ?? '') : '';
@@ -123,7 +123,7 @@ const importDirection: UnitRule = {
   },
 };
 
-/** The console runs in a browser. It may take the types of responses, and the meaning of roles. */
+/** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = ['src/credentials/roles.ts', 'src/runtime/text/invisible.ts'];
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
@@ -148,15 +148,15 @@ function wrongWay(from: string, path: string, target: string): string | undefine
   return `${from === '' ? 'src' : from} may not import ${to}`;
 }
 
-/** Who alone may import a library, by the beginning of a path; tests and load may too. */
+/** Path prefixes that may import each restricted library. Tests and load runs are exempt. */
 const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]]> = [
   [/^pg($|-|\/)/, ['src/storage/postgres/']],
   [/^preact($|-|\/)/, ['src/console/']],
   [/^uplot$/, ['src/console/chart.ts']],
   [/^uWebSockets\.js$/, ['src/http/']],
   [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/cli/demo/']],
-  // Log files belong to the file backend; migrations, configuration and exports are read elsewhere.
-  // The first two write to what somebody else has opened.
+  // Log files belong to the file backend. Migrations, configuration and exports are read elsewhere.
+  // The first two write to descriptors that are already open.
   [
     /^(node:)?fs($|\/)/,
     [
@@ -164,7 +164,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       ...['src/command-line/', 'src/service/', 'src/server/', 'src/cli/'],
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
-      // Files that others read: what is forwarded to them.
+      // File sinks that other programs read.
       'src/effects/json-lines-file.ts',
       // Usage that a gateway has not sent yet.
       ...['src/client/spool-folder.ts', 'src/client/usage-spool.ts'],
@@ -190,7 +190,7 @@ const libraryOwners: UnitRule = {
 };
 
 const PURE_FOLDERS = ['src/audit-format/', 'src/policy/'];
-/** What computes and touches nothing outside the process. */
+/** Builtins without side effects outside the process. */
 const PURE_BUILTINS = new Set(['node:crypto', 'node:buffer', 'node:util', 'node:zlib']);
 const BUILTIN = /^node:/;
 const IMPURE_GLOBALS = new Set(['process', 'fetch', 'console']);
@@ -215,8 +215,8 @@ const purity: UnitRule = {
   },
 };
 
-/** Every way round in a circle, each as the names on it. */
-function circlesIn(edges: ReadonlyMap<string, readonly string[]>): string[][] {
+/** Returns every cycle as the list of its nodes. */
+function findCycles(edges: ReadonlyMap<string, readonly string[]>): string[][] {
   const state = new Map<string, 'open' | 'done'>();
   const trail: string[] = [];
   const found: string[][] = [];
@@ -233,11 +233,11 @@ function circlesIn(edges: ReadonlyMap<string, readonly string[]>): string[][] {
   return found;
 }
 
-function circleRule(name: string, edgesOf: (units: readonly SourceUnit[]) => Edges): TreeRule {
+function cycleRule(name: string, edgesOf: (units: readonly SourceUnit[]) => Edges): TreeRule {
   return {
     name,
     check: (units) =>
-      circlesIn(edgesOf(units)).map((circle) => ({
+      findCycles(edgesOf(units)).map((circle) => ({
         path: circle.at(-1) ?? '',
         line: 1,
         message: `a circle: ${circle.join(' → ')}`,
@@ -246,7 +246,7 @@ function circleRule(name: string, edgesOf: (units: readonly SourceUnit[]) => Edg
 }
 type Edges = ReadonlyMap<string, readonly string[]>;
 
-const importCycles = circleRule('import-cycles', (units) => {
+const importCycles = cycleRule('import-cycles', (units) => {
   const edges = units
     .filter((unit) => !unit.path.startsWith('test/'))
     // An import names `.js` whether the source is `.ts` or `.tsx`.
@@ -260,24 +260,24 @@ const importCycles = circleRule('import-cycles', (units) => {
   return new Map(edges);
 });
 
-/** The folder of a stream, such as `src/actors/control/kill-list`. */
-function streamOf(path: string): string | undefined {
+/** The folder of an actor module, such as `src/actors/control/kill-list`. */
+function moduleOf(path: string): string | undefined {
   return /^src\/actors\/[^/]+\/[^/]+(?=\/)/.exec(path)?.[0];
 }
 
-/** Streams may follow each other, in one direction: whoever changes one knows whom it concerns. */
-const streamCircles = circleRule('stream-circles', (units) => {
+/** Dependencies between actor modules must be acyclic, so that a change's impact is clear. */
+const moduleCycles = cycleRule('stream-circles', (units) => {
   const edges = new Map<string, string[]>();
   for (const unit of units) {
-    const from = streamOf(unit.path);
+    const from = moduleOf(unit.path);
     if (from === undefined) continue;
-    const others = importsOf(unit).flatMap(({ target }) => streamOf(target ?? '') ?? []);
+    const others = importsOf(unit).flatMap(({ target }) => moduleOf(target ?? '') ?? []);
     edges.set(from, [...(edges.get(from) ?? []), ...others.filter((other) => other !== from)]);
   }
   return edges;
 });
 
-/** What an actor's folder consists of, so that a newcomer knows where to look. */
+/** The standard files of an actor's folder, so that a newcomer knows where to look. */
 const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
 
 /** Code that runs inside several actors and has none of its own. */
@@ -287,9 +287,9 @@ const actorFolders: TreeRule = {
   name: 'actor-folders',
   check: (units) => {
     const paths = new Set(units.map((unit) => unit.path));
-    const folders = new Set([...paths].flatMap((path) => streamOf(path) ?? []));
+    const folders = new Set([...paths].flatMap((path) => moduleOf(path) ?? []));
     const loose = [...paths].filter(
-      (path) => path.startsWith('src/actors/') && streamOf(path) === undefined,
+      (path) => path.startsWith('src/actors/') && moduleOf(path) === undefined,
     );
     const homeless = loose.map((path) => ({ path, line: 1, message: 'a stream has a folder' }));
     const incomplete = [...folders].flatMap((folder) => {
@@ -301,8 +301,6 @@ const actorFolders: TreeRule = {
   },
 };
 
-/** The rules of this file that look at one file at a time. */
 export const importRules: readonly UnitRule[] = [importDirection, libraryOwners, purity];
 
-/** The rules of this file that look at the whole tree. */
-export const importTreeRules: readonly TreeRule[] = [importCycles, streamCircles, actorFolders];
+export const importTreeRules: readonly TreeRule[] = [importCycles, moduleCycles, actorFolders];

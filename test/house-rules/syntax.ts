@@ -5,11 +5,11 @@ import { lineOf, type SourceUnit, type UnitRule, type Violation, walk } from './
 const isTest = (unit: SourceUnit): boolean => unit.path.startsWith('test/');
 const isSource = (unit: SourceUnit): boolean => unit.path.startsWith('src/');
 
-/** A rule that names single nodes: `judge` returns what is wrong with one, if anything is. */
+/** Builds a rule about single nodes. `validate` returns a message for a node that violates it. */
 function nodeRule(
   name: string,
   applies: (unit: SourceUnit) => boolean,
-  judge: (node: ts.Node, unit: SourceUnit) => string | undefined,
+  validate: (node: ts.Node, unit: SourceUnit) => string | undefined,
 ): UnitRule {
   return {
     name,
@@ -17,7 +17,7 @@ function nodeRule(
       const found: Violation[] = [];
       if (!applies(unit)) return found;
       walk(unit.tree, (node) => {
-        const message = judge(node, unit);
+        const message = validate(node, unit);
         if (message !== undefined) {
           found.push({ path: unit.path, line: lineOf(unit, node), message });
         }
@@ -103,7 +103,6 @@ function isMemberOrDeclaredName(node: ts.Identifier): boolean {
   return names && parent.name === node;
 }
 
-/** Whether the statement itself carries `export`. */
 function isExported(node: ts.Node): boolean {
   return (
     ts.canHaveModifiers(node) &&
@@ -117,7 +116,7 @@ function isHidden(member: ts.ClassElement): boolean {
   return ts.getModifiers(member)?.some((one) => one.kind === ts.SyntaxKind.PrivateKeyword) ?? false;
 }
 
-/** Functions that a module gives away: exported ones, exported arrows, members of its classes. */
+/** A module's exported functions, exported arrow functions, and members of exported classes. */
 function exportedFunctions(statement: ts.Statement): ts.SignatureDeclaration[] {
   if (!isExported(statement)) return [];
   if (ts.isFunctionDeclaration(statement)) return [statement];
@@ -148,7 +147,6 @@ const exportedReturnTypes: UnitRule = {
       })),
 };
 
-/** The rules of this file. */
 export const syntaxRules: readonly UnitRule[] = [
   noAny,
   noEnum,

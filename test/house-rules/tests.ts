@@ -5,7 +5,9 @@ import { lineOf, type SourceUnit, type TreeRule, type UnitRule, walk } from './s
 interface NamedTest {
   readonly name: string;
   readonly line: number;
-  /** Which block the test is registered in: names are unique in a block, and at the top overall. */
+  /**
+   * The block that registers the test. Names are unique per block, and top-level names globally.
+   */
   readonly block: ts.Node;
 }
 
@@ -68,7 +70,7 @@ const uniqueTestNames: TreeRule = {
   },
 };
 
-/** How long a file takes depends on what runs beside it, so only the runner sets a limit. */
+/** A file's duration depends on what runs concurrently, so only the runner sets a timeout. */
 const noFileTimeouts: UnitRule = {
   name: 'no-file-timeouts',
   check: (unit) =>
@@ -83,8 +85,6 @@ const noFileTimeouts: UnitRule = {
           })),
 };
 
-/** The rules of this file that look at one file at a time. */
 export const testNameRules: readonly UnitRule[] = [testNamesAreSentences, noFileTimeouts];
 
-/** The rules of this file that look at the whole tree. */
 export const testNameTreeRules: readonly TreeRule[] = [uniqueTestNames];

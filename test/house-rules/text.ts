@@ -14,10 +14,10 @@ import {
 
 /** A function fits on a screen of 70 lines, as in TigerBeetle's style. */
 const FUNCTION_LINES_MAX = 70;
-/** A source file can be held in the head; a test may repeat itself a little more. */
+/** Keeps source files easy to read as a whole. Tests are more repetitive and may be longer. */
 const SOURCE_FILE_LINES_MAX = 400;
 const TEST_FILE_LINES_MAX = 600;
-/** Two files side by side on one screen. */
+/** Fits two files side by side on one screen. */
 const LINE_COLUMNS_MAX = 100;
 
 function countLines(text: string): number {
@@ -40,8 +40,8 @@ const functionLength: UnitRule = {
 };
 
 /**
- * The lines of the `t.test(…)` calls directly in a function of a test. A function that registers a
- * suite is a list of tests, each of which is measured itself.
+ * Counts the lines of the `t.test(…)` calls directly in a function. They do not count toward a
+ * function that registers a suite, because each test is measured separately.
  */
 function linesOfTests(node: ts.Node, unit: SourceUnit): number {
   if (!unit.path.startsWith('test/')) return 0;
@@ -124,7 +124,7 @@ function isNamedDeclaration(
   );
 }
 
-/** `TODO(issue 12): what is left and why` is a reason; everything else is a wish. */
+/** The required form is `TODO(issue 12): what is left and why`. */
 const REASONED_TODO = /\b(TODO|FIXME)\(issue \d+\): \S+ \S+/;
 const ANY_TODO = /\b(TODO|FIXME|XXX|HACK)\b/;
 
@@ -166,8 +166,8 @@ const commentedOutCode: UnitRule = {
 };
 
 /**
- * Whether a comment parses as a program that does something. Prose does not parse; a lone word, a
- * number or `label: word` does, and is no code.
+ * Whether a comment parses as code with an effect. Prose does not parse. A lone word, a number or
+ * `label: word` does, but is not treated as code.
  */
 function looksLikeCode(text: string): boolean {
   const closed = text.endsWith('{') ? `${text}}` : text;
@@ -195,7 +195,7 @@ function isRealStatement(statement: ts.Statement, text: string): boolean {
 /** A TypeScript file as comments name it: with or without folders, and `*` for any name. */
 const NAMED_FILE = /`((?:[\w.*-]+\/)*[\w*-][\w.*-]*\.tsx?)`/g;
 
-/** Whoever follows a comment to a file that has moved has to search the tree for it. */
+/** Comments must not refer to files that have moved or been deleted. */
 const namedFilesExist: TreeRule = {
   name: 'named-files-exist',
   check: (units) => {
@@ -235,9 +235,9 @@ const noMachineFacts: TextRule = {
   ],
 };
 
-/** The pages in capitals that stand in the repository. */
+/** The uppercase Markdown files that exist in the repository. */
 const OWN_PAGES = 'README|CONTRIBUTING|CHANGELOG|STATUS';
-/** A numbered record, a section of a page in capitals, or such a page that is not here. */
+/** Matches ADR numbers, section references, and uppercase pages that are not in the repository. */
 const OUTSIDE_DOCUMENT = new RegExp(
   `\\bADR-\\d|\\b[A-Z]+ §\\d|\\bSTYLE\\b points?|\\b(?!(?:${OWN_PAGES})\\.)[A-Z]+\\.md\\b`,
 );
@@ -264,7 +264,6 @@ function linesThatMatch(file: TextFile, pattern: RegExp, message: string): Viola
     );
 }
 
-/** The rules of this file that look at one TypeScript file at a time. */
 export const textUnitRules: readonly UnitRule[] = [
   functionLength,
   fileLength,
@@ -276,10 +275,8 @@ export const textUnitRules: readonly UnitRule[] = [
   commentedOutCode,
 ];
 
-/** The rules of this file that look at the whole tree. */
 export const textTreeRules: readonly TreeRule[] = [namedFilesExist];
 
-/** The rules of this file that look at any text. */
 export const textRules: readonly TextRule[] = [
   noMachineFacts,
   documentsAreHere,

@@ -24,7 +24,7 @@ const devices = ['ann', 'zo%C3%AB'].map((user, index) => ({
   credential: mintSecret('device', systemRandom),
 }));
 
-t.test('bare uWebSockets.js gives the constant answer, with those headers alone', async (t) => {
+t.test('bare uWebSockets.js returns the constant response with only its headers', async (t) => {
   const directory = t.testdir({});
   const [device] = devices;
   const { id, user } = device!;
@@ -55,7 +55,7 @@ t.test('bare uWebSockets.js gives the constant answer, with those headers alone'
   t.throws(() => server.usage(), 'it is gone');
 });
 
-t.test('the look-up baseline knows each device, and answers as Halos does', async (t) => {
+t.test('the lookup baseline recognizes each device and responds like Halos', async (t) => {
   const directory = t.testdir({});
   const devicesFile = join(directory, 'devices.json');
   const known = devices.map(({ id, user, credential }) => ({
@@ -90,7 +90,7 @@ t.test('the look-up baseline knows each device, and answers as Halos does', asyn
   await server.stop();
 });
 
-t.test('Fastify asks the table for each credential, and refuses the others', async (t) => {
+t.test('Fastify looks up each credential in its table and rejects unknown ones', async (t) => {
   const directory = t.testdir({});
   const databases = await LoadDatabases.start(directory);
   t.teardown(() => databases.stop());
@@ -112,7 +112,7 @@ t.test('Fastify asks the table for each credential, and refuses the others', asy
   t.equal(await ask(), 401);
   t.equal(await ask(`Bearer ${mintSecret('device', systemRandom)}`), 401);
   const before = databases.cpuMs();
-  // The kernel counts in steps of 10 ms, which are some hundred queries.
+  // The kernel counts CPU time in steps of 10 ms, which is several hundred queries.
   for (let round = 0; round < 5_000 && databases.cpuMs() === before; round += 1) {
     await checkedResponses(server.url, devices);
   }
@@ -120,34 +120,31 @@ t.test('Fastify asks the table for each credential, and refuses the others', asy
   await server.stop();
 });
 
-t.test(
-  'another device’s answer, or letting in what is bad, stops a run before it measures',
-  async (t) => {
-    const directory = t.testdir({});
-    const answerFile = join(directory, 'answer.json');
-    const [one, other] = devices;
-    const headers = [
-      ['x-halo-device', one!.id],
-      ['x-halo-user', one!.user],
-    ];
-    const body = JSON.stringify({ device: { id: one!.id, user: one!.user } });
-    writeFileSync(answerFile, JSON.stringify({ headers, body }));
-    const server = await ServerProcess.start({
-      name: 'bare-uws',
-      script: scriptOf('bare-uws'),
-      args: ['--answer', answerFile],
-      directory,
-      readyWithinMs: 15_000,
-    });
-    await t.rejects(checkedResponses(server.url, [one!, other!]), /Expected .* returned 200/);
-    const all = refusals(one!, other!);
-    t.same(
-      all.map(({ what }) => what),
-      ['no credential', 'unknown', 'truncated', 'wrong kind', 'revoked'],
-    );
-    for (const refusal of all) {
-      await t.rejects(checkRefusals(server.url, [refusal]), /must get 40[13] .* returned 200/);
-    }
-    await server.stop();
-  },
-);
+t.test('an incorrect response or a false accept stops a run before it measures', async (t) => {
+  const directory = t.testdir({});
+  const answerFile = join(directory, 'answer.json');
+  const [one, other] = devices;
+  const headers = [
+    ['x-halo-device', one!.id],
+    ['x-halo-user', one!.user],
+  ];
+  const body = JSON.stringify({ device: { id: one!.id, user: one!.user } });
+  writeFileSync(answerFile, JSON.stringify({ headers, body }));
+  const server = await ServerProcess.start({
+    name: 'bare-uws',
+    script: scriptOf('bare-uws'),
+    args: ['--answer', answerFile],
+    directory,
+    readyWithinMs: 15_000,
+  });
+  await t.rejects(checkedResponses(server.url, [one!, other!]), /Expected .* returned 200/);
+  const all = refusals(one!, other!);
+  t.same(
+    all.map(({ what }) => what),
+    ['no credential', 'unknown', 'truncated', 'wrong kind', 'revoked'],
+  );
+  for (const refusal of all) {
+    await t.rejects(checkRefusals(server.url, [refusal]), /must get 40[13] .* returned 200/);
+  }
+  await server.stop();
+});

@@ -6,7 +6,7 @@ import type { LoadDevice } from '../../load/data/devices.js';
 import type { ChurnJob, ChurnResult } from '../../load/generators/churn-process.js';
 import { runJob } from '../../load/generators/job-process.js';
 
-/** Several times what a run revokes: there is always one to ask with, however late others come. */
+/** Several times more than a run revokes, so that one is active even if enrollments are slow. */
 const devices: LoadDevice[] = Array.from({ length: 100 }, (_, index) => ({
   id: `dev_${index}`,
   user: `user-${index}`,
@@ -19,7 +19,7 @@ const allowed = ({ id, user }: LoadDevice): { status: number; body: string } => 
 });
 const refused = { status: 403, body: '{"code":"device_revoked"}' };
 
-t.test('what was answered once holds for all that is sent later', async (t) => {
+t.test('an acknowledged change applies to all later requests', async (t) => {
   const fleet = new ChurnFleet(devices.slice(0, 2), 2);
   const known = fleet.pick(0)!;
   const yes = allowed(known.device);
@@ -38,7 +38,7 @@ t.test('what was answered once holds for all that is sent later', async (t) => {
   t.equal(faultOf(known, 'revoked', refused), '');
 });
 
-t.test('every replica is asked for what another one has answered', async (t) => {
+t.test('every replica is checked for changes that another has acknowledged', async (t) => {
   const fleet = new ChurnFleet(devices.slice(0, 2), 2);
   t.equal(fleet.nextOwed(), undefined);
   const known = fleet.pick(0.99)!;
@@ -56,7 +56,7 @@ t.test('every replica is asked for what another one has answered', async (t) => 
 
 type Forgets = 'nothing' | 'revocations' | 'enrollments';
 
-/** A server of devices in a few lines; `fault` may answer instead of it. */
+/** A minimal device server that can be configured to forget changes. */
 class ToyServer {
   private readonly byCredential = new Map(devices.map((device) => [device.credential, device]));
   private readonly revoked = new Set<string>();
@@ -136,7 +136,7 @@ async function churnOnce(t: Test, server: ToyServer, timing: typeof TIMING): Pro
   return runJob<ChurnJob, ChurnResult>({ script: './churn-process.js', job, withinMs: 60_000 });
 }
 
-t.test('a server that is right about everybody passes', async (t) => {
+t.test('a correct server passes the churn run', async (t) => {
   const result = await churn(t, 'nothing');
   t.match(result, { wrong: 0, firstWrong: '', unavailable: 0, broken: 0 });
   t.ok(result.sent >= DUE, `${result.sent} sent`);
@@ -144,7 +144,7 @@ t.test('a server that is right about everybody passes', async (t) => {
   t.ok(result.revoked.length > 0 && result.live.length > 0);
 });
 
-t.test('a server that forgets revocations, or enrollments, is found out', async (t) => {
+t.test('a server that forgets revocations or enrollments is detected', async (t) => {
   t.match(await churn(t, 'revocations'), {
     firstWrong: /just revoked: A revoked device got 200/,
   });

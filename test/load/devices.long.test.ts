@@ -33,7 +33,7 @@ const right: Answer = {
   body: { device: { id: 'dev_1', user: 'ann' } },
 };
 
-t.test('an answer is right only in status, both headers and the whole body', async (t) => {
+t.test('a response must match in status, both headers and the whole body', async (t) => {
   const url = await serve(t, right);
   t.equal((await checkedResponses(url, [device]))[0]?.body, JSON.stringify(right.body));
   const wrong: Partial<Answer>[] = [
@@ -50,7 +50,7 @@ t.test('an answer is right only in status, both headers and the whole body', asy
   }
 });
 
-t.test('a refusal is right only in status and code', async (t) => {
+t.test('a rejection must match in status and code', async (t) => {
   const refusal: Refusal = {
     what: 'unknown',
     credential: 'x',

@@ -15,10 +15,10 @@ import { LatencyHistogram } from '../../load/report/statistics.js';
 import { reportMissing } from '../fixtures/installed.js';
 
 const CONNECTIONS = 8;
-/** As a rule thousands of answers; wrk knows whole seconds only, and takes one. */
+/** Usually yields thousands of responses. wrk rounds it up to one second. */
 const DURATION_MS = 300;
 const DURATION_MAX_MS = 64 * DURATION_MS;
-/** From so many on each connection has asked with all of its credentials, several times. */
+/** Enough for each connection to cycle through its credentials several times. */
 const ANSWERS_MIN = 200;
 const answers: ExpectedResponse[] = Array.from({ length: 40 }, (_, index) => ({
   credential: `credential-${index}`,
@@ -36,7 +36,7 @@ function allow(answer: ExpectedResponse, response: ServerResponse): void {
   response.end(answer.body);
 }
 
-/** A server that answers rightly, but for what `fault` takes over by returning true. */
+/** A server that responds correctly, except where `fault` handles a request and returns true. */
 async function serve(t: Test, fault: Fault = () => false): Promise<{ url: string; seen: Seen }> {
   const seen: Seen = { requests: 0, credentials: new Set() };
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
@@ -64,11 +64,11 @@ function job(...urls: string[]): LoadJob {
 interface Run {
   readonly result: LoadResult;
   readonly durationMs: number;
-  /** What each of two servers saw. */
+  /** The requests that each of the two servers received. */
   readonly seen: readonly [Seen, Seen];
 }
 
-/** Runs against two servers, for longer each time until a busy machine has given enough answers. */
+/** Runs against two servers with increasing durations until there are enough responses. */
 async function runForLongEnough(t: Test, generator: Generator): Promise<Run> {
   for (let durationMs = DURATION_MS; ; durationMs *= 4) {
     const [left, right] = [await serve(t), await serve(t)];
@@ -109,7 +109,7 @@ function latencyOf(result: LoadResult): LatencyHistogram {
   return latency;
 }
 
-/** Alternately the answer of the device before and after: right ones, but not for this request. */
+/** Sometimes returns a valid response that belongs to another device. */
 const exchanged: Fault = (answer, response, count) => {
   const other = answers[(answers.indexOf(answer) + 1) % answers.length]!;
   if (count % 10 === 0) allow(other, response);
@@ -139,7 +139,7 @@ const closes: Fault = (_answer, response, count) => {
 };
 
 function checkGenerator(name: string, make: (t: Test) => Generator): void {
-  t.test(`${name} counts right answers and spreads connections and credentials`, async (t) => {
+  t.test(`${name} counts correct responses and spreads connections and credentials`, async (t) => {
     const generator = make(t);
     const { result, durationMs, seen } = await runForLongEnough(t, generator);
     const [left, right] = seen;
@@ -163,7 +163,7 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     ['the body', cutBody],
   ];
   for (const [what, fault] of faults) {
-    t.test(`${name} notices every answer that is wrong in ${what}`, async (t) => {
+    t.test(`${name} detects every response that is wrong in ${what}`, async (t) => {
       const { result, seen } = await runWithFault(t, make(t), fault);
       const expected = Math.floor(seen.requests / 10);
       t.ok(Math.abs(result.wrong - expected) <= CONNECTIONS, `${result.wrong} of ${expected}`);
@@ -171,7 +171,7 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     });
   }
 
-  t.test(`${name} notices answers that belong to another request`, async (t) => {
+  t.test(`${name} detects responses that belong to another request`, async (t) => {
     const { result } = await runWithFault(t, make(t), exchanged);
     t.ok(result.wrong > 0, `${result.wrong} wrong`);
   });
@@ -182,8 +182,8 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     t.ok(result.errors >= expected * 0.5, `${result.errors} errors for ${expected}`);
   });
 
-  t.test(`${name} reports a server that is not there`, async (t) => {
-    // wrk itself refuses to begin; autocannon tries until the end.
+  t.test(`${name} reports an unreachable server`, async (t) => {
+    // wrk fails at startup, while autocannon keeps trying.
     const run = make(t).run(job(await refusingUrl(t)));
     const result = await run.catch(() => ({ answered: 0, errors: 1 }));
     t.equal(result.answered, 0);
@@ -202,19 +202,19 @@ if (WrkGenerator.isInstalled()) {
   reportMissing(t, 'wrk');
 }
 
-t.test('autocannon keeps a rate over all connections', async (t) => {
+t.test('autocannon applies its rate across all connections', async (t) => {
   const { url } = await serve(t);
   const generator = new AutocannonGenerator();
   t.teardown(() => generator.stop());
   const [seconds, ratePerSecond] = [2, 400];
   const result = await generator.run({ ...job(url), durationMs: 1_000 * seconds, ratePerSecond });
   const all = seconds * ratePerSecond;
-  // As the rate of each connection it would be eight times as many, and divided twice an eighth.
+  // A per-connection rate would give eight times as many, and a twice-divided rate an eighth.
   const isKept = result.answered >= all / 4 && result.answered <= 3 * all;
   t.ok(isKept, `${result.answered} answers in ${seconds} s`);
 });
 
-t.test('a slow answer at a rate counts for the requests that waited behind it', async (t) => {
+t.test('at a fixed rate, a slow response also counts for the requests it delayed', async (t) => {
   const slow: Fault = (answer, response, count) => {
     if (count !== 50) return false;
     setTimeout(() => allow(answer, response), 500);
@@ -229,7 +229,7 @@ t.test('a slow answer at a rate counts for the requests that waited behind it', 
   t.ok(latency.count >= result.answered + 45, `${latency.count} for ${result.answered} answers`);
 });
 
-t.test('connections share the credentials out, and each has at least one', async (t) => {
+t.test('credentials are divided among connections, and each gets at least one', async (t) => {
   const items = [0, 1, 2, 3, 4];
   t.same(shareOf(items, 0, 2), [0, 2, 4]);
   t.same(shareOf(items, 1, 2), [1, 3]);

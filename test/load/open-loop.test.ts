@@ -18,7 +18,7 @@ async function serve(t: Test, answer: Answer): Promise<URL> {
 
 const GET = 'GET /a HTTP/1.1\r\nhost: test\r\n\r\n';
 
-t.test('requests are due evenly, whatever a timer can do', async (t) => {
+t.test('requests are due at even intervals despite timer resolution', async (t) => {
   const due: number[] = [];
   const loop = new OpenLoop(1_000, (dueMs) => due.push(dueMs));
   const startedMs = nowMs();
@@ -36,7 +36,7 @@ t.test('requests are due evenly, whatever a timer can do', async (t) => {
   t.ok(slow.late.max > 100_000, `${slow.late.max} µs: ten times 30 ms do not fit into 100 ms`);
 });
 
-t.test('a server that stands still is charged with all that was due meanwhile', async (t) => {
+t.test('a server stall counts against every request that was due during it', async (t) => {
   let asked = 0;
   const url = await serve(t, (_request, response) => {
     asked += 1;
@@ -69,7 +69,7 @@ t.test('a server that stands still is charged with all that was due meanwhile', 
   t.ok(latency.percentile(84) > 100_000, `p84 is ${latency.percentile(84)} µs`);
 });
 
-t.test('an answer in any number of pieces is read whole, and the connection kept', async (t) => {
+t.test('a fragmented response is reassembled, and the connection is reused', async (t) => {
   const ports = new Set<number | undefined>();
   const url = await serve(t, (request, response) => {
     ports.add(request.socket.remotePort);
@@ -89,7 +89,7 @@ t.test('an answer in any number of pieces is read whole, and the connection kept
   t.equal(ports.size, 1);
 });
 
-t.test('a connection that breaks is no answer, and another one goes on', async (t) => {
+t.test('a broken connection fails its request, and a new one takes over', async (t) => {
   let asked = 0;
   const url = await serve(t, (request, response) => {
     asked += 1;
@@ -106,7 +106,7 @@ t.test('a connection that breaks is no answer, and another one goes on', async (
   t.same(statuses, [0, 200]);
 });
 
-t.test('a seed repeats its fractions, and percentiles are values that were seen', async (t) => {
+t.test('seeded fractions repeat, and percentiles are observed values', async (t) => {
   const [one, same, other] = [seededFractions(7), seededFractions(7), seededFractions(8)];
   const drawn = Array.from({ length: 100 }, () => one());
   t.same(

@@ -20,7 +20,7 @@ function silently<Result>(act: () => Result): { result: Result; output: string }
   }
 }
 
-t.test('a profile alone runs with the defaults of the targets', async (t) => {
+t.test('a profile without options uses its defaults', async (t) => {
   t.same(parseLoadOptions(['device-auth']), {
     kind: 'run',
     options: {
@@ -39,7 +39,7 @@ t.test('a profile alone runs with the defaults of the targets', async (t) => {
   });
 });
 
-t.test('every option is taken', async (t) => {
+t.test('every load option is parsed', async (t) => {
   const text =
     'device-scale --backend postgres --connections 256 --rate 5000 --duration 30 ' +
     '--rounds 5 --devices 50000 --generator autocannon --json out.json --record --enforce';
@@ -64,7 +64,7 @@ t.test('every option is taken', async (t) => {
   });
 });
 
-t.test('what makes no sense is wrong usage, said in a line', async (t) => {
+t.test('invalid load options are one-line usage errors', async (t) => {
   const wrong = [
     '',
     'device-typo',
@@ -105,7 +105,7 @@ t.test('what makes no sense is wrong usage, said in a line', async (t) => {
   }
 });
 
-t.test('help names every option and is no error', async (t) => {
+t.test('load help lists every option and is not an error', async (t) => {
   const { result, output } = silently(() => parseLoadOptions(['--help']));
   t.same(result, { kind: 'help' });
   for (const option of ['--backend', '--replicas', '--rate', '--duration', '--devices', '--json']) {
@@ -113,7 +113,7 @@ t.test('help names every option and is no error', async (t) => {
   }
 });
 
-t.test('one list names every profile, in help, for a wrong name and when asked for', async (t) => {
+t.test('help, --list and the unknown-profile error name every profile', async (t) => {
   const list = silently(() => parseLoadOptions(['--list']));
   t.same(list.result, { kind: 'help' });
   t.equal(list.output.trimEnd().split('\n').length, PROFILES.length, 'a line each');
@@ -127,7 +127,7 @@ t.test('one list names every profile, in help, for a wrong name and when asked f
   }
 });
 
-t.test('a profile that is about streams or a rate has its own defaults', async (t) => {
+t.test('profiles with connections or a fixed rate have their own defaults', async (t) => {
   t.match(parseLoadOptions(['idle-streams']), { options: { streams: 10_000, replicas: 1 } });
   t.match(parseLoadOptions(['kill-fanout', '--streams', '7']), { options: { streams: 7 } });
   t.match(parseLoadOptions(['device-auth-churn']), {

@@ -11,7 +11,7 @@ import {
   usageOf,
 } from '../../load/harness/process-usage.js';
 
-/** Uses `cpuMs` of CPU time as it is told to count itself, says so, and waits to be ended. */
+/** Spawns a process that burns `cpuMs` of CPU time, reports that, and waits to be killed. */
 function spinner(cpuMs: number, command = process.execPath): ReturnType<typeof spawn> {
   const script = `
     while (process.cpuUsage().user + process.cpuUsage().system < ${cpuMs * 1000});
@@ -33,7 +33,7 @@ t.test('memory is read in bytes, and is 0 where a line is missing', async (t) =>
   t.equal(parseStatusBytes(text, 'VmSwap'), 0);
 });
 
-t.test('the machine’s CPU time leaves out what was idle, waiting or stolen', async (t) => {
+t.test('machine CPU time excludes idle, iowait and steal time', async (t) => {
   t.equal(parseMachineCpuMs('cpu  100 20 30 9999 888 4 6 777 50 5\ncpu0 1 2\n'), 1600);
   const before = machineCpuMs();
   const child = spinner(100);
@@ -42,7 +42,7 @@ t.test('the machine’s CPU time leaves out what was idle, waiting or stolen', a
   t.ok(machineCpuMs() >= before + 80, 'it counts every process');
 });
 
-t.test('a process that used 300 ms of CPU time is measured so', async (t) => {
+t.test('a process that used 300 ms of CPU time is measured accurately', async (t) => {
   const child = spinner(300);
   t.teardown(() => child.kill('SIGKILL'));
   await once(child.stdout!, 'data');
@@ -55,7 +55,7 @@ t.test('a process that used 300 ms of CPU time is measured so', async (t) => {
   t.ok(endedChildrenCpuMs() >= 280, 'and still does when it has ended');
 });
 
-t.test('a process that is gone cannot be measured', async (t) => {
+t.test('measuring an exited process throws', async (t) => {
   const child = spinner(0);
   await once(child.stdout!, 'data');
   child.kill('SIGKILL');

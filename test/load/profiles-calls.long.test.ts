@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
-t.test('decisions are asked at a rate and at full speed, and each is in the chain', async (t) => {
+t.test('decisions run at a fixed and at maximum rate, and each is in the audit log', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -31,7 +31,7 @@ t.test('holds and usage of one subject are counted exactly, on files and Postgre
   t.ok(report.verdicts.some(({ what, met }) => what === 'uncounted records' && met));
 });
 
-t.test('jobs of halo-shadow are booked exactly as often as it answers', async (t) => {
+t.test('halo-shadow reserves exactly as many jobs as it acknowledges', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const short = ['--duration', '0.5', '--rounds', '1', '--connections', '8', '--json', json];

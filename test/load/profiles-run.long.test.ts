@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
-t.test('devices come and go on two replicas without a wrong answer', async (t) => {
+t.test('device churn on two replicas causes no incorrect response', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -15,7 +15,7 @@ t.test('devices come and go on two replicas without a wrong answer', async (t) =
   t.match(ended.stderr, /seed \d+/);
 });
 
-t.test('people are asked about beside devices, at one server', async (t) => {
+t.test('session and device authentication are compared on one server', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -53,7 +53,7 @@ t.test('posture enforcement, reports and startup are measured', async (t) => {
   for (const name of ['cpuOfDeviceAuth', 'p95Ratio', 'replayRatio']) t.ok(facts[name]! > 0, name);
 });
 
-t.test('an overload is offered, and what came of it is reported', async (t) => {
+t.test('the overload profile runs and reports its results', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -65,7 +65,7 @@ t.test('an overload is offered, and what came of it is reported', async (t) => {
   t.ok(facts['revocations']! > 0 && facts['rssPeakMb']! >= facts['rssBeforeMb']!);
 });
 
-t.test('evidence is enqueued and chained, and the chain verifies', async (t) => {
+t.test('audit events are enqueued and appended, and the audit log verifies', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const enqueued = await run(directory, 'enqueue', '--duration', '0.5', '--json', json);

@@ -28,7 +28,7 @@ t.test('a soak run reports the heap of every thread', async (t) => {
   }
 });
 
-t.test('a directory service is measured', async (t) => {
+t.test('SCIM provisioning is measured', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(directory, 'scim', '--duration', '1', '--rounds', '1', '--json', json);
@@ -38,7 +38,7 @@ t.test('a directory service is measured', async (t) => {
   }
 });
 
-t.test('streams that are idle, and streams that come back, are measured', async (t) => {
+t.test('idle connections and mass reconnection are measured', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const idle = await run(

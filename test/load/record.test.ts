@@ -15,7 +15,7 @@ const BEFORE = [
   '',
 ].join('\n');
 
-/** What a run of that command line reports, with `facts` and `verdicts` of its own. */
+/** Builds the report for that command line, with overrides from `found`. */
 function report(command: string, found: Partial<LoadReport> = {}): LoadReport {
   const parsed = parseLoadOptions(command.match(/'[^']*'|\S+/g)?.map(unquoted) ?? []);
   if (parsed.kind !== 'run') throw new Error(`${command} is wrong usage.`);
@@ -53,7 +53,7 @@ const idle = (streams: number): Partial<LoadReport> => ({
   ],
 });
 
-t.test('a run takes the place of the last one of the same command', async (t) => {
+t.test('a recorded run replaces the row with the same command', async (t) => {
   const first = withRun(BEFORE, report('idle-streams', idle(1)));
   const other = withRun(first, report('overload --duration 5'));
   const third = withRun(other, report('idle-streams --streams 7', idle(7)));
@@ -81,7 +81,7 @@ t.test('a run takes the place of the last one of the same command', async (t) =>
   t.ok(again.startsWith('# Performance\n') && again.endsWith('\nAfter.\n'), 'the rest is kept');
 });
 
-t.test('the command of a row measures the same again', async (t) => {
+t.test('the command in a row reproduces the run', async (t) => {
   const given =
     "device-auth --rate 500 --backend postgres --server-args '--front portable' --record";
   const command = commandOf(report(given).options);
@@ -94,7 +94,7 @@ t.test('a file without the markers is left alone', async (t) => {
   t.throws(() => withRun('# Performance\n', report('overload')), /is missing the markers/);
 });
 
-t.test('the page is as runs write it', async (t) => {
+t.test('the performance page matches the format that runs write', async (t) => {
   const text = readFileSync(RECORD_FILE, 'utf8');
   const rows = (page: string): string[] => page.split('\n').filter((line) => /^[|#]/.test(line));
   const recorded = PROFILES.filter(({ title }) => text.includes(`\n### ${title}\n`));

@@ -64,11 +64,11 @@ function verdictsFor(halos: Partial<Measured>, changes: Partial<LoadOptions> = {
     .map(({ what, mandatory }) => `${mandatory ? 'mandatory' : 'target'}: ${what}`);
 }
 
-t.test('a run as wanted meets every verdict', async (t) => {
+t.test('a run within its targets meets every verdict', async (t) => {
   t.same(verdictsFor({}), []);
 });
 
-t.test('a p95 of 50 ms, a wrong answer and an error each fail the run', async (t) => {
+t.test('a p95 of 50 ms, an incorrect response and an error each fail the run', async (t) => {
   t.same(verdictsFor({ p95Ms: 50, p99Ms: 9 }), ['mandatory: halos p95']);
   t.same(verdictsFor({ p95Ms: 49.99, p99Ms: 9 }), []);
   t.same(verdictsFor({ wrong: 1 }), ['mandatory: halos incorrect responses']);
@@ -82,7 +82,7 @@ t.test('a p95 of 50 ms, a wrong answer and an error each fail the run', async (t
   t.notOk(isOk(deviceAuthVerdicts(all, options), false), 'a wrong baseline compares nothing');
 });
 
-t.test('nothing answered is no success', async (t) => {
+t.test('a run without responses fails', async (t) => {
   const nan = [Number.NaN, Number.NaN, Number.NaN];
   t.not(verdictsFor({ answered: 0, roundsCpuUs: nan }).length, 0);
   const all = [
@@ -134,61 +134,57 @@ t.test('a ratio is the median of the rounds’ ratios, so that drift cancels out
   t.equal(cpuRatio(slowing, baseline), 2);
 });
 
-t.test(
-  'the report names what people need in lines that fit, and nothing of the machine’s name',
-  async (t) => {
-    const all = [
-      measured('halos', 10, { wrong: 2, firstWrong: 'status 500' }),
-      measured('bare-uws', 6),
-      measured('bare-look-up', 7),
-      measured('fastify-pg', 60),
-    ];
-    const verdicts = deviceAuthVerdicts(all, options);
-    const report: LoadReport = {
-      profile: 'device-auth',
-      startedAt: '2026-01-01T00:00:00.000Z',
-      options,
-      machine: await machineFacts(t.testdir({})),
-      kinds: [{ kind: 'enroll', answered: 5, p50Ms: 1, p95Ms: 2, p99Ms: 3, maxMs: 4.5 }],
-      measured: all,
-      facts: { somethingPerSecond: 123_456 },
-      verdicts,
-      ok: isOk(verdicts, false),
-    };
-    const text = reportText(report);
-    for (const line of text.split('\n'))
-      t.ok(line.length <= 100, `${line.length} columns: ${line}`);
-    for (const wanted of [
-      'req/s',
-      'p95',
-      'halos',
-      'fastify-pg',
-      '1.67 times',
-      '0.25 cores',
-      'load average',
-      'fsync of 4 KiB',
-      'enroll',
-      'FAILED',
-    ]) {
-      t.match(text, wanted);
-    }
-    t.match(text, 'first incorrect response from halos: status 500');
-    t.match(text, 'somethingPerSecond: 123456');
-    t.same(Object.keys(report.machine).sort(), [
-      'architecture',
-      'cores',
-      'fsync',
-      'kernel',
-      'loadAverage',
-      'memoryBytes',
-      'node',
-      'postgres',
-      'processor',
-    ]);
-  },
-);
+t.test('the report fits the line width and does not identify the machine', async (t) => {
+  const all = [
+    measured('halos', 10, { wrong: 2, firstWrong: 'status 500' }),
+    measured('bare-uws', 6),
+    measured('bare-look-up', 7),
+    measured('fastify-pg', 60),
+  ];
+  const verdicts = deviceAuthVerdicts(all, options);
+  const report: LoadReport = {
+    profile: 'device-auth',
+    startedAt: '2026-01-01T00:00:00.000Z',
+    options,
+    machine: await machineFacts(t.testdir({})),
+    kinds: [{ kind: 'enroll', answered: 5, p50Ms: 1, p95Ms: 2, p99Ms: 3, maxMs: 4.5 }],
+    measured: all,
+    facts: { somethingPerSecond: 123_456 },
+    verdicts,
+    ok: isOk(verdicts, false),
+  };
+  const text = reportText(report);
+  for (const line of text.split('\n')) t.ok(line.length <= 100, `${line.length} columns: ${line}`);
+  for (const wanted of [
+    'req/s',
+    'p95',
+    'halos',
+    'fastify-pg',
+    '1.67 times',
+    '0.25 cores',
+    'load average',
+    'fsync of 4 KiB',
+    'enroll',
+    'FAILED',
+  ]) {
+    t.match(text, wanted);
+  }
+  t.match(text, 'first incorrect response from halos: status 500');
+  t.match(text, 'somethingPerSecond: 123456');
+  t.same(Object.keys(report.machine).sort(), [
+    'architecture',
+    'cores',
+    'fsync',
+    'kernel',
+    'loadAverage',
+    'memoryBytes',
+    'node',
+    'postgres',
+    'processor',
+  ]);
+});
 
-t.test('what the hop and the catch-up cost is what Halos costs beyond the look-up', async (t) => {
+t.test('actor overhead is the CPU time of Halos minus that of the lookup baseline', async (t) => {
   const all = [
     measured('halos', 10),
     measured('bare-uws', 5),
@@ -199,7 +195,7 @@ t.test('what the hop and the catch-up cost is what Halos costs beyond the look-u
   t.match(ratios, { cpuOfBare: 2, cpuOfLookUp: 1.25, hopAndCatchUpUs: 2 });
 });
 
-t.test('the time of an fsync is measured on a file that is gone afterwards', async (t) => {
+t.test('fsync latency is measured on a temporary file', async (t) => {
   const directory = t.testdir({});
   const { p50Ms, p99Ms } = fsyncTimes(directory);
   t.ok(p50Ms > 0 && p99Ms >= p50Ms && p99Ms < 60_000, `${p50Ms} ms, p99 ${p99Ms} ms`);

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
-t.test('wrong usage exits with 2 and starts nothing', async (t) => {
+t.test('a load usage error exits with code 2 and starts nothing', async (t) => {
   const { code, stderr } = await run(folder(t), 'device-auth', '--replicas', '2');
   t.equal(code, 2);
   t.match(stderr, /multiple replicas require --backend postgres/);
 });
 
-t.test('a short run on files measures all four servers and leaves nothing behind', async (t) => {
+t.test('a short file backend run measures all four servers and cleans up', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -38,7 +38,7 @@ t.test('a short run on files measures all four servers and leaves nothing behind
   );
 });
 
-t.test('two replicas on one database answer each other’s devices', async (t) => {
+t.test('two replicas on one database authenticate each other’s devices', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(
@@ -50,7 +50,7 @@ t.test('two replicas on one database answer each other’s devices', async (t) =
   t.ok(measured.every(({ answered }) => answered > 0));
 });
 
-t.test('devices written into the store directly are what a server serves', async (t) => {
+t.test('a server authenticates devices that were seeded directly', async (t) => {
   for (const backend of ['file', 'postgres']) {
     const directory = folder(t);
     const json = join(directory, 'report.json');
@@ -62,7 +62,7 @@ t.test('devices written into the store directly are what a server serves', async
     const { measured, facts } = checkedReport(t, ended, json);
     t.ok(measured.every(({ answered, wrong }) => answered > 0 && wrong === 0));
     const { replayedPerSecond, startedPerSecond, cpuRatio } = facts;
-    // With so few devices the difference of two starts may come out either way.
+    // With so few devices, the difference between two startup times may be negative.
     t.ok(replayedPerSecond !== undefined && startedPerSecond! > 0 && cpuRatio! > 0);
   }
 });

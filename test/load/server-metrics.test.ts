@@ -16,7 +16,7 @@ t.test('a sample is read by its whole name and labels', async (t) => {
   t.ok(Number.isNaN(sampleOf(text, 'halo_y')), 'absent is no number');
 });
 
-t.test('a mean batch counts what happened between two looks, on all replicas', async (t) => {
+t.test('the mean batch size covers all replicas between two readings', async (t) => {
   const before = [
     { batches: 10, requests: 10 },
     { batches: 0, requests: 0 },

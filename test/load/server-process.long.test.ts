@@ -6,7 +6,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { ServerProcess, type ServerSpec } from '../../load/servers/server-process.js';
 
-/** A program that writes its ready file, with the environment it has, and does `then`. */
+/** A program that writes its environment to its ready file, then runs `then`. */
 function program(then: string): string {
   return `
     import { writeFileSync } from 'node:fs';
@@ -27,7 +27,7 @@ function specOf(t: Test, then: string, readyWithinMs = 20_000): ServerSpec {
 }
 
 function isAlive(pid: number): boolean {
-  // A killed process is a zombie until its parent asks for it.
+  // A killed process is a zombie until its parent reaps it.
   try {
     return !/ Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   } catch {
@@ -42,7 +42,7 @@ async function until(condition: () => boolean): Promise<void> {
   throw new Error('The condition did not come true.');
 }
 
-t.test('a server starts, is measured, and ends by SIGTERM', async (t) => {
+t.test('a server starts, is measured, and stops on SIGTERM', async (t) => {
   process.env['HALO_LISTEN'] = 'elsewhere';
   t.teardown(() => delete process.env['HALO_LISTEN']);
   const server = await ServerProcess.start(
@@ -59,7 +59,7 @@ t.test('a server starts, is measured, and ends by SIGTERM', async (t) => {
   t.notOk(isAlive(pid));
 });
 
-t.test('a server that ends at once is reported with its last words', async (t) => {
+t.test('a server that exits immediately is reported with its output', async (t) => {
   const start = ServerProcess.start(specOf(t, 'process.exit(3);'));
   await t.rejects(start, /The server program exited:\nhello from the program/);
 });
@@ -75,7 +75,7 @@ t.test('a server that is never ready is killed and reported', async (t) => {
   await until(() => !isAlive(pid));
 });
 
-t.test('a server that does not end with 0 is reported', async (t) => {
+t.test('a nonzero exit code of a server is reported', async (t) => {
   const server = await ServerProcess.start(
     specOf(
       t,
@@ -85,7 +85,7 @@ t.test('a server that does not end with 0 is reported', async (t) => {
   await t.rejects(server.stop(), /exited with code 7 after SIGTERM:\nhello from the program/);
 });
 
-t.test('no server outlives the run, even one that ends by SIGKILL', async (t) => {
+t.test('no server outlives the run, even if the run gets SIGKILL', async (t) => {
   const module = new URL('../../load/servers/server-process.js', import.meta.url).href;
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     const spec = specOf(

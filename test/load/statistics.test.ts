@@ -42,7 +42,7 @@ t.test('merging two histograms is the same as recording into one', async (t) => 
   t.equal(merged.count, whole!.count);
 });
 
-t.test('an answer that took 5 intervals also counts for those that waited behind it', async (t) => {
+t.test('a response that took 5 intervals also counts for the requests it delayed', async (t) => {
   const histogram = new LatencyHistogram();
   histogram.recordCorrected(50_000, 10_000);
   t.equal(histogram.count, 5, '50, 40, 30, 20 and 10 ms');

@@ -1,4 +1,4 @@
-/** What an actor does once its store has said that something is committed, and by itself. */
+/** An actor's behavior after a commit, and its scheduled work. */
 import t, { type Test } from 'tap';
 import { ActorHost } from '../../src/runtime/actors/actor-host.js';
 import { CodedError } from '../../src/runtime/failure.js';
@@ -37,7 +37,7 @@ const words: Behavior = {
   inspect: () => ({}),
 };
 
-/** A host on a simulated clock; `commits` counts those that the store was asked for. */
+/** A host on a simulated clock. `commits` counts the commits requested from the store. */
 async function open(t: Test, behavior: Partial<Behavior>) {
   const clock = new SimulatedClock();
   const database = new ModelDatabase(clock, seededRandom(1));
@@ -80,7 +80,7 @@ async function open(t: Test, behavior: Partial<Behavior>) {
   return { host, ask, clock, log, faults, commits: () => commits };
 }
 
-t.test('what was committed is not done again when the news of it fail', async (t) => {
+t.test('a commit is not repeated when its notification fails', async (t) => {
   let failing = false;
   const { ask, clock, commits } = await open(t, {
     broadcast: () => {
@@ -98,7 +98,7 @@ t.test('what was committed is not done again when the news of it fail', async (t
   t.equal(commits(), 1);
 });
 
-t.test('what is due is a write of its lane, one at a time, and says if it fails', async (t) => {
+t.test('scheduled work runs serially in the write queue and reports failures', async (t) => {
   const due = (state: string[]) => (state.includes('due') ? [] : [{ kind: 'say', payload: 'due' }]);
   const { host, ask, clock, log, faults, commits } = await open(t, { due });
   faults.commit = new StoreError('store_unavailable', 'gone');
@@ -115,7 +115,7 @@ t.test('what is due is a write of its lane, one at a time, and says if it fails'
   t.equal(snapshot?.commits, 6, 'counted as all writes are');
 });
 
-t.test('a drain waits for a read that was answered by a promise', async (t) => {
+t.test('a drain waits for an asynchronous read', async (t) => {
   const gate = new Gate();
   const { host, ref } = await openToy({ read: () => gate.opened.then(() => 'late') });
   t.teardown(() => host.close());

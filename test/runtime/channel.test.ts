@@ -33,7 +33,7 @@ function connect(t: Test, toy: Toy): { channel: ActorChannel; messages: AskMessa
   return { channel, messages };
 }
 
-t.test('asks of one turn travel in one message for each kind', async (t) => {
+t.test('requests of one event-loop iteration share one message per kind', async (t) => {
   const { channel, messages } = connect(t, await openToy());
   const ref = channel.ref('toy');
   const answers = await Promise.all([
@@ -53,7 +53,7 @@ t.test('asks of one turn travel in one message for each kind', async (t) => {
   t.equal(channel.pendingCount, 0);
 });
 
-t.test('a question that many ask in a turn is sent once and answered to all', async (t) => {
+t.test('identical queries in one iteration are sent once and share the response', async (t) => {
   const toy = await openToy({ read: () => toy.events.length });
   const { channel, messages } = connect(t, toy);
   const ref = channel.ref('toy');
@@ -79,19 +79,19 @@ t.test('a question that many ask in a turn is sent once and answered to all', as
   ]);
 });
 
-t.test('news never overtake what was answered before them', async (t) => {
-  let tell = (): void => undefined;
+t.test('a broadcast never overtakes earlier responses', async (t) => {
+  let broadcast = (): void => undefined;
   const toy = await openToy({
     read: () => {
-      // Runs before the answer leaves, as a commit that ends in the same turn does.
-      queueMicrotask(() => tell());
+      // Runs before the response is sent, like a commit that ends in the same iteration.
+      queueMicrotask(() => broadcast());
       return 'before';
     },
   });
   const order: unknown[] = [];
   const port = { postMessage: (message: FromActorThread) => void order.push(message.type) };
   toy.host.subscribe(port);
-  tell = () => toy.publish('news');
+  broadcast = () => toy.publish('news');
   const payloads = [1];
   const message = { type: 'ask', group: 1, actor: 'toy', kind: 'read', operator: false } as const;
   toy.host.receive({ ...message, deadlineMs: Infinity, payloads }, port);
@@ -100,7 +100,7 @@ t.test('news never overtake what was answered before them', async (t) => {
   await toy.host.close();
 });
 
-t.test('what was asked so far can leave before the turn ends', async (t) => {
+t.test('queued requests can be flushed before the iteration ends', async (t) => {
   const { channel, messages } = connect(t, await openToy());
   const ref = channel.ref('toy');
   const early = [asked(ref, 'read', 1), asked(ref, 'read', 2)];
@@ -114,7 +114,7 @@ t.test('what was asked so far can leave before the turn ends', async (t) => {
   t.equal(channel.pendingCount, 0);
 });
 
-t.test('answers of one group may come apart and out of order', async (t) => {
+t.test('responses to one group may arrive separately and out of order', async (t) => {
   const gates = new Map([
     ['slow', new Gate()],
     ['slower', new Gate()],
@@ -136,7 +136,7 @@ t.test('answers of one group may come apart and out of order', async (t) => {
   t.same(order, ['quick', 'slow', 'slower']);
 });
 
-t.test('when the port goes, reads were not done and sent writes may have been', async (t) => {
+t.test('a closed port fails reads, and leaves sent writes with an unknown outcome', async (t) => {
   const gate = new Gate();
   const toy = await openToy({ refresh: () => gate.opened, write: () => gate.opened as never });
   const { channel } = connect(t, toy);
@@ -154,7 +154,7 @@ t.test('when the port goes, reads were not done and sent writes may have been', 
   gate.open();
 });
 
-t.test('an actor thread that does not answer is answered for after the deadline', async (t) => {
+t.test('a request to an unresponsive actor thread fails at its deadline', async (t) => {
   const clock = new SimulatedClock();
   const channel = new ActorChannel(clock, (_, kind) => kind.startsWith('write'));
   channel.attach({ postMessage: () => undefined, close: () => undefined });
@@ -170,8 +170,8 @@ t.test('an actor thread that does not answer is answered for after the deadline'
   t.match(answers, [{ failure: 'deadline_exceeded' }, { failure: 'outcome_unknown' }]);
 });
 
-/** Asks and notes whether the answer came before `ask` returned. */
-function askedInTurn(ref: ActorRef, options?: AskOptions): { early: boolean; answer: unknown } {
+/** Sends a request, and records whether the response arrived before `ask` returned. */
+function sendAndObserve(ref: ActorRef, options?: AskOptions): { early: boolean; answer: unknown } {
   const outcome = { early: false, answer: undefined as unknown };
   let asking = true;
   const answered = (answer: unknown): void => {
@@ -183,10 +183,10 @@ function askedInTurn(ref: ActorRef, options?: AskOptions): { early: boolean; ans
   return outcome;
 }
 
-t.test('an ask that cannot be sent is answered after it returned, never within', async (t) => {
+t.test('a request that cannot be sent fails asynchronously', async (t) => {
   const channel = new ActorChannel(systemClock, () => false);
   t.teardown(() => channel.detach());
-  const detached = askedInTurn(channel.ref('toy'));
+  const detached = sendAndObserve(channel.ref('toy'));
   await until(() => detached.answer !== undefined);
   t.match(detached, { early: false, answer: { failure: 'actor_restarted' } });
   channel.attach({ postMessage: () => undefined, close: () => undefined });
@@ -197,23 +197,23 @@ t.test('an ask that cannot be sent is answered after it returned, never within',
     for (let asks = 0; asks < count; asks += 1) ref.ask('read', 0, sink, options);
   };
   fill(131_072, { operator: false });
-  const full = askedInTurn(ref);
+  const full = sendAndObserve(ref);
   await until(() => full.answer !== undefined);
   t.match(full, { early: false, answer: { failure: 'overloaded' } });
   t.equal(lost, 0);
   fill(1_024, { operator: true });
-  const operator = askedInTurn(ref, { operator: true });
+  const operator = sendAndObserve(ref, { operator: true });
   await until(() => operator.answer !== undefined);
   t.match(operator, { early: false, answer: { failure: 'overloaded' } }, 'the reserve ends too');
   t.equal(channel.pendingCount, 131_072 + 1_024, 'operators had their reserve');
 });
 
-t.test('a full lane in the same thread answers after the ask returned', async (t) => {
+t.test('a full queue in the same thread rejects asynchronously', async (t) => {
   const bounds = { readLane: { depthMax: 1, operatorReserve: 0 } };
   const toy = await openToy({}, bounds);
   t.teardown(() => toy.host.close());
   const first = asked(toy.ref, 'read', 1);
-  const refused = askedInTurn(toy.ref);
+  const refused = sendAndObserve(toy.ref);
   t.equal(await first, 1);
   await until(() => refused.answer !== undefined);
   t.match(refused, { early: false, answer: { failure: 'overloaded' } });

@@ -11,7 +11,7 @@ function paced(): { clock: SimulatedClock; questions: CoalescedQueries; freed: (
   return { clock, questions, freed: () => freed };
 }
 
-t.test('one question is out at a time, each name for itself', async (t: Test) => {
+t.test('only one query per name is in flight at a time', async (t: Test) => {
   const { questions, freed } = paced();
   t.ok(questions.trySend('a', 1));
   t.notOk(questions.trySend('a', 1));
@@ -21,19 +21,22 @@ t.test('one question is out at a time, each name for itself', async (t: Test) =>
   t.ok(questions.trySend('a', 1), 'few who ask never wait for the clock');
 });
 
-t.test('what many ask leaves once in a millisecond, and not before its answer', async (t: Test) => {
-  const { clock, questions, freed } = paced();
-  t.ok(questions.trySend('a', 100));
-  questions.settled('a');
-  t.equal(freed(), 0);
-  t.notOk(questions.trySend('a', 1), 'however few wait now');
-  await clock.advance(1);
-  t.equal(freed(), 1);
-  t.ok(questions.trySend('a', 100));
-  await clock.advance(5);
-  t.equal(freed(), 1, 'its answer is late');
-  t.notOk(questions.trySend('a', 100));
-  questions.settled('a');
-  t.equal(freed(), 2);
-  t.ok(questions.trySend('a', 1));
-});
+t.test(
+  'a shared query is sent at most once per millisecond, after its response',
+  async (t: Test) => {
+    const { clock, questions, freed } = paced();
+    t.ok(questions.trySend('a', 100));
+    questions.settled('a');
+    t.equal(freed(), 0);
+    t.notOk(questions.trySend('a', 1), 'however few wait now');
+    await clock.advance(1);
+    t.equal(freed(), 1);
+    t.ok(questions.trySend('a', 100));
+    await clock.advance(5);
+    t.equal(freed(), 1, 'its answer is late');
+    t.notOk(questions.trySend('a', 100));
+    questions.settled('a');
+    t.equal(freed(), 2);
+    t.ok(questions.trySend('a', 1));
+  },
+);

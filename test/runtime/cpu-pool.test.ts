@@ -1,13 +1,13 @@
-/** Work for other cores: it is done, and what is too much is refused as such. */
+/** The CPU pool runs tasks on other cores, and rejects excess work as overload. */
 import t from 'tap';
 import { openCpuPool } from '../../src/runtime/threads/cpu-pool.js';
 
 const TASKS = new URL('../../src/actors/identity/devices/cpu-tasks.js', import.meta.url);
 const FRAGILE = new URL('./fixtures/fragile-tasks.js', import.meta.url);
-/** Above what may wait (10,000), whatever a worker finishes meanwhile. */
+/** Exceeds the queue limit of 10,000, even if a worker finishes some meanwhile. */
 const TOO_MANY = 12_000;
 
-t.test('a queue that is full refuses the rest as overload and does what it holds', async (t) => {
+t.test('a full pool rejects new tasks as overloaded and completes queued ones', async (t) => {
   const pool = openCpuPool(TASKS, 1);
   t.teardown(() => pool.close());
   const proof = { publicKey: 'x', message: 'm', signature: 'y' };
@@ -24,7 +24,7 @@ t.test('a queue that is full refuses the rest as overload and does what it holds
   t.ok((codes.get('false') ?? 0) >= 10_000, `${codes.get('false')} were done`);
 });
 
-t.test('a pool that was closed refuses what comes later, and begins no worker', async (t) => {
+t.test('a closed pool rejects new tasks and starts no worker', async (t) => {
   const pool = openCpuPool(TASKS, 1);
   await pool.close();
   const proof = { publicKey: 'x', message: 'm', signature: 'y' };

@@ -1,10 +1,10 @@
-/** Text as people save it: read as its writer saw it, or refused with the line. */
+/** Text files decode to what their author saw, or are rejected with a line number. */
 import t from 'tap';
 import { decodeText, TextError } from '../../src/runtime/text/decode-text.js';
 
 const TEXT = 'für\nalle ✓\n\n// end\n';
 
-t.test('a text is the same however it was saved', async (t) => {
+t.test('text decodes identically regardless of how it was saved', async (t) => {
   const utf16 = Buffer.from(`\uFEFF${TEXT}`, 'utf16le');
   const saved: Readonly<Record<string, Buffer>> = {
     'as it is': Buffer.from(TEXT),
@@ -19,7 +19,7 @@ t.test('a text is the same however it was saved', async (t) => {
   for (const [how, bytes] of Object.entries(saved)) t.equal(decodeText(bytes), TEXT, how);
 });
 
-t.test('what would be read in different ways is refused with its line', async (t) => {
+t.test('ambiguous text is rejected with its line number', async (t) => {
   const secret = 'hunter2';
   const refused: ReadonlyArray<readonly [Buffer, string]> = [
     [Buffer.from(`a\r\n${secret}\rMüller`, 'latin1'), 'line 3 is not valid UTF-8'],

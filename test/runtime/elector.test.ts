@@ -1,6 +1,6 @@
 /**
- * The elector on a simulated clock: whatever happens to it, a process acts under a term only while
- * the store has that term, so no two ever act at once.
+ * The elector on a simulated clock: under any fault, a process acts under a term only while storage
+ * has that term, so no two ever act at the same time.
  */
 import t from 'tap';
 import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, leaseTiming } from '../../src/runtime/leases/lease.js';
@@ -12,17 +12,17 @@ import { SimulatedClock } from '../simulation/simulated-clock.js';
 import { type ElectingOptions, ElectingProcess } from './fixtures/electing-process.js';
 
 const TTL_MS = 3_000;
-/** What the random weather is looked at: fifty times in the shortest margin. */
-const LOOK_EVERY_MS = 20;
+/** How often the invariant is checked under random faults: fifty times per shortest margin. */
+const CHECK_EVERY_MS = 20;
 
 interface World {
   readonly clock: SimulatedClock;
   readonly database: ModelDatabase;
   readonly processes: ElectingProcess[];
   add(options?: Partial<ElectingOptions>): ElectingProcess;
-  /** Lets time pass, and looks at each step whether anybody trusts what is not so. */
+  /** Advances time, and checks at each step that no process trusts an invalid term. */
   pass(ms: number, stepMs?: number): Promise<void>;
-  /** Passes until somebody leads, or throws after that long. */
+  /** Advances time until there is a leader, or throws after `withinMs`. */
   untilLed(withinMs: number): Promise<ElectingProcess>;
 }
 
@@ -83,23 +83,20 @@ const unavailable = (): never => {
   throw new StoreError('store_unavailable', 'cut off');
 };
 
-t.test(
-  'a lease’s times keep their order, and a life outside of the bounds is refused',
-  async (t) => {
-    for (const ttlMs of [LEASE_TTL_MIN_MS, 1_500, 15_000, LEASE_TTL_MAX_MS]) {
-      const timing = leaseTiming(ttlMs);
-      t.ok(timing.renewEveryMs * 2 <= timing.trustMs + 1e-9, 'one lost renewal ends no term');
-      t.ok(timing.trustMs + timing.windUpMs < ttlMs, 'work has stopped before others may lead');
-      t.ok(timing.retryMs * 1.5 < timing.renewEveryMs);
-      t.ok(timing.hintedCampaignMs > 1_000, 'an idle candidate asks less than once a second');
-    }
-    for (const ttlMs of [0, 999, 300_001, Number.NaN]) {
-      t.throws(() => leaseTiming(ttlMs), RangeError, String(ttlMs));
-    }
-  },
-);
+t.test('lease timings stay ordered, and an out-of-range TTL is rejected', async (t) => {
+  for (const ttlMs of [LEASE_TTL_MIN_MS, 1_500, 15_000, LEASE_TTL_MAX_MS]) {
+    const timing = leaseTiming(ttlMs);
+    t.ok(timing.renewEveryMs * 2 <= timing.trustMs + 1e-9, 'one lost renewal ends no term');
+    t.ok(timing.trustMs + timing.windUpMs < ttlMs, 'work has stopped before others may lead');
+    t.ok(timing.retryMs * 1.5 < timing.renewEveryMs);
+    t.ok(timing.hintedCampaignMs > 1_000, 'an idle candidate asks less than once a second');
+  }
+  for (const ttlMs of [0, 999, 300_001, Number.NaN]) {
+    t.throws(() => leaseTiming(ttlMs), RangeError, String(ttlMs));
+  }
+});
 
-t.test('of three one leads, and goes on under one token as long as it renews', async (t) => {
+t.test('one of three candidates leads, and keeps its token while it renews', async (t) => {
   const world = newWorld();
   for (let i = 0; i < 3; i += 1) world.add();
   const leader = await world.untilLed(100);
@@ -114,7 +111,7 @@ t.test('of three one leads, and goes on under one token as long as it renews', a
   t.match(leader.elector.inspect(), [{ isLeader: true, holder: 'p0.1', changes: 1 }]);
 });
 
-t.test('a leader that stops gives its lease to another within half a second', async (t) => {
+t.test('a leader that stops hands over its lease within half a second', async (t) => {
   const world = newWorld();
   const first = world.add();
   await world.untilLed(100);
@@ -132,31 +129,28 @@ t.test('a leader that stops gives its lease to another within half a second', as
   await late.elector.stop();
 });
 
-t.test(
-  'a process stopped for any time around its lease’s bounds acts under no old term',
-  async (t) => {
-    const { renewEveryMs, trustMs, ttlMs } = leaseTiming(TTL_MS);
-    for (const boundMs of [renewEveryMs, trustMs, ttlMs, ttlMs + renewEveryMs]) {
-      for (const offMs of [-2, -1, 0, 1, 2]) {
-        const world = newWorld();
-        const first = world.add();
-        await world.untilLed(100);
-        world.add();
-        await world.pass(100);
-        const [before] = first.begun;
-        first.pause(boundMs + offMs);
-        await world.pass(boundMs + offMs + 3 * ttlMs);
-        const text = `stopped for ${boundMs + offMs} ms`;
-        t.equal(world.processes.flatMap((one) => one.trusted()).length, 1, `one leads: ${text}`);
-        // It renewed 100 ms before it was stopped at the latest, and up to a renewal earlier.
-        if (boundMs + offMs > ttlMs) {
-          t.equal(first.ended.length, 1, `its term ended: ${text}`);
-          t.not(first.trusted()[0]?.token, before?.fence.token, text);
-        }
+t.test('a process paused across its lease deadlines never acts under an old term', async (t) => {
+  const { renewEveryMs, trustMs, ttlMs } = leaseTiming(TTL_MS);
+  for (const boundMs of [renewEveryMs, trustMs, ttlMs, ttlMs + renewEveryMs]) {
+    for (const offMs of [-2, -1, 0, 1, 2]) {
+      const world = newWorld();
+      const first = world.add();
+      await world.untilLed(100);
+      world.add();
+      await world.pass(100);
+      const [before] = first.begun;
+      first.pause(boundMs + offMs);
+      await world.pass(boundMs + offMs + 3 * ttlMs);
+      const text = `stopped for ${boundMs + offMs} ms`;
+      t.equal(world.processes.flatMap((one) => one.trusted()).length, 1, `one leads: ${text}`);
+      // Its last renewal was between 100 ms and one renewal period before the pause.
+      if (boundMs + offMs > ttlMs) {
+        t.equal(first.ended.length, 1, `its term ended: ${text}`);
+        t.not(first.trusted()[0]?.token, before?.fence.token, text);
       }
     }
-  },
-);
+  }
+});
 
 t.test('a partition at any step of a renewal ends the term in time, and no other', async (t) => {
   for (const step of ['before', 'after'] as const) {
@@ -172,7 +166,7 @@ t.test('a partition at any step of a renewal ends the term in time, and no other
           seen += 1;
           if (seen < nth) return undefined;
           if (kind === 'refused') return unavailable();
-          // A store bounds every call; a slow answer comes after the term may be another's.
+          // Storage calls have a timeout. A slow response arrives after the term may have changed.
           return first.wait(kind === 'silent' ? TTL_MS / 3 : TTL_MS + 200).then(() => {
             if (kind === 'silent') unavailable();
           });
@@ -190,7 +184,7 @@ t.test('a partition at any step of a renewal ends the term in time, and no other
   }
 });
 
-t.test('one lost answer ends no term', async (t) => {
+t.test('one lost response does not end a term', async (t) => {
   const world = newWorld();
   const first = world.add();
   await world.untilLed(100);
@@ -206,7 +200,7 @@ t.test('one lost answer ends no term', async (t) => {
   t.equal(first.ended.length, 0);
 });
 
-t.test('who was refused, fenced or asked to step down never resumes that term', async (t) => {
+t.test('a denied, fenced or stepped-down leader never resumes that term', async (t) => {
   const world = newWorld();
   const first = world.add();
   const holders = new Set<string>();
@@ -249,7 +243,7 @@ t.test('who was refused, fenced or asked to step down never resumes that term', 
   );
 });
 
-t.test('who steps down because somebody asked lets the others go first', async (t) => {
+t.test('a leader that steps down on request lets other candidates go first', async (t) => {
   const world = newWorld();
   const first = world.add();
   await world.untilLed(100);
@@ -267,21 +261,18 @@ t.test('who steps down because somebody asked lets the others go first', async (
   t.equal(second.ended.length, 0, 'the wish was for one term and not for the next');
 });
 
-t.test(
-  'a lease that was granted too late to be trusted is given back, not led under',
-  async (t) => {
-    const world = newWorld();
-    const late = world.add();
-    late.hooks = { after: () => late.wait(leaseTiming(TTL_MS).trustMs + 10) };
-    await world.pass(10);
-    const other = world.add();
-    await world.pass(3 * TTL_MS);
-    t.equal(late.begun.length, 0);
-    t.ok(other.begun.length > 0, 'and the other need not wait for long');
-  },
-);
+t.test('a lease granted too late to be trusted is released unused', async (t) => {
+  const world = newWorld();
+  const late = world.add();
+  late.hooks = { after: () => late.wait(leaseTiming(TTL_MS).trustMs + 10) };
+  await world.pass(10);
+  const other = world.add();
+  await world.pass(3 * TTL_MS);
+  t.equal(late.begun.length, 0);
+  t.ok(other.begun.length > 0, 'and the other need not wait for long');
+});
 
-t.test('a term’s work has stopped before the lease is given back', async (t) => {
+t.test('a term’s work stops before the lease is released', async (t) => {
   const world = newWorld();
   const windUpMs = 300;
   const first = world.add({ windUpMs });
@@ -296,7 +287,7 @@ t.test('a term’s work has stopped before the lease is given back', async (t) =
   t.ok((world.database.leases.list(world.clock.wallMs())[0]?.remainingMs ?? 1) <= 0);
 });
 
-t.test('fifty leases are asked for in one claim, and each has a term of its own', async (t) => {
+t.test('fifty leases are requested in one claim, and each has its own term', async (t) => {
   const world = newWorld();
   const leases = Array.from({ length: 50 }, (_, i) => `l${i}`);
   const process = world.add({ leases });
@@ -309,7 +300,7 @@ t.test('fifty leases are asked for in one claim, and each has a term of its own'
   t.equal(process.trusted().length, 49, 'one that ends takes no other with it');
 });
 
-t.test('in random weather nobody ever trusts a term that the store does not have', async (t) => {
+t.test('under random faults no process trusts a term that storage does not have', async (t) => {
   const rounds = Number(process.env.ROUNDS ?? 30);
   const firstSeed = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9));
   t.comment(`SEED=${firstSeed}`);
@@ -329,14 +320,14 @@ t.test('in random weather nobody ever trusts a term that the store does not have
       process.hooks = { before: fault, after: fault };
     }
     for (let blow = 0; blow < 12; blow += 1) {
-      await world.pass(random.fraction() * TTL_MS, LOOK_EVERY_MS);
+      await world.pass(random.fraction() * TTL_MS, CHECK_EVERY_MS);
       const victim = world.processes[Math.floor(random.fraction() * count)];
       if (random.fraction() < 0.7) victim?.pause(random.fraction() * 2 * TTL_MS);
       const [fence] = victim?.trusted() ?? [];
       if (fence !== undefined && random.fraction() < 0.3) victim?.elector.fenced(fence);
     }
     for (const process of world.processes) process.hooks = {};
-    await world.pass(4 * TTL_MS, LOOK_EVERY_MS);
+    await world.pass(4 * TTL_MS, CHECK_EVERY_MS);
     const leading = world.processes.filter((one) => one.trusted().length > 0);
     t.equal(leading.length, 1, `SEED=${seed}: exactly one leads when the weather is good`);
     const begun = world.processes.flatMap((one) => one.begun);

@@ -5,7 +5,7 @@ import { listenFailure, proveFreePort } from '../../src/runtime/threads/exclusiv
 
 const HOST = '127.0.0.1';
 
-t.test('any free port is one that no outgoing connection is given, and nobody has', async (t) => {
+t.test('an automatically chosen port is unused and outside the ephemeral range', async (t) => {
   const first = await proveFreePort(HOST, 0);
   t.ok(first > 1024 && first < 32_768, String(first));
   const server = createServer().listen(first, HOST);
@@ -16,7 +16,7 @@ t.test('any free port is one that no outgoing connection is given, and nobody ha
   t.ok(second < 32_768, String(second));
 });
 
-t.test('a port that somebody has is refused', async (t) => {
+t.test('a port that is in use is rejected', async (t) => {
   const server = createServer().listen(0, HOST);
   await once(server, 'listening');
   t.teardown(() => server.close());
@@ -24,15 +24,12 @@ t.test('a port that somebody has is refused', async (t) => {
   await t.rejects(proveFreePort(HOST, port), { code: 'port_taken' });
 });
 
-t.test(
-  'a port that nobody has and that cannot be had is told apart, with the reason',
-  async (t) => {
-    const message = 'Cannot listen on 192.0.2.1:80: the address is not available on this machine.';
-    await t.rejects(proveFreePort('192.0.2.1', 80), { code: 'port_refused', message });
-    const denied = Object.assign(new Error('no'), { code: 'EACCES' });
-    t.match(listenFailure('listen', { host: HOST, port: 80 }, denied), {
-      code: 'port_refused',
-      message: /permission denied for this port/,
-    });
-  },
-);
+t.test('a free port that cannot be bound is reported with the reason', async (t) => {
+  const message = 'Cannot listen on 192.0.2.1:80: the address is not available on this machine.';
+  await t.rejects(proveFreePort('192.0.2.1', 80), { code: 'port_refused', message });
+  const denied = Object.assign(new Error('no'), { code: 'EACCES' });
+  t.match(listenFailure('listen', { host: HOST, port: 80 }, denied), {
+    code: 'port_refused',
+    message: /permission denied for this port/,
+  });
+});

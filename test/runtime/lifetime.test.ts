@@ -1,7 +1,7 @@
 import t from 'tap';
 import { Lifetime } from '../../src/runtime/lifetime.js';
 
-t.test('a wait ends with its work, or with the lifetime for its first reason', async (t) => {
+t.test('a wait ends with its work, or with the first reason that ended the lifetime', async (t) => {
   const lifetime = new Lifetime();
   t.equal(await lifetime.within(Promise.resolve(1)), 1);
   await t.rejects(lifetime.within(Promise.reject(new Error('own'))), { message: 'own' });

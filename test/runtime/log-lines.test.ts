@@ -11,7 +11,7 @@ import { until } from '../fixtures/replicas/toy-actor.js';
 
 keepAlive(t);
 
-/** A reader that takes as many bytes as the test gives it room for. */
+/** A reader that accepts only as many bytes as the test allows. */
 class Reader {
   room = 0;
   text = '';
@@ -36,7 +36,7 @@ function open(reader: Reader): { lines: LogLines; counts: { dropped: number; tol
   return { lines, counts };
 }
 
-t.test('lines wait for a reader that stopped, whole and in order', async (t) => {
+t.test('lines are buffered intact and in order for a stalled reader', async (t) => {
   const reader = new Reader();
   const { lines, counts } = open(reader);
   reader.room = 4;
@@ -50,7 +50,7 @@ t.test('lines wait for a reader that stopped, whole and in order', async (t) => 
   t.same(counts, { dropped: 0, told: [] });
 });
 
-t.test('beyond a mebibyte lines are dropped, counted and told of', async (t) => {
+t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) => {
   const reader = new Reader();
   const { lines, counts } = open(reader);
   const line = `${'x'.repeat(1_023)}\n`;
@@ -64,7 +64,7 @@ t.test('beyond a mebibyte lines are dropped, counted and told of', async (t) => 
   t.match(reader.text, /again\n$/, 'and there is room again');
 });
 
-t.test('a reader that is gone costs each line and nothing else', async (t) => {
+t.test('a closed reader loses the lines but causes no other failure', async (t) => {
   const reader = new Reader();
   const { lines, counts } = open(reader);
   reader.error = 'EPIPE';
@@ -72,7 +72,7 @@ t.test('a reader that is gone costs each line and nothing else', async (t) => {
   t.same(counts, { dropped: 3, told: [] });
 });
 
-t.test('a flush waits for a reader that reads, and not long for one that does not', async (t) => {
+t.test('a flush waits for an active reader, but only briefly for a stalled one', async (t) => {
   const reader = new Reader();
   const { lines } = open(reader);
   lines.write('last words\n');
@@ -85,27 +85,24 @@ t.test('a flush waits for a reader that reads, and not long for one that does no
   t.equal(reader.text, 'last words\n');
 });
 
-t.test(
-  'a process whose pipe nobody reads goes on, ends, and its first lines are whole',
-  async (t) => {
-    const path = join(t.testdir(), 'pipe');
-    execFileSync('mkfifo', [path]);
-    // Read and write: a pipe opens at once then, and stays open without any reader.
-    const pipe = openSync(path, constants.O_RDWR);
-    t.teardown(() => closeSync(pipe));
-    const program = fileURLToPath(new URL('./fixtures/log-writer.js', import.meta.url));
-    const child = spawn(process.execPath, [program], { stdio: ['ignore', pipe, 'pipe'] });
-    t.teardown(() => child.kill('SIGKILL'));
-    let said = '';
-    child.stderr?.on('data', (chunk: Buffer) => {
-      said += chunk.toString();
-    });
-    const [code] = await once(child, 'close');
-    t.equal(code, 5);
-    const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(said)?.[1]);
-    t.ok(dropped > 5_000 && dropped < 8_000, `${dropped} of two threads, counted together`);
-    const bytes = Buffer.alloc(4_096);
-    const first = bytes.subarray(0, readSync(pipe, bytes)).toString();
-    t.match(JSON.parse(first.slice(0, first.indexOf('\n'))), { msg: 'A line.' });
-  },
-);
+t.test('a process with an unread pipe runs to the end with its first lines intact', async (t) => {
+  const path = join(t.testdir(), 'pipe');
+  execFileSync('mkfifo', [path]);
+  // Opened read-write, a pipe opens immediately and stays open without a reader.
+  const pipe = openSync(path, constants.O_RDWR);
+  t.teardown(() => closeSync(pipe));
+  const program = fileURLToPath(new URL('./fixtures/log-writer.js', import.meta.url));
+  const child = spawn(process.execPath, [program], { stdio: ['ignore', pipe, 'pipe'] });
+  t.teardown(() => child.kill('SIGKILL'));
+  let said = '';
+  child.stderr?.on('data', (chunk: Buffer) => {
+    said += chunk.toString();
+  });
+  const [code] = await once(child, 'close');
+  t.equal(code, 5);
+  const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(said)?.[1]);
+  t.ok(dropped > 5_000 && dropped < 8_000, `${dropped} of two threads, counted together`);
+  const bytes = Buffer.alloc(4_096);
+  const first = bytes.subarray(0, readSync(pipe, bytes)).toString();
+  t.match(JSON.parse(first.slice(0, first.indexOf('\n'))), { msg: 'A line.' });
+});

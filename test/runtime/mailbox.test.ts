@@ -16,7 +16,7 @@ import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 keepAlive(t);
 
-t.test('asks that arrive during a catch-up share the next one, begun after them', async (t) => {
+t.test('reads that arrive during a catch-up share the next one', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   const gates = [new Gate(), new Gate()];
@@ -56,7 +56,7 @@ t.test('writes that arrive during a commit share the next one; reads do not wait
   );
 });
 
-t.test('a batch has as much as its writes weigh together, and one that is too heavy alone', (t) => {
+t.test('a batch is limited by total weight, and an overweight write runs alone', (t) => {
   const weigh = ({ payload }: { readonly payload: unknown }): number => Number(payload);
   const lane = new Lane({ depthMax: 10, operatorReserve: 0, weigh });
   const message = { kind: 'write', deadlineMs: 1, arrivedMs: 0, operator: false, index: 0 };
@@ -67,7 +67,7 @@ t.test('a batch has as much as its writes weigh together, and one that is too he
   t.end();
 });
 
-t.test('a full lane answers overloaded at once, and the reserve is for operators', async (t) => {
+t.test('a full queue rejects immediately, except for the operator reserve', async (t) => {
   const bounds = { writeLane: { depthMax: 2, operatorReserve: 1 } };
   const toy = await openToy({}, bounds);
   t.teardown(() => toy.host.close());
@@ -97,7 +97,7 @@ t.test('a slow batch does not make the write queue reject a burst', async (t) =>
   t.ok(lane.offer({ ...message, operator: true }), 'a kill keeps its reserve');
 });
 
-t.test('who would wait too long at the pace of the last batch is refused at once', async (t) => {
+t.test('a request that would wait too long at the current pace is rejected early', async (t) => {
   const clock = new SimulatedClock();
   const bounds = { writeLane: { depthMax: 1_000, operatorReserve: 1, waitMaxMs: 1_000 } };
   const toy = await openToy({}, bounds, clock);
@@ -135,7 +135,7 @@ t.test('who would wait too long at the pace of the last batch is refused at once
   t.equal(answers.filter(isFailure).length, 9, 'one that is alone says nothing of many');
 });
 
-t.test('an ask whose deadline passes while it waits is answered and never run', async (t) => {
+t.test('a request that expires in the queue fails and never runs', async (t) => {
   const clock = new SimulatedClock();
   const toy = await openToy({}, {}, clock);
   t.teardown(() => toy.host.close());
@@ -164,14 +164,14 @@ t.test('an ask whose deadline passes while it waits is answered and never run', 
   t.same(ran, [1, 3]);
 });
 
-t.test('a write that was too late only under its lock counts as expired', async (t) => {
+t.test('a write that misses its deadline under the lock counts as expired', async (t) => {
   const toy = await openToy({ write: async () => [DEADLINE_EXCEEDED, 'done'] });
   t.teardown(() => toy.host.close());
   await Promise.all([1, 2].map((payload) => asked(toy.ref, 'write', payload)));
   t.match(toy.host.snapshots(), [{ expired: 1 }]);
 });
 
-t.test('a failed catch-up fails its batch alone', async (t) => {
+t.test('a failed catch-up fails only its own batch', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = { refresh: () => Promise.reject(new CodedError('store_unavailable', 'gone')) };
@@ -181,7 +181,7 @@ t.test('a failed catch-up fails its batch alone', async (t) => {
   t.same(toy.events.filter((event) => event === 'open').length, 1, 'no restart');
 });
 
-t.test('a bug in a handler answers what is pending and restarts the actor', async (t) => {
+t.test('a bug in a handler fails pending requests and restarts the actor', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = {
@@ -207,7 +207,7 @@ t.test('a bug while a commit runs leaves its outcome unknown', async (t) => {
   t.match(await asked(toy.ref, 'write', 1), { failure: 'outcome_unknown' });
 });
 
-t.test('too many crashes in the window are said once, and the actor stays down', async (t) => {
+t.test('too many crashes in the window are reported once, and the actor stays down', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = {
@@ -223,7 +223,7 @@ t.test('too many crashes in the window are said once, and the actor stays down',
   t.equal(toy.host.snapshots()[0]!.state, 'stopped');
 });
 
-t.test('a view that must be opened anew answers store_unavailable meanwhile', async (t) => {
+t.test('requests get store_unavailable while a view is being reopened', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   const gate = new Gate();
@@ -240,30 +240,27 @@ t.test('a view that must be opened anew answers store_unavailable meanwhile', as
   t.equal(toy.host.snapshots()[0]!.restarts, 0, 'not a crash');
 });
 
-t.test('a read that needs a write goes on in the write lane', async (t) => {
+t.test('a read that needs a write continues in the write queue', async (t) => {
   const toy = await openToy({ read: (_, payload) => new Escalate('write it', payload) });
   t.teardown(() => toy.host.close());
   t.equal(await asked(toy.ref, 'read', 'x'), 'x');
   t.ok(toy.events.includes('write 1'));
 });
 
-t.test(
-  'drained waits for what runs; close is idempotent and answers what comes later',
-  async (t) => {
-    const toy = await openToy();
-    const gate = new Gate();
-    toy.handlers = { refresh: () => gate.opened };
-    const reading = asked(toy.ref, 'read', 1);
-    await until(() => toy.events.includes('refresh'));
-    let drained = false;
-    const waiting = toy.host.drained().then(() => (drained = true));
-    await new Promise((resolve) => setImmediate(resolve));
-    t.notOk(drained);
-    gate.open();
-    t.equal(await reading, 1);
-    await waiting;
-    await Promise.all([toy.host.close(), toy.host.close()]);
-    t.match(await asked(toy.ref, 'read', 2), { failure: 'actor_restarted' });
-    t.equal(toy.events.filter((event) => event === 'close').length, 1);
-  },
-);
+t.test('drained waits for running work; close is idempotent and fails later calls', async (t) => {
+  const toy = await openToy();
+  const gate = new Gate();
+  toy.handlers = { refresh: () => gate.opened };
+  const reading = asked(toy.ref, 'read', 1);
+  await until(() => toy.events.includes('refresh'));
+  let drained = false;
+  const waiting = toy.host.drained().then(() => (drained = true));
+  await new Promise((resolve) => setImmediate(resolve));
+  t.notOk(drained);
+  gate.open();
+  t.equal(await reading, 1);
+  await waiting;
+  await Promise.all([toy.host.close(), toy.host.close()]);
+  t.match(await asked(toy.ref, 'read', 2), { failure: 'actor_restarted' });
+  t.equal(toy.events.filter((event) => event === 'close').length, 1);
+});

@@ -51,7 +51,7 @@ class Journal {
     return { position: reached, records, storeTimeMs: 1, more: newer.length > records.length };
   }
 
-  /** Like an optimistic commit: decides without reading, and then does not go through. */
+  /** Like an optimistic commit: decides without reading, and then fails. */
   async commit({ position }: any, decide: (locked: any) => unknown): Promise<never> {
     decide({ records: [], position });
     throw new CodedError('store_unavailable', 'Nothing is written here.');
@@ -109,7 +109,7 @@ t.test('no actor reads a shared view while another is between two pages', async 
   journal.isManual = true;
   journal.append('revoked');
   const slow = two.read();
-  // The record moves behind a full page, whose cursor passes its old place.
+  // The record moves past a full page, whose cursor passes its old position.
   journal.append('a', 'b', 'revoked');
   journal.pageMax = 2;
   const paging = one.read();

@@ -1,6 +1,4 @@
-/**
- * What may overtake what in a stream actor, each in a few lines. The simulation looks for more.
- */
+/** Minimal reproductions of ordering races in a stream actor. The simulation searches for more. */
 import t from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { seededRandom } from '../../src/runtime/random.js';
@@ -74,7 +72,7 @@ t.test('a catch-up does not count as done between two pages of another', async (
   );
   gated = true;
   await other.write(set(['a', '1']));
-  // Brings a=1, but is on its way for long.
+  // Returns a=1, but its response is delayed.
   const slow = actor.refresh();
   await other.write(set(['b', '1'], ['a', '2']));
   // Its first page is b=1, and the cursor passes a=1.
@@ -92,13 +90,13 @@ t.test('a catch-up does not count as done between two pages of another', async (
   t.equal(await seen, 'b=1 a=2', 'it waits for the pages, since what it brought was dropped');
 });
 
-t.test('nobody is told that nothing happened when half of a batch is committed', async (t) => {
+t.test('a half-committed batch is never reported as having had no effect', async (t) => {
   let commits = 0;
   const { actor } = await open({
     before: (operation) => {
       if (operation !== 'commit') return;
       commits += 1;
-      // The whole batch is refused, its first half is committed, then the history changes.
+      // The whole batch is rejected, its first half is committed, then the history changes.
       if (commits === 1) throw new StoreError('write_refused', 'not all of it');
       if (commits === 3) throw new StoreError('history_changed', 'restored');
     },
@@ -138,7 +136,7 @@ t.test('a write that gets its lock after its deadline does not undo a later one'
     { kind: 'set', payload: ['a', 'lifted'], deadlineMs: 100 },
     { kind: 'set', payload: ['b', 'lifted'], deadlineMs: 5_000 },
   ]);
-  // Its caller is told that no answer came, and does something else at another replica.
+  // The caller times out, and makes a different write on another replica.
   nowMs = 1_000;
   await other.write(set(['a', 'killed']));
   connected.open();

@@ -17,7 +17,7 @@ import { type ModelHooks, ModelStore } from '../simulation/model/model-store.js'
 
 keepAlive(t);
 
-/** The words that were said, in the order of the stream. */
+/** A list of words, in stream order. */
 const words: StreamBehavior<string[], StorageTypes> = {
   follows: ['words'],
   writes: ['words'],
@@ -63,7 +63,7 @@ async function open(hooks: ModelHooks = {}) {
 }
 const say = (...said: string[]) => said.map((payload) => ({ kind: 'say', payload }));
 
-t.test('a batch is decided in order on what the others committed, and applied once', async (t) => {
+t.test('a batch is decided in order on top of others’ commits, and applied once', async (t) => {
   const { actor, other } = await open();
   t.same(await other.write(say('one')), [1]);
   const answers = await actor.write(say('one', 'two', 'two', 'three'));
@@ -76,33 +76,30 @@ t.test('a batch is decided in order on what the others committed, and applied on
   t.equal(actor.read('all', 0), 'one two three', 'its own records are not applied twice');
 });
 
-t.test(
-  'a catch-up that comes back after a commit has moved the cursor changes nothing',
-  async (t) => {
-    const gate = new Gate();
-    let held = false;
-    const { actor, other } = await open({
-      after: (operation) => {
-        if (operation !== 'catchUp' || !held) return;
-        held = false;
-        return gate.opened;
-      },
-    });
-    await other.write(say('one'));
-    held = true;
-    const slow = actor.refresh();
-    await actor.write(say('two'));
-    t.equal(actor.read('all', 0), 'one two');
-    gate.open();
-    await slow;
-    t.equal(actor.read('all', 0), 'one two', 'neither applied twice nor gone back');
-    await other.write(say('three'));
-    await actor.refresh();
-    t.equal(actor.read('all', 0), 'one two three');
-  },
-);
+t.test('a catch-up that returns after a commit moved the cursor changes nothing', async (t) => {
+  const gate = new Gate();
+  let held = false;
+  const { actor, other } = await open({
+    after: (operation) => {
+      if (operation !== 'catchUp' || !held) return;
+      held = false;
+      return gate.opened;
+    },
+  });
+  await other.write(say('one'));
+  held = true;
+  const slow = actor.refresh();
+  await actor.write(say('two'));
+  t.equal(actor.read('all', 0), 'one two');
+  gate.open();
+  await slow;
+  t.equal(actor.read('all', 0), 'one two', 'neither applied twice nor gone back');
+  await other.write(say('three'));
+  await actor.refresh();
+  t.equal(actor.read('all', 0), 'one two three');
+});
 
-t.test('what ends an allow is answered when no replica can go by older knowledge', async (t) => {
+t.test('a revoking write returns only after all read leases have expired', async (t) => {
   const { actor } = await open();
   const forbid = (payload: string) => ({ kind: 'forbid', payload });
   const beganMs = systemClock.monotonicMs();
@@ -115,7 +112,7 @@ t.test('what ends an allow is answered when no replica can go by older knowledge
   t.ok(tookMs > READ_LEASE_MS, `${tookMs} ms are more than a lease that was given before`);
 });
 
-t.test('what a failed commit decided is forgotten', async (t) => {
+t.test('the decisions of a failed commit are discarded', async (t) => {
   let failing = false;
   const { actor } = await open({
     before: (operation) => {
@@ -132,7 +129,7 @@ t.test('what a failed commit decided is forgotten', async (t) => {
   t.same(await actor.write(say('one')), [1]);
 });
 
-t.test('after an unknown outcome the next catch-up tells', async (t) => {
+t.test('the next catch-up resolves an unknown outcome', async (t) => {
   let losing = false;
   const { actor } = await open({
     after: (operation) => {
@@ -146,7 +143,7 @@ t.test('after an unknown outcome the next catch-up tells', async (t) => {
   t.equal(actor.read('all', 0), 'one');
 });
 
-t.test('a write that the store refuses, or a bug in its decision, fails alone', async (t) => {
+t.test('a rejected write, or a bug in its decision, fails only that write', async (t) => {
   const { actor } = await open();
   const answers = await actor.write(say('one', 'refused', 'two', 'bug', 'three'));
   t.match(answers[1], { failure: 'internal_error' });
@@ -155,7 +152,7 @@ t.test('a write that the store refuses, or a bug in its decision, fails alone', 
   t.equal(actor.read('all', 0), 'one two three');
 });
 
-t.test('another history means a replay, and a new epoch for everyone', async (t) => {
+t.test('a changed history triggers a replay and a new epoch for all replicas', async (t) => {
   const { database, actor, other } = await open();
   await actor.write(say('one'));
   const backup = database.remember();
@@ -167,7 +164,7 @@ t.test('another history means a replay, and a new epoch for everyone', async (t)
   t.equal(actor.read('all', 0), 'one');
 });
 
-t.test('a record that this binary does not know makes the view worthless', async (t) => {
+t.test('a record that this binary cannot read invalidates the view', async (t) => {
   const { actor, other } = await open();
   const own = other.write(say('unreadable'));
   await t.rejects(own, { name: 'MustReopen', code: 'outcome_unknown' }, 'it was committed');

@@ -49,14 +49,14 @@ async function start(
   t.teardown(() => supervisor.stop());
   await supervisor.start();
   const ask = async (kind: string, payload: unknown = 0): Promise<unknown> =>
-    (await supervisor.eachFront(async (control) => control.ask(kind, payload), ASKS_MAX_MS))[0];
+    (await supervisor.eachFront(async (control) => control.ask(kind, payload), RESPONSE_MAX_MS))[0];
   await untilAnswered(ask);
   if (frontData === undefined) await untilHealthy(supervisor);
   return { supervisor, fatal, ask };
 }
 
-/** A thread that has to run out of memory first may need a while. */
-const ASKS_MAX_MS = 30_000;
+/** Long, because a thread may first have to run out of memory. */
+const RESPONSE_MAX_MS = 30_000;
 
 async function untilAnswered(ask: (kind: string, payload: unknown) => Promise<unknown>) {
   for (let answer: unknown; answer !== 'ping'; ) answer = await ask('read', 'ping');
@@ -64,17 +64,17 @@ async function untilAnswered(ask: (kind: string, payload: unknown) => Promise<un
 
 function untilHealthy(supervisor: Supervisor<AskingControl>): Promise<number> {
   const isHealthy = async () => (await supervisor.inspect()).problems.length === 0;
-  return eventually(isHealthy, ASKS_MAX_MS, 'no problems');
+  return eventually(isHealthy, RESPONSE_MAX_MS, 'no problems');
 }
 
 t.test('a running HTTP thread is a readiness problem until it listens', async (t) => {
   const { supervisor } = await start(t, undefined, [], 'opens late');
   t.has((await supervisor.inspect()).problems, ['thread front-0 is not listening yet']);
-  await supervisor.eachFront(async (control) => control.finishOpening(), ASKS_MAX_MS);
+  await supervisor.eachFront(async (control) => control.finishOpening(), RESPONSE_MAX_MS);
   await untilHealthy(supervisor);
 });
 
-t.test('front threads ask actor threads over ports of their own', async (t) => {
+t.test('HTTP threads call actor threads over dedicated ports', async (t) => {
   const { supervisor, ask } = await start(t);
   t.equal(await ask('read', 'hello'), 'hello');
   const { actors, store, problems } = await supervisor.inspect();
@@ -96,7 +96,7 @@ t.test('an actor calls an actor on another thread, also after either restarts', 
   await relayed();
 });
 
-t.test('what a thread shares is told to all, and to each one that starts later', async (t) => {
+t.test('shared state reaches all threads, including those that start later', async (t) => {
   const { supervisor, ask } = await start(t);
   await ask('share', 'a new word');
   const all = { 'actors-0': 'word', 'front-0': 'word' };
@@ -114,7 +114,7 @@ t.test('what a thread shares is told to all, and to each one that starts later',
 });
 
 for (const death of ['exit', 'throw', 'exhaust-memory']) {
-  t.test(`a thread that dies by ${death} answers what was pending and is replaced`, async (t) => {
+  t.test(`a thread that dies by ${death} fails pending requests and is replaced`, async (t) => {
     const { supervisor, ask, fatal } = await start(t);
     const pending = ask('never');
     const dying = ask(death);
@@ -126,7 +126,7 @@ for (const death of ['exit', 'throw', 'exhaust-memory']) {
   });
 }
 
-t.test('an actor that crashes again and again is fatal for the process', async (t) => {
+t.test('an actor that crashes repeatedly is fatal for the process', async (t) => {
   const { supervisor, ask, fatal } = await start(t);
   for (let crash = 0; crash < 6; crash += 1) {
     await untilAnswered(ask);
@@ -145,10 +145,10 @@ t.test('stop is idempotent, safe before start and while starting', async (t) => 
 });
 
 const HUNG_FOR_MS = 5_000;
-/** As in a server, but that a test can wait for it. */
+/** Shorter than a server's timeouts, so that a test can wait for them. */
 const IMPATIENT: PingTimeouts = { loadWithinMs: 30_000, pingPeriodMs: 100, pingsMissedMax: 15 };
 
-t.test('an actor thread that hangs answers what was pending and is replaced', async (t) => {
+t.test('an actor thread that hangs fails pending requests and is replaced', async (t) => {
   const { supervisor, ask, fatal } = await start(t, IMPATIENT);
   const pending = ask('never');
   const hanging = ask('hang');
@@ -159,7 +159,7 @@ t.test('an actor thread that hangs answers what was pending and is replaced', as
   t.same(fatal, []);
 });
 
-t.test('a front thread that hangs is fatal, and holds nobody who tells all of them', async (t) => {
+t.test('a hung HTTP thread is fatal, and does not block a broadcast to all threads', async (t) => {
   const { supervisor, fatal } = await start(t, IMPATIENT);
   const beganMs = systemClock.monotonicMs();
   const told = await supervisor.eachFront(async (control) => control.hang(HUNG_FOR_MS), 200);
@@ -188,7 +188,7 @@ t.test('a thread that never finishes loading fails the start', async (t) => {
   t.same(fatal, []);
 });
 
-t.test('what threads have answered is not kept: they are asked twice a second', async (t) => {
+t.test('responses from threads are not retained, since they are polled often', async (t) => {
   const { supervisor } = await start(t);
   const megabyte = 'x'.repeat(1_000_000);
   const before = heapBytes();
@@ -200,7 +200,7 @@ t.test('what threads have answered is not kept: they are asked twice a second', 
   t.ok(kept < bytes / 5, `${kept} bytes of ${bytes}`);
 });
 
-t.test('a call of the main thread ends with the thread that it waits for', async (t) => {
+t.test('a call from the main thread fails when its target thread exits', async (t) => {
   const { supervisor, ask } = await start(t);
   let failure: unknown;
   supervisor.ask('echo', 'never', 0).catch((error: unknown) => {

@@ -24,7 +24,7 @@ async function run(t: Test, how: string): Promise<{ ended: unknown; output: stri
   return { ended: code ?? signal, output };
 }
 
-t.test('a process that is held while it ends is killed at its bound', async (t) => {
+t.test('a process that blocks during shutdown is killed at its deadline', async (t) => {
   const beganMs = Date.now();
   const { ended, output } = await run(t, 'armed');
   t.ok(Date.now() - beganMs >= 1_000, 'and not before, though it was told twice');
@@ -37,17 +37,17 @@ t.test('a process that is held while it ends is killed at its bound', async (t) 
   });
 });
 
-t.test('a process whose main thread is held is killed though nobody told it to end', async (t) => {
+t.test('a process with a blocked main thread is killed even without a shutdown', async (t) => {
   const { ended, output } = await run(t, 'silent');
   t.equal(ended, 'SIGKILL');
   t.match(JSON.parse(output), { reason: 'The main thread is not responding.' });
 });
 
-t.test('a main thread that beats lives on, past any number of looks', async (t) => {
+t.test('a main thread that sends heartbeats is never killed', async (t) => {
   t.same(await run(t, 'beating'), { ended: 4, output: '' });
 });
 
-t.test('a process that has nothing left to do ends by itself, watched or not', async (t) => {
+t.test('an idle process exits normally, with or without a watchdog', async (t) => {
   t.same(await run(t, 'idle'), { ended: 0, output: '' });
 });
 

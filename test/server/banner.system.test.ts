@@ -22,7 +22,7 @@ interface Server {
   stop(): Promise<number | null>;
 }
 
-/** `serve --dev` in a folder whose name a shell has to be told about, until it said its welcome. */
+/** Starts `serve --dev` in a folder whose name needs shell quoting, and waits for its banner. */
 async function startDev(t: Test): Promise<Server> {
   const folder = join(t.testdir({}), "it's a folder");
   mkdirSync(folder);
@@ -58,7 +58,7 @@ async function startDev(t: Test): Promise<Server> {
   };
 }
 
-/** The blocks that a person would copy: lines set in by four spaces. */
+/** The blocks that a user would copy: lines indented by four spaces. */
 function pastedBlocks(welcome: string): string {
   return welcome
     .split('\n')
@@ -94,7 +94,7 @@ t.test('after npm start the banner shows the commands of the README', async (t) 
   t.notMatch(bannerText(facts, {}), 'npx', 'without npm, npx could download another package');
 });
 
-t.test('files of --dev are for their owner only, and halo finds them by itself', async (t) => {
+t.test('files of --dev are owner-only, and halo finds them automatically', async (t) => {
   const previous = process.umask(0);
   t.teardown(() => process.umask(previous));
   const server = await startDev(t);

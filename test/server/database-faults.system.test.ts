@@ -5,8 +5,8 @@ import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cl
 import { eventually, type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 
-/** The issue's bound: readiness says so within three seconds. */
-const SAID_WITHIN_MS = 3_000;
+/** Readiness must report an outage within this time. */
+const UNREADY_WITHIN_MS = 3_000;
 const BACK_WITHIN_MS = 15_000;
 
 const readyz = async (server: HaloServer): Promise<number> =>
@@ -18,20 +18,20 @@ async function start(t: Test, ...args: Parameters<typeof startHaloCluster>): Pro
   return halo;
 }
 
-/** Why it is unready; the first reason may be another one, such as of the fault before. */
+/** Waits for this readiness reason. An earlier fault's reason may be reported first. */
 async function reasonIs(server: HaloServer, words: RegExp): Promise<void> {
-  const isSaid = async (): Promise<boolean> =>
+  const isReported = async (): Promise<boolean> =>
     words.test((await server.call('GET', '/readyz')).text);
-  await eventually(isSaid, BACK_WITHIN_MS, String(words));
+  await eventually(isReported, BACK_WITHIN_MS, String(words));
 }
 
 t.test('a database that cannot be used makes the replica unready within 3 s', async (t) => {
   const { cluster, database, servers } = await start(t, 1, { auth: 'scram', maxConnections: 20 });
   const [server] = servers as [HaloServer];
   const postgres = cluster.server;
-  /** The fault, the readiness that it costs, and the way back. */
+  /** Injects a fault, and checks that the replica becomes unready and then recovers. */
   const unready = (what: string, fail: () => unknown, heal: () => unknown): Promise<void> =>
-    quickEnough(t, SAID_WITHIN_MS, `${what}: unready`, async () => {
+    quickEnough(t, UNREADY_WITHIN_MS, `${what}: unready`, async () => {
       await fail();
       const tookMs = await eventually(async () => (await readyz(server)) === 503, 20_000, what);
       await heal();
@@ -96,43 +96,40 @@ t.test('a database that cannot be used makes the replica unready within 3 s', as
   );
 });
 
-t.test(
-  'a replica cut off from the database lets nobody in, whatever happens elsewhere',
-  async (t) => {
-    const halo = await start(t, 1);
-    const [a] = halo.servers as [HaloServer];
-    const proxy = await TcpProxy.start(halo.cluster.server);
-    t.teardown(() => proxy.stop());
-    const b = await halo.add([], proxy.urlOf(halo.database.url));
-    const device = await a.enrol();
-    t.equal(await b.authenticate(device.credential), 'in');
-    for (const fault of ['refuse', 'goSilent'] as const) {
-      proxy[fault]();
-      if (fault === 'refuse') proxy.cut();
-      // Outlasts the read lease of the previous request.
-      await pause(COMMIT_WAIT_MS);
-      t.equal(await b.authenticate(device.credential), 'store_unavailable', fault);
-      proxy.heal();
-      await eventually(
-        async () => (await b.authenticate(device.credential)) === 'in',
-        BACK_WITHIN_MS,
-      );
-    }
-    proxy.refuse();
-    proxy.cut();
-    const revoked = await a.admin('POST', `/api/v1/devices/${device.id}/revoke`, {
-      reason: 'lost',
-    });
-    t.equal(revoked.status, 200);
-    t.equal(await b.authenticate(device.credential), 'store_unavailable');
-    t.equal(await a.authenticate(device.credential), 'device_revoked');
+t.test('a replica partitioned from the database authenticates no device', async (t) => {
+  const halo = await start(t, 1);
+  const [a] = halo.servers as [HaloServer];
+  const proxy = await TcpProxy.start(halo.cluster.server);
+  t.teardown(() => proxy.stop());
+  const b = await halo.add([], proxy.urlOf(halo.database.url));
+  const device = await a.enrol();
+  t.equal(await b.authenticate(device.credential), 'in');
+  for (const fault of ['refuse', 'goSilent'] as const) {
+    proxy[fault]();
+    if (fault === 'refuse') proxy.cut();
+    // Outlasts the read lease of the previous request.
+    await pause(COMMIT_WAIT_MS);
+    t.equal(await b.authenticate(device.credential), 'store_unavailable', fault);
     proxy.heal();
-    const codes = new Set<string>();
-    await eventually(async () => {
-      const code = await b.authenticate(device.credential);
-      codes.add(code);
-      return code === 'device_revoked';
-    }, BACK_WITHIN_MS);
-    t.notOk(codes.has('in'), 'not for a moment');
-  },
-);
+    await eventually(
+      async () => (await b.authenticate(device.credential)) === 'in',
+      BACK_WITHIN_MS,
+    );
+  }
+  proxy.refuse();
+  proxy.cut();
+  const revoked = await a.admin('POST', `/api/v1/devices/${device.id}/revoke`, {
+    reason: 'lost',
+  });
+  t.equal(revoked.status, 200);
+  t.equal(await b.authenticate(device.credential), 'store_unavailable');
+  t.equal(await a.authenticate(device.credential), 'device_revoked');
+  proxy.heal();
+  const codes = new Set<string>();
+  await eventually(async () => {
+    const code = await b.authenticate(device.credential);
+    codes.add(code);
+    return code === 'device_revoked';
+  }, BACK_WITHIN_MS);
+  t.notOk(codes.has('in'), 'not for a moment');
+});

@@ -1,4 +1,4 @@
-/** PostgreSQL dies under load and comes back: so does the rate, by itself. */
+/** PostgreSQL dies under load and restarts, and throughput recovers automatically. */
 import { Agent, request } from 'node:http';
 import t from 'tap';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
@@ -14,24 +14,24 @@ const BACK_WITHIN_MS = 15_000;
 /** The share of the lowest former rate that must return. This file runs alone. */
 const FORMER = 0.5;
 const WINDOW_MS = 500;
-const AWAY_MS = 2_000;
+const OUTAGE_MS = 2_000;
 const AUTHENTICATIONS = '/api/v1/auth/device';
 const CLIENTS_OF_EACH = 16;
-/** Each is a query of its own: more at once than there may be connections. */
+/** Each list request runs its own query, so together they exceed the connection limit. */
 const LISTS = '/api/v1/devices';
 const LISTERS_OF_EACH = 12;
 const CONNECTIONS_MAX = 8;
 
-/** Clients that ask without a pause, and what they were told. */
+/** Clients that send requests continuously, and the responses that they got. */
 class Load {
   readonly statuses = new Map<string, number>();
   /** Responses with status 200 since the window began. */
   allowed = 0;
-  /** What was allowed since then, of each server. */
+  /** The servers that allowed a request since then. */
   readonly served = new Set<string>();
   /** All responses since then. */
   answered = 0;
-  /** The longest that anybody waited for an answer. */
+  /** The highest latency seen. */
   slowestMs = 0;
   private readonly agent = new Agent({ keepAlive: true });
   private readonly running: Promise<void>[] = [];
@@ -43,7 +43,7 @@ class Load {
     }
   }
 
-  /** Allows per second in the next window. */
+  /** Allowed requests per second in the next window. */
   async rate(): Promise<number> {
     this.allowed = 0;
     this.answered = 0;
@@ -70,7 +70,7 @@ class Load {
         this.allowed += 1;
         this.served.add(url);
       }
-      // As a proxy does that is told 503: it does not ask again in the same moment.
+      // Back off briefly after a 503, as a proxy would.
       else await pause(20);
     }
   }
@@ -87,7 +87,7 @@ class Load {
   }
 }
 
-t.test('Postgres killed under load: 503 and nothing else, and then the former rate', async (t) => {
+t.test('killing PostgreSQL under load causes only 503s, and throughput recovers', async (t) => {
   const extra = ['--front-threads', '1', '--database-max-conns', String(CONNECTIONS_MAX)];
   const halo = await startHaloCluster(2, { fsync: true }, extra);
   t.teardown(() => halo.stop());
@@ -102,7 +102,7 @@ t.test('Postgres killed under load: 503 and nothing else, and then the former ra
   await eventually(() => load.allowed > 2_000, 60_000, 'load');
   const before = Math.min(await load.rate(), await load.rate(), await load.rate());
   await cluster.server.kill();
-  await pause(AWAY_MS);
+  await pause(OUTAGE_MS);
   const sinceMs = performance.now();
   await cluster.server.start();
   let most = 0;

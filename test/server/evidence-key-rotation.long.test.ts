@@ -1,6 +1,6 @@
 /**
- * The signing key is rotated as `docs/operations/secrets.md` says, while clients have decisions
- * made and a replica is killed in the middle of it and started again.
+ * Rotates the signing key as described in `docs/operations/secrets.md`, while clients request
+ * decisions and a replica is killed and restarted.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,8 +11,8 @@ import { ADMIN_TOKEN, eventually, type HaloServer } from '../fixtures/programs/h
 import { newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
-const ASKERS = 8;
-/** Enough on each side of the rotation that batches are under way when it comes. */
+const CLIENTS = 8;
+/** Enough before and after the rotation that batches are in flight when it happens. */
 const ANSWERS_BETWEEN = 200;
 
 t.test('the key is rotated under load, with a replica killed meanwhile', async (t) => {
@@ -32,7 +32,7 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
 
   let isOver = false;
   let turn = 0;
-  const asking = Array.from({ length: ASKERS }, () =>
+  const asking = Array.from({ length: CLIENTS }, () =>
     answered.ask(
       () => isOver,
       () => ({ server: replicas[turn++ % 2 === 0 ? 0 : 1], amount: 5 }),

@@ -1,10 +1,10 @@
-/** How much evidence waits for its place in the chain can be seen from outside. */
+/** The number of audit events waiting in the outbox is observable. */
 import t from 'tap';
 import { holdDrains } from '../fixtures/postgres/drain-lock.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
-const TOLD_WITHIN_MS = 10_000;
+const REPORTED_WITHIN_MS = 10_000;
 
 t.test('the depth of the queue is in the status and in the metrics', async (t) => {
   const halo = await startHaloCluster(1);
@@ -18,13 +18,13 @@ t.test('the depth of the queue is in the status and in the metrics', async (t) =
   };
   const isTold = (count: number) => async (): Promise<boolean> =>
     (await told()).every((value) => value === count);
-  await eventually(isTold(0), TOLD_WITHIN_MS, 'nothing waits');
+  await eventually(isTold(0), REPORTED_WITHIN_MS, 'nothing waits');
   const release = await holdDrains(t, halo.database.url);
   for (const id of ['a', 'b', 'c']) {
     const { status } = await server.admin('PUT', `/api/v1/kill-list/agent/${id}`, { reason: 'no' });
     t.equal(status, 200);
   }
-  await eventually(isTold(3), TOLD_WITHIN_MS, 'three wait');
+  await eventually(isTold(3), REPORTED_WITHIN_MS, 'three wait');
   await release();
-  await eventually(isTold(0), TOLD_WITHIN_MS, 'they are chained');
+  await eventually(isTold(0), REPORTED_WITHIN_MS, 'they are chained');
 });

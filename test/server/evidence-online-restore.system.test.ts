@@ -1,6 +1,6 @@
 /**
- * The database goes back to an earlier state under replicas that go on deciding: whatever
- * is answered from then on is in the chain, which goes on by itself.
+ * The database is restored to an earlier state while replicas keep making decisions. Appends resume
+ * automatically, and every later decision is in the audit log.
  */
 import t from 'tap';
 import { copyTables } from '../fixtures/postgres/backup.js';
@@ -12,12 +12,12 @@ const REPLICAS = 2;
 const CLIENTS = 8;
 const RESTORES = 3;
 /**
- * Together with what comes after a restore fewer than the records between two checkpoints: a chain
- * that has lost a published one has to wait for an operator (`server-evidence-restore`).
+ * Keeps the total, including records after a restore, below the checkpoint interval: an audit log
+ * that loses a published checkpoint waits for an operator (`evidence-restore.system.test.ts`).
  */
 const MEANWHILE_MAX = 400;
 
-t.test('a restore under load costs no answered decision its place', async (t) => {
+t.test('decisions acknowledged after a restore under load are in the audit log', async (t) => {
   const halo = await startHaloCluster(REPLICAS);
   t.teardown(() => halo.stop());
   const { database, servers } = halo;
@@ -31,7 +31,7 @@ t.test('a restore under load costs no answered decision its place', async (t) =>
   const restore = await copyTables(database);
   const epochs = new Set<string>();
   for (let time = 1; time <= RESTORES; time += 1) {
-    // Who is answered about now cannot know which state it was, and is not asked about later.
+    // Decisions made during the restore may be in either history, so they are not checked.
     const meanwhile = new AnsweredRefs(t, halo);
     let isRestored = false;
     const busy = askMany(meanwhile, () => isRestored || meanwhile.answers >= MEANWHILE_MAX);

@@ -1,7 +1,7 @@
 /**
- * The database comes back as a backup has it, while every replica is stopped. What was published
- * binds: nothing is chained until an operator accepts what was lost, and nothing that is answered
- * meanwhile is lost too.
+ * The database is restored from a backup while all replicas are stopped. Because of published
+ * checkpoints, nothing is appended until an operator accepts the loss. Events acknowledged
+ * meanwhile are kept.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Three replicas decide at once while one of them is killed, stopped and continued, or cut off from
- * the database, by a seed: what was answered is in the chain exactly once, and the chain verifies.
+ * Three replicas make decisions while a seeded schedule kills, pauses or partitions one of them.
+ * Every acknowledged decision is in the audit log exactly once, and the log verifies.
  *
  *   SEED=1 ROUNDS=100 TAP_TIMEOUT=3600 node dist/test/run.js server/evidence-rounds
  */
@@ -18,10 +18,10 @@ import { AnsweredRefs } from './fixtures/answered-refs.js';
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
 const REPLICAS = 3;
-/** Who asks at the same time: more than replicas, so that each is in the middle of something. */
-const ASKERS = 12;
-const ASKING_MS = 1_200;
-/** Longer than a replica may hold a lock while it is stopped. */
+/** Concurrent clients: more than replicas, so that each replica has requests in flight. */
+const CLIENTS = 12;
+const LOAD_MS = 1_200;
+/** Longer than a paused replica can hold a lock. */
 const STOPPED_MAX_MS = 3_000;
 
 interface Replica {
@@ -63,7 +63,7 @@ class Site {
     return from[Math.floor(this.random.fraction() * from.length)] as T;
   }
 
-  /** One client: whatever is answered with a ref has to be kept. */
+  /** Runs one client. Every ref that it receives must be durable. */
   ask(untilMs: number): Promise<void> {
     return this.answered.ask(
       () => Date.now() >= untilMs,
@@ -111,8 +111,8 @@ t.test(`${ROUNDS} rounds on ${REPLICAS} replicas, seed ${SEED}`, async (t) => {
   const site = new Site(halo, seededRandom(SEED), policy);
   await site.open();
   for (let round = 1; round <= ROUNDS; round += 1) {
-    const untilMs = Date.now() + ASKING_MS;
-    const asking = Array.from({ length: ASKERS }, () => site.ask(untilMs));
+    const untilMs = Date.now() + LOAD_MS;
+    const asking = Array.from({ length: CLIENTS }, () => site.ask(untilMs));
     const what = await site.fault();
     await Promise.all(asking);
     const { answers, refused } = site.answered;

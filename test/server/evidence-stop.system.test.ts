@@ -1,4 +1,4 @@
-/** A whole cluster is stopped at once: nothing that was recorded waits for the next start. */
+/** When all replicas stop together, no audit event is left in the outbox. */
 import t from 'tap';
 import { holdDrains } from '../fixtures/postgres/drain-lock.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
@@ -7,7 +7,7 @@ import { AnsweredRefs } from './fixtures/answered-refs.js';
 
 const REPLICAS = 3;
 
-t.test('replicas that stop together chain everything, whoever has the lock', async (t) => {
+t.test('replicas that stop together drain the outbox, whichever holds the lock', async (t) => {
   const halo = await startHaloCluster(REPLICAS);
   t.teardown(() => halo.stop());
   const { database, servers } = halo;

@@ -1,6 +1,6 @@
 /**
- * Administrative acts on real servers, from HTTP to the chain: on files, and on two replicas with
- * one PostgreSQL. When the servers have stopped, all of it is chained and verifies.
+ * Administrative actions on real servers, from HTTP to the audit log, with the file backend and
+ * with two replicas on PostgreSQL. After shutdown, all are appended and the log verifies.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ interface Site {
   readonly servers: readonly HaloServer[];
   /** Arguments of `halo-verify`. */
   verifyArgs(): string[];
-  /** Everything that is stored, as text, and the chain of it. */
+  /** All stored data as text, and the audit records. */
   stored(): Promise<{ readonly text: string; readonly records: readonly RecordedEvent[] }>;
 }
 
@@ -69,7 +69,7 @@ async function onPostgres(t: Test): Promise<Site> {
   };
 }
 
-/** All acts there are over HTTP; what they handed out, none of which may be stored. */
+/** Performs every action over HTTP. Returns the issued secrets, none of which may be stored. */
 async function act(a: HaloServer, b: HaloServer, reason: string): Promise<string[]> {
   const ok = async (server: HaloServer, method: string, path: string, body?: unknown) => {
     const answer = await server.admin(method, path, body);
@@ -107,7 +107,7 @@ for (const [name, open] of [
   ['files', onFiles],
   ['PostgreSQL with two replicas', onPostgres],
 ] as const) {
-  t.test(`what admins do is in the chain when the servers have stopped: ${name}`, async (t) => {
+  t.test(`admin actions are in the audit log after the servers stop: ${name}`, async (t) => {
     const site = await open(t);
     const [a, b = a] = site.servers as [HaloServer, HaloServer | undefined];
     const secret = mintSecret('admin', systemRandom);

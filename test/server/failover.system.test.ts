@@ -1,4 +1,4 @@
-/** Nobody is served from an old primary that still runs when the name has moved on. */
+/** After the database address moves, no request is served from the old primary, even if it runs. */
 import t from 'tap';
 import { CurrentServer, serverRun } from '../../src/storage/postgres/connection/current-server.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
@@ -7,11 +7,11 @@ import { startStandby } from '../fixtures/postgres/standby.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
-/** A probe connects anew every two seconds at the latest; the rest is a busy machine's. */
+/** A probe reconnects at least every two seconds. The rest allows for a busy machine. */
 const NOTICED_WITHIN_MS = 8_000;
 const BACK_WITHIN_MS = 15_000;
 
-t.test('after a failover every replica follows the name, and none goes back', async (t) => {
+t.test('after a failover every replica moves to the new primary and stays there', async (t) => {
   const halo = await startHaloCluster(0);
   t.teardown(() => halo.stop());
   const old = halo.cluster.server;
@@ -19,7 +19,7 @@ t.test('after a failover every replica follows the name, and none goes back', as
   t.teardown(() => name.stop());
   const url = name.urlOf(halo.database.url);
   const replicas = [await halo.add([], url), await halo.add([], url)];
-  // One replica with a way past its pooler, and one without.
+  // One replica with a direct connection that bypasses its pooler, and one without.
   for (const past of hasPgbouncer() ? [[halo.storage(url)[1]!], []] : []) {
     const pooler = await startPgbouncer(name, ['halo_serving']);
     t.teardown(() => pooler.stop());
@@ -69,30 +69,27 @@ t.test('after a failover every replica follows the name, and none goes back', as
   t.ok(await isBlocked());
 });
 
-t.test(
-  'of two servers the newer is current, and of strangers the one that the name leads to',
-  async (t) => {
-    const current = new CurrentServer();
-    const first = serverRun(7n, 1, 1_000);
-    const promoted = serverRun(7n, 2, 900);
-    const another = new CurrentServer(current.memory);
-    another.accept(first);
-    t.ok(current.is(first), 'threads share it');
-    current.accept(promoted);
-    t.notOk(another.is(first));
-    const obsolete = { code: 'store_unavailable', message: /old primary/ };
-    t.throws(() => another.accept(first), obsolete);
-    t.throws(() => another.follow(first), obsolete, 'wherever the name leads');
-    const restarted = serverRun(7n, 2, 1_100);
-    const clockSetBack = serverRun(7n, 2, 500);
-    current.accept(restarted);
-    t.throws(() => current.accept(clockSetBack), { message: /a different server/ });
-    const stranger = serverRun(8n, 1, 2_000);
-    t.throws(() => current.accept(stranger), { message: /a different server/ });
-    for (const run of [clockSetBack, stranger]) {
-      current.follow(run);
-      t.ok(another.is(run));
-      another.accept(run);
-    }
-  },
-);
+t.test('the newer of two servers is current; if unrelated, the one at the address', async (t) => {
+  const current = new CurrentServer();
+  const first = serverRun(7n, 1, 1_000);
+  const promoted = serverRun(7n, 2, 900);
+  const another = new CurrentServer(current.memory);
+  another.accept(first);
+  t.ok(current.is(first), 'threads share it');
+  current.accept(promoted);
+  t.notOk(another.is(first));
+  const obsolete = { code: 'store_unavailable', message: /old primary/ };
+  t.throws(() => another.accept(first), obsolete);
+  t.throws(() => another.follow(first), obsolete, 'wherever the name leads');
+  const restarted = serverRun(7n, 2, 1_100);
+  const clockSetBack = serverRun(7n, 2, 500);
+  current.accept(restarted);
+  t.throws(() => current.accept(clockSetBack), { message: /a different server/ });
+  const stranger = serverRun(8n, 1, 2_000);
+  t.throws(() => current.accept(stranger), { message: /a different server/ });
+  for (const run of [clockSetBack, stranger]) {
+    current.follow(run);
+    t.ok(another.is(run));
+    another.accept(run);
+  }
+});

@@ -1,4 +1,4 @@
-/** Ten thousand connections on which nothing happens: what they cost, and who notices. */
+/** The memory cost of 10,000 idle connections, and their effect on other clients. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,15 +8,15 @@ import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js
 import { quickEnough } from '../fixtures/quick-enough.js';
 
 const CONNECTIONS = 10_000;
-/** Files that this process and the server need beside the connections. */
+/** File descriptors reserved for uses other than these connections. */
 const FILES_KEPT = 500;
-/** Measured at 4 KB: what a connection may cost before ten thousand of them are worth a look. */
-const BYTES_OF_EACH_MAX = 10_000;
-/** The kernel queues so many that are not accepted yet. */
-const AT_ONCE = 200;
+/** Per connection. The measured cost is 4 KB. */
+const BYTES_PER_CONNECTION_MAX = 10_000;
+/** Fits the listen backlog. */
+const CONNECT_BATCH = 200;
 const SERVED_WITHIN_MS = 1_000;
 
-/** How many this machine lets a process have. */
+/** The number of connections that the open file limit allows. */
 function connectionsOf(limits: string): number {
   const allowed = Number(/Max open files\s+(\d+)/.exec(limits)?.[1] ?? 1024);
   return Math.min(CONNECTIONS, allowed - FILES_KEPT);
@@ -30,7 +30,7 @@ function residentBytes(pid: number): number {
 async function open(port: number, count: number, onClose: () => void): Promise<Socket[]> {
   const sockets: Socket[] = [];
   while (sockets.length < count) {
-    const some = Array.from({ length: Math.min(AT_ONCE, count - sockets.length) }, () => {
+    const some = Array.from({ length: Math.min(CONNECT_BATCH, count - sockets.length) }, () => {
       const socket = connect(port, '127.0.0.1');
       socket.on('error', () => undefined);
       socket.on('close', onClose);
@@ -42,7 +42,7 @@ async function open(port: number, count: number, onClose: () => void): Promise<S
   return sockets;
 }
 
-t.test('ten thousand idle connections cost little, and service goes on', async (t) => {
+t.test('10,000 idle connections use little memory and do not disrupt service', async (t) => {
   const data = mkdtempSync(join(tmpdir(), 'halo-data-'));
   const server = await HaloServer.start(
     newInstallation(),
@@ -63,7 +63,7 @@ t.test('ten thousand idle connections cost little, and service goes on', async (
     for (const socket of sockets) socket.destroy();
   });
   const each = (residentBytes(server.pid) - before) / count;
-  t.ok(each < BYTES_OF_EACH_MAX, `${Math.round(each)} bytes each`);
+  t.ok(each < BYTES_PER_CONNECTION_MAX, `${Math.round(each)} bytes each`);
   t.ok(closed < count, `${closed} were closed already`);
   await quickEnough(t, SERVED_WITHIN_MS, 'the slowest of 200', async () => {
     let slowestMs = 0;

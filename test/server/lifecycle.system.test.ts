@@ -28,7 +28,7 @@ import {
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 const onFiles = (): string[] => ['--data-dir', mkdtempSync(join(tmpdir(), 'halo-data-'))];
 
-t.test('a server on files keeps what it answered through kill -9', async (t) => {
+t.test('with the file backend, acknowledged writes survive kill -9', async (t) => {
   const installation = newInstallation();
   const storage = onFiles();
   const first = await HaloServer.start(installation, storage);
@@ -42,58 +42,49 @@ t.test('a server on files keeps what it answered through kill -9', async (t) => 
   t.equal(await second.authenticate(other.credential), 'device_revoked');
 });
 
-t.test(
-  'a data directory has one server at a time; the second says so and exits with 3',
-  async (t) => {
-    const installation = newInstallation();
-    const storage = onFiles();
-    const first = await HaloServer.start(installation, storage);
-    const second = HaloServer.spawn(installation, storage);
-    t.equal(await second.ended(), 3);
-    t.match(second.output, /Another process .* Stop it first.*--data-dir/);
-    t.equal(await first.stop(), 0);
-    const third = await HaloServer.start(installation, storage);
-    t.equal(await third.stop(), 0);
-  },
-);
+t.test('a second server on the same data directory exits with code 3', async (t) => {
+  const installation = newInstallation();
+  const storage = onFiles();
+  const first = await HaloServer.start(installation, storage);
+  const second = HaloServer.spawn(installation, storage);
+  t.equal(await second.ended(), 3);
+  t.match(second.output, /Another process .* Stop it first.*--data-dir/);
+  t.equal(await first.stop(), 0);
+  const third = await HaloServer.start(installation, storage);
+  t.equal(await third.stop(), 0);
+});
 
-t.test(
-  'a data directory that cannot be used is said in one sentence, without a trace',
-  async (t) => {
-    const folder = t.testdir({
-      file: '',
-      link: t.fixture('symlink', 'nothing'),
-    });
-    const wrong: ReadonlyArray<readonly [path: string, exitCode: number, says: string]> = [
-      [join(folder, 'file'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
-      [join(folder, 'link'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
-      [join(folder, 'file', 'below'), 1, ': a parent of the path is a file (ENOTDIR).'],
-      ['/proc/foo', 1, ': the directory cannot be created (ENOENT).'],
-    ];
-    for (const [path, exitCode, says] of wrong) {
-      const server = HaloServer.spawn(newInstallation(), ['--data-dir', path]);
-      t.equal(await server.ended(), exitCode, path);
-      t.ok(server.output.includes(`${path}${says}`), server.output);
-      t.notMatch(server.output, /Stopped|\\n +at /);
-    }
-  },
-);
+t.test('an unusable data directory is reported without a stack trace', async (t) => {
+  const folder = t.testdir({
+    file: '',
+    link: t.fixture('symlink', 'nothing'),
+  });
+  const wrong: ReadonlyArray<readonly [path: string, exitCode: number, says: string]> = [
+    [join(folder, 'file'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
+    [join(folder, 'link'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
+    [join(folder, 'file', 'below'), 1, ': a parent of the path is a file (ENOTDIR).'],
+    ['/proc/foo', 1, ': the directory cannot be created (ENOENT).'],
+  ];
+  for (const [path, exitCode, says] of wrong) {
+    const server = HaloServer.spawn(newInstallation(), ['--data-dir', path]);
+    t.equal(await server.ended(), exitCode, path);
+    t.ok(server.output.includes(`${path}${says}`), server.output);
+    t.notMatch(server.output, /Stopped|\\n +at /);
+  }
+});
 
-t.test(
-  'what an operator and a file system put into a data directory is no hindrance',
-  async (t) => {
-    const names = { 'admin-token': `${ADMIN_TOKEN}\n`, '..data': {}, 'lost+found': {}, policy: {} };
-    const dataDir = t.testdir(names);
-    const policy = ['--policy-dir', join(dataDir, 'policy')];
-    const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir], policy);
-    t.teardown(() => server.stop());
-    await eventually(() => existsSync(join(dataDir, 'chain')), 30_000, 'the store');
-    await server.stop();
-    t.notMatch(server.output, 'contains unrelated files');
-  },
-);
+t.test('stray files from an operator or file system do not prevent startup', async (t) => {
+  const names = { 'admin-token': `${ADMIN_TOKEN}\n`, '..data': {}, 'lost+found': {}, policy: {} };
+  const dataDir = t.testdir(names);
+  const policy = ['--policy-dir', join(dataDir, 'policy')];
+  const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir], policy);
+  t.teardown(() => server.stop());
+  await eventually(() => existsSync(join(dataDir, 'chain')), 30_000, 'the store');
+  await server.stop();
+  t.notMatch(server.output, 'contains unrelated files');
+});
 
-t.test('what root makes in the directory of another user belongs to them', async (t) => {
+t.test('files that root creates in another user’s directory belong to that user', async (t) => {
   if (process.getuid?.() !== 0) return t.end();
   const owner = 65_534;
   const dataDir = join(t.testdir(), 'data');
@@ -107,7 +98,7 @@ t.test('what root makes in the directory of another user belongs to them', async
   for (const name of files) t.equal(lstatSync(join(dataDir, name)).uid, owner, name);
 });
 
-t.test('a new data directory with other things in it is warned of', async (t) => {
+t.test('a new data directory that is not empty causes a warning', async (t) => {
   const dataDir = t.testdir({ 'a.md': '' });
   const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir]);
   t.teardown(() => server.stop());
@@ -119,7 +110,7 @@ t.test('a new data directory with other things in it is warned of', async (t) =>
   );
 });
 
-t.test('a file that cannot be had is named with the reason, without a trace', async (t) => {
+t.test('an unreadable file is reported with the reason, without a stack trace', async (t) => {
   const key = join(t.testdir({ file: '' }), 'file', 'key.pem');
   const server = HaloServer.spawn(newInstallation(), onFiles(), ['--signing-key-file', key]);
   t.equal(await server.ended(), 1);
@@ -127,7 +118,7 @@ t.test('a file that cannot be had is named with the reason, without a trace', as
   t.notMatch(server.output, /\\n +at /);
 });
 
-t.test('a port that is taken is said, with exit code 1', async (t) => {
+t.test('a port that is in use is reported, with exit code 1', async (t) => {
   const taken = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => taken.once('listening', resolve));
   t.teardown(() => taken.close());
@@ -150,27 +141,24 @@ t.test('a port that is taken is said, with exit code 1', async (t) => {
   t.match(server.output, `Cannot listen on ${listen}. Cannot serve metrics on ${metrics}. Is`);
 });
 
-t.test(
-  'a database that is behind is refused with what to do; migrated at start if asked',
-  async (t) => {
-    const halo = await startHaloCluster(0);
-    t.teardown(() => halo.stop());
-    const empty = await halo.cluster.emptyDatabase();
-    const behind = HaloServer.spawn(halo.installation, halo.storage(empty.url));
-    t.equal(await behind.ended(), 3);
-    t.match(behind.output, /halo-server migrate/);
-    const both = await Promise.all(
-      [1, 2].map(() =>
-        HaloServer.start(halo.installation, halo.storage(empty.ownerUrl), ['--auto-migrate']),
-      ),
-    );
-    t.teardown(() => Promise.all(both.map((server) => server.stop('SIGKILL'))));
-    const device = await both[0]!.enrol();
-    t.equal(await both[1]!.authenticate(device.credential), 'in');
-  },
-);
+t.test('an outdated schema is rejected with instructions, or migrated on request', async (t) => {
+  const halo = await startHaloCluster(0);
+  t.teardown(() => halo.stop());
+  const empty = await halo.cluster.emptyDatabase();
+  const behind = HaloServer.spawn(halo.installation, halo.storage(empty.url));
+  t.equal(await behind.ended(), 3);
+  t.match(behind.output, /halo-server migrate/);
+  const both = await Promise.all(
+    [1, 2].map(() =>
+      HaloServer.start(halo.installation, halo.storage(empty.ownerUrl), ['--auto-migrate']),
+    ),
+  );
+  t.teardown(() => Promise.all(both.map((server) => server.stop('SIGKILL'))));
+  const device = await both[0]!.enrol();
+  t.equal(await both[1]!.authenticate(device.credential), 'in');
+});
 
-t.test('SIGTERM: unready first, what is in flight is answered, exit 0, nothing left', async (t) => {
+t.test('SIGTERM: unready first, in-flight requests finish, exit code 0, cleanup', async (t) => {
   const installation = newInstallation();
   const server = await HaloServer.start(installation, onFiles());
   const { credential } = await server.enrol();
@@ -204,7 +192,7 @@ t.test('SIGTERM: unready first, what is in flight is answered, exit 0, nothing l
   t.same(readyFiles(), [], 'the ready file is gone');
 });
 
-t.test('a terminal that closes ends it like SIGTERM', async (t) => {
+t.test('closing the terminal stops the server like SIGTERM', async (t) => {
   const { directory } = newInstallation();
   const [readyFile, data] = [join(directory, 'ready'), join(directory, 'data')];
   const address = '--listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0';
@@ -230,7 +218,7 @@ t.test('without a terminal, as behind nohup, SIGHUP changes nothing', async (t) 
   t.equal(await server.stop('SIGTERM'), 0);
 });
 
-t.test('secrets are for their owner only, and in no log', async (t) => {
+t.test('secret files are owner-only, and secrets are never logged', async (t) => {
   const installation = newInstallation();
   const directory = mkdtempSync(join(tmpdir(), 'halo-data-'));
   const server = await HaloServer.start(
@@ -274,7 +262,7 @@ t.test('admin tokens are read again without a restart', async (t) => {
   t.equal(await status(ADMIN_TOKEN), 401, 'the old one is gone');
 });
 
-t.test('Postgres without a signing key file is wrong usage', async (t) => {
+t.test('PostgreSQL without a signing key file is a usage error', async (t) => {
   const { spawnSync } = await import('node:child_process');
   const program = new URL('../../src/cli/halo-server.js', import.meta.url).pathname;
   const file = join(mkdtempSync(join(tmpdir(), 'halo-url-')), 'url');
@@ -286,11 +274,11 @@ t.test('Postgres without a signing key file is wrong usage', async (t) => {
   t.match(run.stderr, /signing-key-file/);
 });
 
-t.test('a server that is told to stop while it starts ends by itself, with 0', async (t) => {
+t.test('a server that is stopped during startup exits with code 0', async (t) => {
   const halo = await startHaloCluster(0);
   t.teardown(() => halo.stop());
   const empty = await halo.cluster.emptyDatabase();
-  // A migrator that waits for another's lock is a start that takes long.
+  // Holding the migration lock makes startup slow.
   const { default: pg } = await import('pg');
   const other = new pg.Client({ connectionString: empty.ownerUrl });
   await other.connect();

@@ -1,4 +1,4 @@
-/** What `halo-server serve` accepts, from the command line and the environment, and refuses. */
+/** Parsing and validation of `halo-server serve` options, from flags and the environment. */
 import { Command } from 'commander';
 import t from 'tap';
 import { UsageError } from '../../src/command-line/exit-codes.js';
@@ -60,7 +60,7 @@ t.test('--dev needs nothing else: files in ./.halos on loopback', async (t) => {
   });
 });
 
-t.test('every option of serve that is built has an effect', async (t) => {
+t.test('every option of serve has an effect', async (t) => {
   const all = read(
     `${POSTGRES} --listen [::1]:0 --metrics-listen 0.0.0.0:9000 --database-direct-url-file direct` +
       ' --database-pooled --database-max-conns 32 --database-insecure-tls --auto-migrate' +
@@ -122,7 +122,7 @@ t.test('every option of serve that is built has an effect', async (t) => {
   });
 });
 
-t.test('an option comes from the environment when the command line is silent', async (t) => {
+t.test('an option comes from the environment when its flag is omitted', async (t) => {
   const environment = {
     HALO_DATA_DIR: 'from-environment',
     HALO_LISTEN: '127.0.0.1:1',
@@ -143,7 +143,7 @@ t.test('an option comes from the environment when the command line is silent', a
   );
 });
 
-t.test('a lease lives as long as was said, within the bounds of the elector', async (t) => {
+t.test('the lease TTL is configurable within the elector’s limits', async (t) => {
   t.equal(read('--dev').leaseTtlMs, 15_000);
   t.equal(read(`${POSTGRES} --lease-ttl 3s`).leaseTtlMs, 3_000);
   t.equal(read('--dev', { HALO_LEASE_TTL: '5m' }).leaseTtlMs, 300_000);
@@ -158,7 +158,7 @@ t.test('a server on a free port has its metrics on a free port too', async (t) =
   t.equal(both.metricsListen.port, 9000);
 });
 
-t.test('contradictions on the command line are wrong usage', async (t) => {
+t.test('conflicting serve options are usage errors', async (t) => {
   const refused: ReadonlyArray<readonly [string, RegExp]> = [
     ['', /specify the storage/],
     [
@@ -184,7 +184,7 @@ t.test('contradictions on the command line are wrong usage', async (t) => {
   );
 });
 
-t.test('a value that cannot be meant is refused with its option', async (t) => {
+t.test('an invalid value is rejected, naming its option', async (t) => {
   const refused = [
     '--listen 8080',
     '--listen 127.0.0.1',
@@ -214,7 +214,7 @@ t.test('a value that cannot be meant is refused with its option', async (t) => {
   t.throws(() => read(`${POSTGRES} --database-max-conns 3`), /from 4 to 1000/);
 });
 
-t.test('a URL in place of a file is refused and never repeated', async (t) => {
+t.test('a URL in place of a file is rejected and never echoed', async (t) => {
   const secret = 'postgres://halo:hunter2@db/halo';
   for (const option of ['database-url-file', 'database-direct-url-file', 'signing-key-file']) {
     try {
@@ -227,7 +227,7 @@ t.test('a URL in place of a file is refused and never repeated', async (t) => {
   }
 });
 
-t.test('addresses, durations and networks are read as they are written', async (t) => {
+t.test('addresses, durations and networks are parsed', async (t) => {
   t.same(parseListenAddress('--x', 'localhost:80'), { host: 'localhost', port: 80 });
   t.same(parseListenAddress('--x', '[2001:db8::1]:443'), { host: '2001:db8::1', port: 443 });
   const bounds = { minMs: 0, maxMs: 86_400_000 };

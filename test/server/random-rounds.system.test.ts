@@ -12,9 +12,9 @@ import {
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 24);
-/** One round in so many kills a replica; each costs the start of another. */
+/** Only every nth round kills a replica, because each kill requires a restart. */
 const KILL_EVERY = 8;
-/** 422: a key of the round that was used with another body. */
+/** 422 is for an idempotency key that is reused with another body. */
 const STATUSES = new Set([200, 201, 401, 403, 409, 422, 503]);
 
 interface DeviceKey {
@@ -29,7 +29,7 @@ function newDeviceKey(): DeviceKey {
 class Round {
   readonly credentials = new Set<string>();
   readonly devices = new Set<string>();
-  /** Ids whose revocation was answered. */
+  /** IDs whose revocation was acknowledged. */
   readonly revoked = new Set<string>();
 
   constructor(
@@ -44,7 +44,7 @@ class Round {
     return servers[Math.floor(this.random.fraction() * servers.length)]!;
   }
 
-  /** undefined when the replica died under the request. */
+  /** Returns undefined if the replica died during the request. */
   async call(
     server: HaloServer,
     method: string,
@@ -135,7 +135,7 @@ async function play(round: Round): Promise<void> {
   );
 }
 
-/** What must hold once the dust has settled, asked of both replicas. */
+/** Checks the invariants on both replicas after all requests have finished. */
 async function check(round: Round): Promise<void> {
   const { t, halo, user } = round;
   t.ok(round.devices.size <= 1, `${user}: one token, ${round.devices.size} devices`);

@@ -1,10 +1,12 @@
-/** Two real replicas: what one has answered binds the other, which goes by a lease meanwhile. */
+/**
+ * Two real replicas: a write acknowledged by one is enforced by the other despite its read lease.
+ */
 import t from 'tap';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
 const ROUNDS_OF_EACH = 12;
-/** So many ask all the time, so that a lease is always in force. */
+/** Continuous clients, so that a read lease is always active. */
 const CLIENTS = 8;
 
 type End = (on: HaloServer, device: { readonly id: string; readonly user: string }) => unknown;
@@ -32,7 +34,7 @@ const ENDS: readonly (readonly [name: string, end: End])[] = [
   ],
 ];
 
-t.test('nobody whose request begins after an act was answered is let in against it', async (t) => {
+t.test('no request that starts after a revocation is acknowledged is allowed', async (t) => {
   const halo = await startHaloCluster(2);
   t.teardown(() => halo.stop());
   const [a, b] = halo.servers as [HaloServer, HaloServer];

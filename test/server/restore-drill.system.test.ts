@@ -1,7 +1,7 @@
 /**
- * The drill of docs/operations/backup.md: the database is lost, and comes back in a new cluster as
- * it was at a moment. All replicas are new, so that none can notice; a gateway stays connected all
- * the time.
+ * The drill in docs/operations/backup.md: the database is lost and restored to a point in time in a
+ * new cluster. All replicas are new, so none can detect the restore. A gateway keeps running
+ * throughout.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -19,10 +19,10 @@ const SOON_MS = 30_000;
 interface Site {
   readonly halo: HaloCluster;
   readonly archive: PostgresArchive;
-  /** Where the gateway finds whatever server there is. */
+  /** The gateway's stable address for the current server. */
   readonly address: TcpProxy;
   readonly gateway: KillList;
-  /** Runs `halo` against a server, which has to succeed; resolves with what it says. */
+  /** Runs `halo` against a server and returns its output. The command must succeed. */
   run(server: HaloServer, ...words: string[]): Promise<string>;
 }
 
@@ -59,7 +59,7 @@ async function openSite(t: Test, published: string): Promise<Site> {
 
 const killed = (gateway: KillList): string[] => gateway.entries().map(({ id }) => id);
 
-t.test('a database is restored to a moment, for replicas that are all new', async (t) => {
+t.test('a database is restored to a point in time for all-new replicas', async (t) => {
   const folder = t.testdir();
   const published = join(folder, 'published');
   const evidence = join(folder, 'evidence.jsonl');

@@ -11,7 +11,7 @@ import { startFaulty } from './fixtures/faulty-server.js';
 /** For tests that do not wait for the grace period to end. */
 const LONG_GRACE_MS = 30_000;
 
-t.test('lines that waited for their reader arrive, the last ones too', async (t) => {
+t.test('buffered log lines are flushed on shutdown, including the last ones', async (t) => {
   const { server } = await startFaulty(t, LONG_GRACE_MS);
   server.readNoMore();
   for (let round = 0; round < 100; round += 1) {
@@ -26,7 +26,7 @@ t.test('lines that waited for their reader arrive, the last ones too', async (t)
   t.equal(parsed.at(-1)?.msg, 'Stopped.');
 });
 
-/** A server with a request that does not end, so that it takes its whole grace to stop. */
+/** A server with a request that never ends, so that stopping takes the whole grace period. */
 async function startOccupied(t: Test, graceMs: number): Promise<HaloServer> {
   const storage = ['--data-dir', mkdtempSync(join(tmpdir(), 'halo-data-'))];
   const server = HaloServer.spawn(newInstallation(), storage, ['--shutdown-grace', `${graceMs}ms`]);
@@ -38,7 +38,7 @@ async function startOccupied(t: Test, graceMs: number): Promise<HaloServer> {
   const headers = 'host: halo\r\ncontent-type: application/json\r\ncontent-length: 100';
   const head = `POST /api/v1/enroll HTTP/1.1\r\n${headers}\r\n\r\n{`;
   await new Promise<void>((resolve) => socket.write(head, () => resolve()));
-  // A later request on another connection is answered: the first one has arrived.
+  // A response on another connection shows that the first request has arrived.
   t.equal((await server.call('GET', '/healthz')).status, 200);
   return server;
 }
@@ -49,7 +49,7 @@ async function interrupt(server: HaloServer): Promise<void> {
   await eventually(() => server.output.includes('"Shutting down."'), 20_000, 'the shutdown');
 }
 
-t.test('one signal that arrives twice, as npm passes on a Ctrl-C, is one', async (t) => {
+t.test('a signal that arrives twice, as npm forwards Ctrl-C, counts once', async (t) => {
   const server = await startOccupied(t, 3_000);
   await interrupt(server);
   server.signal('SIGINT');
@@ -67,7 +67,7 @@ t.test('a second signal kills the process, and leaves no dump', async (t) => {
   t.match(server.output, /Received a second signal/);
 });
 
-t.test('a server whose front thread hangs gives itself up to its orchestrator', async (t) => {
+t.test('a server with a hung HTTP thread exits so that it can be restarted', async (t) => {
   const { server, order } = await startFaulty(t, 1_000);
   await order('front-0-hang');
   await server.ended();

@@ -1,4 +1,4 @@
-/** What a server loads before it can answer: most of the time that its start takes. */
+/** The modules that a server loads before it can serve, which dominate its startup time. */
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
 
@@ -10,15 +10,15 @@ const COMPILED = new URL('../../src/', import.meta.url);
 /** `import … from '…'`, `export … from '…'` and `import '…'`, as the build leaves them. */
 const STATIC_IMPORT = /^(?:import|export)\b[^'"`;(]*?['"]([^'"]+)['"];$/gm;
 
-/** Says above each module that was put into a file where it came from. */
-const PUT_IN = /^\/\/ node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm;
+/** The bundler's comment that names the origin of each inlined module. */
+const INLINED = /^\/\/ node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm;
 
-/** All packages that are loaded with a compiled module; what it imports later is none of them. */
+/** The packages that a compiled module loads statically. Dynamic imports are excluded. */
 function packagesOf(entry: URL, seen = new Set<string>(), found = new Set<string>()): Set<string> {
   if (seen.has(entry.href)) return found;
   seen.add(entry.href);
   const text = readFileSync(entry, 'utf8');
-  for (const [, name = ''] of text.matchAll(PUT_IN)) found.add(name);
+  for (const [, name = ''] of text.matchAll(INLINED)) found.add(name);
   for (const [, name = ''] of text.matchAll(STATIC_IMPORT)) {
     if (name.startsWith('.')) packagesOf(new URL(name, entry), seen, found);
     else found.add(name);
@@ -26,7 +26,7 @@ function packagesOf(entry: URL, seen = new Set<string>(), found = new Set<string
   return found;
 }
 
-/** What `halo-server serve` imports once it knows that this is what it shall do. */
+/** The chunk that `halo-server` imports for `serve`. */
 const serve = readdirSync(new URL('chunks/', COMPILED)).find((name) =>
   /^serve-\w+\.js$/.test(name),
 );
@@ -46,14 +46,11 @@ for (const [thread, module, without] of [
   });
 }
 
-t.test(
-  '`halo` loads what opens a store, a policy or a stream only where it is needed',
-  async (t) => {
-    const found = packagesOf(new URL('cli/halo.js', COMPILED));
-    t.ok(found.has('commander'), 'the imports are seen');
-    t.same(
-      [...HEAVY, 'piscina', 'ws'].filter((name) => found.has(name)),
-      [],
-    );
-  },
-);
+t.test('`halo` loads storage, policy and WebSocket code only when needed', async (t) => {
+  const found = packagesOf(new URL('cli/halo.js', COMPILED));
+  t.ok(found.has('commander'), 'the imports are seen');
+  t.same(
+    [...HEAVY, 'piscina', 'ws'].filter((name) => found.has(name)),
+    [],
+  );
+});

@@ -1,4 +1,4 @@
-/** A replica that is stopped at the worst moments: with its answer on the way, and with a lock. */
+/** A replica is paused at the worst moments: just before it responds, and while it holds a lock. */
 import t, { type Test } from 'tap';
 import { DEVICES_STREAM } from '../../src/actors/identity/devices/state.js';
 import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
@@ -7,14 +7,14 @@ import { eventually, type HaloServer, pause } from '../fixtures/programs/halo-se
 import { proxyOf } from '../fixtures/programs/push-cluster.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 
-/** After so long an allow is too old to leave. */
+/** An allow decision older than this must not be sent. */
 const STALE_AFTER_MS = 1_000;
-/** The issue's bound: the others go on. */
+/** Other replicas must be able to write within this time. */
 const FREE_WITHIN_MS = 3_000;
 const WAITED_MIN_MS = 500;
 const CLIENTS = 8;
 const ROUNDS = 2;
-/** The moment is a short one: a busy machine may pass it by. */
+/** The window is short, so a busy machine may need several attempts. */
 const ROUNDS_MAX = 30;
 
 async function start(t: { teardown(stop: () => Promise<void>): void }) {
@@ -27,7 +27,7 @@ async function start(t: { teardown(stop: () => Promise<void>): void }) {
   return { other, stopped, proxy };
 }
 
-t.test('stopped between its catch-up and its answers, a replica lets nobody in late', async (t) => {
+t.test('a replica paused between catch-up and response sends no stale allow', async (t) => {
   const { other, stopped, proxy } = await start(t);
   const late = new Set<string>();
   for (let round = 0; round < ROUNDS || (!late.has('stale') && round < ROUNDS_MAX); round += 1) {
@@ -63,18 +63,15 @@ t.test('stopped between its catch-up and its answers, a replica lets nobody in l
   t.notOk(late.has('in'), [...late].join(', '));
 });
 
-t.test(
-  'stopped with the lock of a stream, a replica holds nobody up for three seconds',
-  async (t) => {
-    await quickEnough(t, FREE_WITHIN_MS, 'the other one wrote', async () => {
-      const tookMs = await stopWithLock(t, await start(t));
-      t.ok(tookMs >= WAITED_MIN_MS, `and it had to wait for the lock: ${tookMs} ms`);
-      return tookMs;
-    });
-  },
-);
+t.test('a replica paused with a stream lock blocks others for under three seconds', async (t) => {
+  await quickEnough(t, FREE_WITHIN_MS, 'the other one wrote', async () => {
+    const tookMs = await stopWithLock(t, await start(t));
+    t.ok(tookMs >= WAITED_MIN_MS, `and it had to wait for the lock: ${tookMs} ms`);
+    return tookMs;
+  });
+});
 
-/** Returns how long after the stop the other one could write. */
+/** Returns the time from the pause until the other replica could write. */
 async function stopWithLock(
   t: Test,
   { other, stopped, proxy }: Awaited<ReturnType<typeof start>>,
@@ -83,7 +80,7 @@ async function stopWithLock(
   const kept = await other.enrol();
   let holding: unknown;
   let stoppedAtMs = 0;
-  // Not any transaction: evidence of the enrolments may be chained at this moment.
+  // Match this lock only: another transaction may be appending the enrollments' audit events.
   const lock = `pg_advisory_xact_lock(${lockNumber(DEVICES_STREAM)})`;
   proxy.watch((chunk, link) => {
     if (chunk.includes(lock)) holding ??= link;

@@ -2,7 +2,7 @@ import t from 'tap';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 
-t.test('a replica that was stopped and continued lets nobody in on old knowledge', async (t) => {
+t.test('a paused and resumed replica does not authenticate from stale state', async (t) => {
   const halo = await startHaloCluster(2);
   t.teardown(() => halo.stop());
   const [a, b] = halo.servers as [HaloServer, HaloServer];
@@ -22,7 +22,7 @@ t.test('a replica that was stopped and continued lets nobody in on old knowledge
     b.signal('SIGSTOP');
     await a.admin('POST', `/api/v1/devices/${device.id}/revoke`, { reason: 'lost' });
     await pause(1_200);
-    // Whatever arrives from here on left after the process was continued.
+    // Responses that arrive from now on were sent after the process resumed.
     continued = true;
     b.signal('SIGCONT');
     await eventually(() => late.has('device_revoked'), 10_000);

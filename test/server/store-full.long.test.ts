@@ -1,4 +1,4 @@
-/** A server on files that is sent more holds than fit into its memory. */
+/** A server with the file backend gets more holds than fit in its memory. */
 import { join } from 'node:path';
 import t from 'tap';
 import { openBudgets } from '../../src/client/gateway.js';
@@ -13,13 +13,13 @@ import {
 keepAlive(t);
 
 const BUDGETS = 'budgets: [{name: b, unit: requests, period: total, limit: 1000000000}]';
-/** Names of two bytes a character, so that few holds fill a small heap. */
+/** Two bytes per character, so that few holds fill a small heap. */
 const ITEM = { budget: 'b', subject: 'Ж'.repeat(120), amount: 1 };
 const SMALL_HEAP = { NODE_OPTIONS: '--max-old-space-size=64' };
-/** Of a hundred holds: three times what the heap would take. */
+/** With 100 holds each, three times what fits in the heap. */
 const REQUESTS_MAX = 2_000;
 
-t.test('it refuses holds, then usage, serves everything else, and starts again', async (t) => {
+t.test('a full server rejects holds, then usage, serves the rest, and restarts', async (t) => {
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];
   const policy = ['--policy-dir', t.testdir({ 'budgets.yaml': BUDGETS })];
@@ -54,7 +54,7 @@ t.test('it refuses holds, then usage, serves everything else, and starts again',
   await eventually(async () => /^halo_store_fill_ratio 0\.90/m.test(await metrics()), 10_000);
 
   const at = new Date().toISOString();
-  // Gateways that go on without holds settle ids that the store has never had.
+  // Gateways that fail open settle hold IDs that were never stored.
   for (let first = granted + 1; first < 1.5 * granted; first += 1_000) {
     const records = Array.from({ length: 1_000 }, (_, n) => {
       return { ...ITEM, amount: 0, at, hold: holdOf(first + n).id };
@@ -63,7 +63,7 @@ t.test('it refuses holds, then usage, serves everything else, and starts again',
   }
   const settling = { batchId: 's', records: [{ ...ITEM, amount: 3, at, hold: holdOf(0).id }] };
   t.match(await post('usage', settling), { json: { applied: true } }, 'it can be settled');
-  // What a batch refused is kept with it.
+  // A batch's rejected records are stored with it.
   const large = (n: number) => ({ batchId: `u${n}`, records: Array(1_000).fill({}) });
   let batches = 0;
   while (batches < REQUESTS_MAX && (await post('usage', large(batches))).status === 200)

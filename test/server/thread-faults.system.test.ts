@@ -1,4 +1,4 @@
-/** Threads of a real server that die: replaced, or the whole process goes; nothing in between. */
+/** When a thread of a real server dies, either it is replaced or the whole process exits. */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,9 +6,9 @@ import t, { type Test } from 'tap';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
-/** A thread loads its modules again, after a pause that begins small. */
+/** A replacement thread reloads its modules after a backoff that starts small. */
 const REPLACED_WITHIN_MS = 60_000;
-/** How often an actor may crash in a minute before its process gives up. */
+/** Crashes of one actor per minute before the process exits. */
 const CRASHES_MAX = 5;
 
 type Death = 'throw' | 'exit' | 'exhaust-memory';
@@ -18,7 +18,7 @@ interface Faulty {
   readonly credential: string;
   /** Makes a thread fail; see `fixtures/faulty-threads.ts`. */
   order(thread: string, fault: Death | `${Death}-on-list` | 'bug'): void;
-  /** 'in', a code, or 'lost' when the connection was. */
+  /** Returns 'in', an error code, or 'lost' if the connection broke. */
   ask(): Promise<string>;
 }
 
@@ -40,24 +40,24 @@ async function start(t: Test, extra: readonly string[] = []): Promise<Faulty> {
     server,
     credential,
     order: (thread, fault) => writeFileSync(join(folder, `${thread}-${fault}`), ''),
-    ask: () => asked(server, credential).catch(() => 'lost'),
+    ask: () => listThenAuthenticate(server, credential).catch(() => 'lost'),
   };
 }
 
-/** For a device that was let in a moment ago its actor is not asked; for a list it always is. */
-async function asked(server: HaloServer, credential: string): Promise<string> {
+/** Lists devices first: authentication may be cached, but a list always reaches the actor. */
+async function listThenAuthenticate(server: HaloServer, credential: string): Promise<string> {
   const { status, json } = await server.admin('GET', '/api/v1/devices?limit=1');
   return status === 200 ? server.authenticate(credential) : json.code;
 }
 
-/** Asks until a thread has died and another answers; resolves with everything else it was told. */
+/** Sends requests until a thread has died and been replaced. Returns the other results seen. */
 async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
-  const told = new Set<string>();
+  const results = new Set<string>();
   await eventually(
     async () => {
       const said = await ask();
-      if (said !== 'in') told.add(said);
-      return told.size > 0 && said === 'in';
+      if (said !== 'in') results.add(said);
+      return results.size > 0 && said === 'in';
     },
     REPLACED_WITHIN_MS,
     'service by another thread',
@@ -67,23 +67,26 @@ async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
     REPLACED_WITHIN_MS,
     'readiness',
   );
-  return [...told];
+  return [...results];
 }
 
 for (const fault of ['throw', 'exit', 'exhaust-memory'] as const) {
-  t.test(`an actor thread that ends by ${fault} is replaced, and nobody is kept out`, async (t) => {
-    const faulty = await start(t);
-    faulty.order('actors-0', `${fault}-on-list`);
-    const told = await untilReplaced(faulty);
-    for (const code of told) {
-      t.ok(['actor_restarted', 'store_unavailable', 'deadline_exceeded'].includes(code), code);
-    }
-    await faulty.server.enrol();
-    t.equal(faulty.server.exited, false);
-  });
+  t.test(
+    `an actor thread that ends by ${fault} is replaced without denying a device`,
+    async (t) => {
+      const faulty = await start(t);
+      faulty.order('actors-0', `${fault}-on-list`);
+      const results = await untilReplaced(faulty);
+      for (const code of results) {
+        t.ok(['actor_restarted', 'store_unavailable', 'deadline_exceeded'].includes(code), code);
+      }
+      await faulty.server.enrol();
+      t.equal(faulty.server.exited, false);
+    },
+  );
 }
 
-t.test('the last good policy outlives the thread that decides', async (t) => {
+t.test('the last valid policy survives the loss of the decision thread', async (t) => {
   const policies = mkdtempSync(join(tmpdir(), 'halo-policy-'));
   for (const { name, text } of policyFiles()) writeFileSync(join(policies, name), text);
   const faulty = await start(t, ['--policy-dir', policies]);
@@ -108,7 +111,7 @@ t.test('the last good policy outlives the thread that decides', async (t) => {
   t.match(json, { decision: 'allow', reasons: ['agents-call-tools'] });
 });
 
-t.test('an actor with a bug is restarted, and who asked is told at once', async (t) => {
+t.test('an actor with a bug is restarted, and its caller fails immediately', async (t) => {
   const faulty = await start(t);
   faulty.order('actors-0', 'bug');
   t.same(await untilReplaced(faulty), ['actor_restarted']);
@@ -120,7 +123,7 @@ t.test('an actor with a bug is restarted, and who asked is told at once', async 
   }, REPLACED_WITHIN_MS);
 });
 
-t.test('an actor that crashes again and again ends its process with 1', async (t) => {
+t.test('an actor that crashes repeatedly makes the process exit with code 1', async (t) => {
   const faulty = await start(t);
   let crashes = 0;
   while (!faulty.server.exited && crashes <= CRASHES_MAX) {
@@ -136,7 +139,7 @@ t.test('an actor that crashes again and again ends its process with 1', async (t
 });
 
 for (const fault of ['throw', 'exit'] as const) {
-  t.test(`a front thread that ends by ${fault} gives back its port and is replaced`, async (t) => {
+  t.test(`an HTTP thread that ends by ${fault} releases its port and is replaced`, async (t) => {
     const faulty = await start(t);
     faulty.order('front-0', `${fault}-on-list`);
     t.same(await untilReplaced(faulty), ['lost'], 'no other thread has the port meanwhile');
@@ -145,14 +148,11 @@ for (const fault of ['throw', 'exit'] as const) {
   });
 }
 
-t.test(
-  'a front thread that dies without closing its sockets takes its process along',
-  async (t) => {
-    const faulty = await start(t);
-    faulty.order('front-0', 'exhaust-memory');
-    await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'the end of the process');
-    const how = await faulty.server.stop();
-    t.not(how, 0);
-    t.comment(`it ended with ${how}`);
-  },
-);
+t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
+  const faulty = await start(t);
+  faulty.order('front-0', 'exhaust-memory');
+  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'the end of the process');
+  const how = await faulty.server.stop();
+  t.not(how, 0);
+  t.comment(`it ended with ${how}`);
+});

@@ -11,11 +11,11 @@ import { usableCores } from '../../src/service/cores.js';
 import { threadHeapMaxMib, usableMemoryBytes } from '../../src/service/heap.js';
 
 const byTheCores = { frontThreads: null, actorThreads: null, policyDir: null };
-/** What `--database-max-conns` is without the option, and the most that the main thread keeps. */
+/** The default of `--database-max-conns`, and the most that the main thread reserves. */
 const CONNECTIONS_DEFAULT = 16;
 const RESERVED_MOST = 4;
 
-t.test('the default options start on PostgreSQL whatever number of cores there is', async (t) => {
+t.test('the default options work on PostgreSQL with any number of cores', async (t) => {
   for (const cores of [1, 2, 8, 16, 31, 32, 64, 256]) {
     const { actors } = serverThreadCounts(byTheCores, cores);
     t.ok(actors <= ACTOR_THREADS_MAX, `${cores} cores: no more threads than actors`);
@@ -43,7 +43,7 @@ t.test('default thread counts respect a container’s CPU and memory limits', as
   t.equal(cores(100_000, { ...v1, '/cpu/cpu.cfs_quota_us': '-1\n' }), 64);
 });
 
-t.test('each actor has a place of its own among the threads', async (t) => {
+t.test('each actor has its own thread index', async (t) => {
   const placed = (threads: number) => placeActors(threads).map((actors) => actors.join(' '));
   t.same(placed(1), [
     'devices directory sessions requests decisions kill-list gateways audit-chainer limiter ' +
@@ -61,7 +61,7 @@ t.test('each actor has a place of its own among the threads', async (t) => {
   t.notOk(placed(64).includes(''), 'no thread is without an actor');
 });
 
-t.test('threads that no actor is left for are not counted, who ever asked for them', async (t) => {
+t.test('threads without an actor are not counted, even if requested', async (t) => {
   t.same(serverThreadCounts({ ...byTheCores, frontThreads: 3, actorThreads: 64 }, 2), {
     front: 3,
     actors: ACTOR_THREADS_MAX,
@@ -69,7 +69,7 @@ t.test('threads that no actor is left for are not counted, who ever asked for th
   t.same(serverThreadCounts({ ...byTheCores, actorThreads: 1 }, 8), { front: 4, actors: 1 });
 });
 
-t.test('a server with a policy decides beside whoever chains the evidence', async (t) => {
+t.test('a server with a policy decides and appends audit records in parallel', async (t) => {
   const deciding = { ...byTheCores, policyDir: '/policy' };
   t.same(serverThreadCounts(byTheCores, 2), { front: 1, actors: 1 });
   t.same(serverThreadCounts(deciding, 2), { front: 1, actors: 2 });
@@ -77,7 +77,7 @@ t.test('a server with a policy decides beside whoever chains the evidence', asyn
   t.same(serverThreadCounts({ ...deciding, actorThreads: 1 }, 2), { front: 1, actors: 1 });
 });
 
-t.test('too few connections for the threads is wrong usage', async (t) => {
+t.test('too few connections for the threads is a usage error', async (t) => {
   let error: unknown;
   try {
     divideConnections(4, 2, 2);
@@ -88,19 +88,16 @@ t.test('too few connections for the threads is wrong usage', async (t) => {
   t.equal(exitCodeOf(error), EXIT_USAGE);
 });
 
-t.test(
-  'all heaps together leave a quarter of the memory, and each lets a thread live',
-  async (t) => {
-    const gib = 1_024 ** 3;
-    t.equal(threadHeapMaxMib(4 * gib, { front: 1, actors: 1 }), 1_536);
-    t.equal(threadHeapMaxMib(64 * gib, { front: 16, actors: 4 }), 2_457);
-    t.equal(threadHeapMaxMib(256 * gib, { front: 1, actors: 1 }), 4_096);
-    t.equal(threadHeapMaxMib(gib / 2, { front: 1, actors: 1 }), 256);
-    t.ok(usableMemoryBytes() > gib / 4 && Number.isSafeInteger(usableMemoryBytes()));
-  },
-);
+t.test('heap limits leave a quarter of the memory free, and each has a minimum', async (t) => {
+  const gib = 1_024 ** 3;
+  t.equal(threadHeapMaxMib(4 * gib, { front: 1, actors: 1 }), 1_536);
+  t.equal(threadHeapMaxMib(64 * gib, { front: 16, actors: 4 }), 2_457);
+  t.equal(threadHeapMaxMib(256 * gib, { front: 1, actors: 1 }), 4_096);
+  t.equal(threadHeapMaxMib(gib / 2, { front: 1, actors: 1 }), 256);
+  t.ok(usableMemoryBytes() > gib / 4 && Number.isSafeInteger(usableMemoryBytes()));
+});
 
-t.test('every thread has the limit: without one, none dies of its memory in time', async (t) => {
+t.test('every thread has a heap limit, so that it fails before the process does', async (t) => {
   const settings = { logLevel: 'silent', heapMaxMib: 300 };
   const specs = [
     ...actorThreadSpecs(2, {} as never, {} as never, settings),

@@ -1,6 +1,6 @@
 /**
- * The drill of docs/operations/upgrade.md, from each release: replaced, taken back, replaced again,
- * finished. Devices are let in all the time, by whatever replica the balancer names.
+ * The drill in docs/operations/upgrade.md, from each release: upgrade, roll back, upgrade again,
+ * finish. Devices authenticate throughout, on whichever replica the load balancer picks.
  */
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -22,13 +22,13 @@ import {
 } from './fixtures/released-build.js';
 
 const TODAY = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
-/** As long as a balancer may still send requests to a replica that is taken out. */
+/** How long a load balancer may still send requests to a removed replica. */
 const DRAINED_AFTER_MS = 200;
 const CALLS_EVERY_MS = 5;
-/** Who could not sign off in time is taken for alive a while longer. */
+/** A replica that could not deregister in time counts as live for a while longer. */
 const FINISHED_WITHIN_MS = 30_000;
 
-/** Whoever is served now, behind a balancer, and devices that call it all the time. */
+/** The serving replicas behind a load balancer, and devices that call it continuously. */
 class Site {
   readonly answers = new Map<string, number>();
   private serving: HaloServer[] = [];
@@ -38,8 +38,8 @@ class Site {
   constructor(private readonly start: (program: string) => Promise<HaloServer>) {}
 
   /**
-   * As Kubernetes does it: first the new one is ready, and whoever goes gets no more requests.
-   * `meanwhile` happens while both serve.
+   * A rolling update as in Kubernetes: the new replica becomes ready before the old one is drained.
+   * `meanwhile` runs while both serve.
    */
   async replaceBy(
     program: string,
@@ -55,7 +55,7 @@ class Site {
     await old.stop();
   }
 
-  /** From now on a device with this credential calls. */
+  /** Starts a client that authenticates with this credential. */
   use(credential: string): void {
     this.clients.push(this.call(credential));
   }
@@ -97,7 +97,7 @@ async function upgrade(t: Test, released: string): Promise<void> {
     await site.close();
     await cluster.stop();
   });
-  /** What one version writes, the other goes by. */
+  /** Checks that each version enforces the other's writes. */
   const bothWrite = async (old: HaloServer, next: HaloServer): Promise<void> => {
     for (const [one, other] of [
       [old, next],

@@ -26,7 +26,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
     const rows = await database.sql('SELECT DISTINCT left(body, 5) AS head FROM halo_journal');
     return rows.map((row) => String(row['head'])).sort();
   };
-  // As a database is that the older binary made and used.
+  // Simulates a database that the older binary created and used.
   await database.sql('UPDATE halo_store SET write_format = 1');
   const older = await HaloServer.start(installation, halo.storage(), [], olderBuild(1));
   t.teardown(() => older.stop('SIGKILL'));
@@ -42,7 +42,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   t.equal(refused.status, 3);
   t.match(refused.stderr, /rep_/, 'the replica that is too old is named');
   t.equal(await older.stop(), 0);
-  // Who could not sign off in time, on a busy machine, is taken for alive a while longer.
+  // On a busy machine, a replica that could not deregister counts as live for a while longer.
   await eventually(() => finish().status === 0, 30_000, 'the end of the upgrade');
 
   const third = await newer.enrol();
@@ -59,7 +59,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   t.notOk(late.output.includes('"Ready."'), 'an older binary never serves what it cannot read');
 });
 
-t.test('a record of the future makes a running replica unready rather than guess', async (t) => {
+t.test('a record in a newer format makes a running replica unready', async (t) => {
   const halo = await startHaloCluster(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];

@@ -1,4 +1,4 @@
-/** The admin token file: its form, how it is made, and that it is read again without a restart. */
+/** The admin token file: its format, its creation, and reloading without a restart. */
 import {
   chmodSync,
   mkdirSync,
@@ -36,7 +36,7 @@ t.test('each line is a token, with or without a name', async (t) => {
   t.same(parseAdminTokens(`ann:${ANN}\nann:${ANN}`).length, 1);
 });
 
-t.test('a line with a role is a token that may do no more than that', async (t) => {
+t.test('a line with a role limits its token to that role', async (t) => {
   t.same(parseAdminTokens(`ann:viewer:${ANN}\nbob : approver : ${BOB}`), [
     { ...named('ann', ANN), role: 'viewer' },
     { ...named('bob', BOB), role: 'approver' },
@@ -46,7 +46,7 @@ t.test('a line with a role is a token that may do no more than that', async (t) 
   t.equal(firstToken(`ann:viewer:${ANN}`), ANN, 'commands take the token alone');
 });
 
-t.test('a token file that cannot be used says which line and nothing of it', async (t) => {
+t.test('an invalid token file is reported by line, without revealing its contents', async (t) => {
   const refused: ReadonlyArray<readonly [string, RegExp]> = [
     ['', /no token/],
     ['\n \n', /no token/],
@@ -80,7 +80,7 @@ t.test('a token file that cannot be used says which line and nothing of it', asy
   }
 });
 
-/** A watch on a clock whose timers the test runs, with what it said. */
+/** Starts a file watch with manually run timers, and captures its output. */
 async function startWatch(path: string) {
   let due: (() => void) | undefined;
   const clock: Clock = {
@@ -109,7 +109,7 @@ async function startWatch(path: string) {
     const callback = due;
     due = undefined;
     callback?.();
-    // One poll is done when it has armed the next one.
+    // A poll is complete when it has scheduled the next one.
     const deadlineMs = Date.now() + 30_000;
     while (callback !== undefined && due === undefined && Date.now() < deadlineMs) {
       await new Promise((resolve) => setImmediate(resolve));
@@ -118,7 +118,7 @@ async function startWatch(path: string) {
   return { watch, poll, seen, said, armed: () => due !== undefined };
 }
 
-t.test('a missing file is made with a fresh token that only its owner can read', async (t) => {
+t.test('a missing file is created with a new token that only its owner can read', async (t) => {
   const path = join(t.testdir({}), 'deep', 'admin-token');
   const previous = process.umask(0);
   t.teardown(() => process.umask(previous));
@@ -133,13 +133,13 @@ t.test('a missing file is made with a fresh token that only its owner can read',
   t.same(again.seen, seen);
 });
 
-t.test('processes that make the file at the same time agree on one token', async (t) => {
+t.test('processes that create the file concurrently agree on one token', async (t) => {
   const path = join(t.testdir({}), 'admin-token');
   const watches = await Promise.all(Array.from({ length: 8 }, () => startWatch(path)));
   t.equal(new Set(watches.map(({ seen }) => JSON.stringify(seen))).size, 1);
 });
 
-t.test('a changed file is in force after the next look, without a restart', async (t) => {
+t.test('a changed file takes effect after the next poll, without a restart', async (t) => {
   const path = join(t.testdir({ tokens: `ann:${ANN}\n` }), 'tokens');
   const { poll, seen, said, watch } = await startWatch(path);
   await poll();
@@ -167,7 +167,7 @@ t.test('the swap of a symbolic link is noticed', async (t) => {
   t.same(seen.at(-1), [named('bob', BOB)]);
 });
 
-t.test('a file that turns bad leaves the last good tokens and says so once', async (t) => {
+t.test('a file that becomes invalid is reported once, and the last tokens stay', async (t) => {
   const path = join(t.testdir({ tokens: `ann:${ANN}\n` }), 'tokens');
   const { poll, seen, said } = await startWatch(path);
   writeFileSync(path, 'short\n');
@@ -205,7 +205,7 @@ t.test('a folder holds one token per file, named by the file', async (t) => {
   t.same(seen.at(-1), [named('robert', BOB), named('carl', ANN)]);
 });
 
-t.test('a bad file at start is refused, and a closed watch looks no more', async (t) => {
+t.test('an invalid file is rejected at startup, and a closed watch stops polling', async (t) => {
   const folder = t.testdir({ bad: 'short\n', good: `ann:${ANN}\n` });
   await t.rejects(startWatch(join(folder, 'bad')), {
     code: 'admin_tokens_invalid',

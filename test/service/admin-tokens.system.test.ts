@@ -1,4 +1,4 @@
-/** Admin tokens that are replaced while a server runs: in force at once, and in the chain. */
+/** Admin tokens that are replaced at run time take effect immediately and are audited. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -15,7 +15,7 @@ import {
 
 const tokenOf = (digit: number): string => `another-token-of-a-test-${digit}`.padEnd(40, '0');
 
-t.test('a replica says whose tokens are others now, and nothing of the tokens', async (t) => {
+t.test('a replica audits whose tokens changed, without revealing the tokens', async (t) => {
   const installation = newInstallation();
   const place = ['--data-dir', join(installation.directory, 'data')];
   appendFileSync(installation.tokenFile, `bea:${tokenOf(1)}\nold:${tokenOf(2)}\n`);
@@ -52,7 +52,7 @@ t.test('a replica says whose tokens are others now, and nothing of the tokens', 
   t.match(lines[0], /"requestId":".+"ref":"ev_/, 'the line of a request leads to its evidence');
 });
 
-t.test('what cannot be recorded is recorded later, all of it', async (t) => {
+t.test('token changes that cannot be recorded are all recorded later', async (t) => {
   const at = (text: string) => parseAdminTokens(text);
   const first = at(`a:${tokenOf(1)}`);
   const recorded: TokensChange[] = [];

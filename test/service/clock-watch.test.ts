@@ -1,4 +1,4 @@
-/** A machine's clock that is wrong is told of once, and when it is right again. */
+/** Clock skew is reported once, and again when it has been corrected. */
 import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ClockWatch } from '../../src/service/clock-watch.js';

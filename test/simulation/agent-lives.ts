@@ -21,7 +21,7 @@ async function agentLife(world: World, number: number): Promise<void> {
   const ask = async (asked: Asked): Promise<Answer> =>
     world.calm ? { code: 'over' } : await world.call(0, dice.pick(world.replicas), asked);
   const fail = (what: string): void => {
-    // A restore takes back replay rows and revocations, like everything else.
+    // A restore also rolls back replay rows and revocations.
     if (history.lastRestoreMs < beganMs) world.fail(`agent ${number}: ${what}`);
   };
   const subject = {

@@ -1,10 +1,10 @@
-/** The clocks of the simulation: threads that are held, and a store whose clock is set. */
+/** The simulation's clocks: suspended threads, and a storage clock that is stepped. */
 import t from 'tap';
 import { SimulatedClock } from './simulated-clock.js';
 import { StoreTime } from './store-time.js';
 import { ThreadClock } from './thread-clock.js';
 
-t.test('what comes due in a held thread runs in its order when it is released', async (t) => {
+t.test('timers of a suspended thread run in order when it is released', async (t) => {
   const base = new SimulatedClock();
   const thread = new ThreadClock(base);
   const ran: string[] = [];
@@ -25,7 +25,7 @@ t.test('what comes due in a held thread runs in its order when it is released', 
   t.equal(thread.heldMs(), 50);
 });
 
-t.test('a thread that is held twice runs after both were released', async (t) => {
+t.test('a thread that is suspended twice needs two releases', async (t) => {
   const base = new SimulatedClock();
   const thread = new ThreadClock(base);
   let ran = 0;
@@ -42,7 +42,7 @@ t.test('a thread that is held twice runs after both were released', async (t) =>
   t.equal(ran, 1);
 });
 
-t.test('a thread that died runs nothing any more', async (t) => {
+t.test('a dead thread runs no more timers', async (t) => {
   const base = new SimulatedClock();
   const thread = new ThreadClock(base);
   let ran = 0;
@@ -59,7 +59,7 @@ t.test('a thread that died runs nothing any more', async (t) => {
   t.equal(ran, 0);
 });
 
-t.test("the store's clock is known between its least and its most", async (t) => {
+t.test('the storage clock reports its range during an interval', async (t) => {
   const base = new SimulatedClock();
   const store = new StoreTime(base);
   const startMs = store.wallMs();

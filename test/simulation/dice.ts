@@ -1,7 +1,7 @@
-/** Choices of a simulation, all drawn from one seeded source. */
+/** Seeded random choices for simulations. */
 import { type Random, seededRandom } from '../../src/runtime/random.js';
 
-/** One stream of choices; parts of a simulation that must not disturb each other have their own. */
+/** One random sequence. Independent parts of a simulation each have their own. */
 export class Dice {
   readonly random: Random;
 
@@ -18,7 +18,7 @@ export class Dice {
     return low + this.random.fraction() * (high - low);
   }
 
-  /** A whole number from `low` to `high`, both included. */
+  /** An integer from `low` to `high`, inclusive. */
   whole(low: number, high: number): number {
     return low + Math.floor(this.random.fraction() * (high - low + 1));
   }
@@ -27,12 +27,12 @@ export class Dice {
     return items[this.whole(0, items.length - 1)]!;
   }
 
-  /** A pause before an event that happens about every `meanMs`, at any time alike. */
+  /** An exponentially distributed delay with mean `meanMs`. */
   pauseMs(meanMs: number): number {
     return -Math.log(1 - this.random.fraction()) * meanMs;
   }
 
-  /** An index, with a probability in proportion to its weight. */
+  /** Picks a key with probability proportional to its weight. */
   weighted<Name extends string>(weights: Readonly<Record<Name, number>>): Name {
     const entries = Object.entries(weights) as [Name, number][];
     let rest = this.random.fraction() * entries.reduce((sum, [, weight]) => sum + weight, 0);

@@ -1,6 +1,6 @@
 /**
- * Whether what is committed and what is recorded are one: each change of a unit has its event in
- * that unit, and there is no event without its change. Shares no code with what makes the events.
+ * Checks that commits and audit events match: each change has its event in the same unit of work,
+ * and each event has its change. Shares no code with the event producers.
  */
 
 import { generateKeyPairSync } from 'node:crypto';
@@ -32,11 +32,11 @@ import type { Clock } from '../../src/runtime/time/clock.js';
 import type { Append, Changes, KvChange, StoredRecord } from '../../src/storage/store.js';
 import { type EvidenceRecorder, evidenceRecorder } from '../../src/writes/audit-recorder.js';
 
-/** Of all runs: it decides nothing. */
+/** Shared by all runs, because the key does not affect behavior. */
 const KEYRING = parseKeyring(signingKeyPem(() => generateKeyPairSync('ed25519')));
 const MASKING = prepareMasking(DEFAULT_MASKING, KEYRING.derive(MASKING_LABEL));
 
-/** What every replica of a run records with: they hold the same key. */
+/** All replicas of a run record with the same key. */
 export function simulatedRecorder(clock: Clock, random: Random): EvidenceRecorder {
   return evidenceRecorder({ keyring: KEYRING, masking: MASKING, clock, random });
 }
@@ -50,7 +50,7 @@ interface Recorded {
   readonly data: Readonly<Record<string, unknown>>;
 }
 
-/** Follows what is committed; `fault` is the first thing that was wrong. */
+/** Observes commits. `fault` is the first mismatch. */
 export class EvidenceLog {
   fault: string | undefined;
   /** How many events have been committed. */
@@ -58,7 +58,7 @@ export class EvidenceLog {
   /** The newest credential of each device and gateway. */
   private readonly digests = new Map<string, string>();
 
-  /** What was committed together. */
+  /** Checks the changes of one commit. */
   note({ appends = [], kv = [], documents = [], evidence = [] }: Changes): void {
     const changes = [...appends.map((append) => this.changeOf(append)), ...kv.map(mintedIn)];
     for (const row of documents) {
@@ -77,13 +77,13 @@ export class EvidenceLog {
     this.fault ??= `committed was ${expected.join(', ')}; recorded was ${found.join(', ')}`;
   }
 
-  /** The store is what it was: what its records say is what counts. */
+  /** Rebuilds the state from the records after a restore. */
   restored(records: readonly StoredRecord[]): void {
     this.digests.clear();
     for (const record of records) this.changeOf(record);
   }
 
-  /** What a record changes; undefined if it gives nobody another credential. */
+  /** Describes a record's change, or returns undefined if it needs no audit event. */
   private changeOf({ stream, key, body }: Append): string | undefined {
     const record = { stream, key, body, id: 1, batch: '' };
     if (stream === KILL_LIST_STREAM) {
@@ -117,7 +117,7 @@ export class EvidenceLog {
   }
 }
 
-/** A token that was made, as its row says. */
+/** Describes the enrollment token that this row creates, if any. */
 function mintedIn(change: KvChange): string | undefined {
   if (change.op !== 'put' || !change.key.startsWith('enrollment-token/')) return undefined;
   const { user, spent } = JSON.parse(change.value) as { user: string; spent?: unknown };

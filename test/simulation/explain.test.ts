@@ -1,4 +1,4 @@
-/** The search that judges the simulation's answers, on a register that is set and read. */
+/** Tests the linearizability checker on a read/write register. */
 import t from 'tap';
 import { type Step, unexplained } from './explain.js';
 
@@ -25,7 +25,7 @@ t.test('calls that overlap may have happened in either order', async (t) => {
   t.ok(fits(step(1, 5, { set: 1 }), step(2, 6, { set: 2 }), step(7, 8, { saw: 1 })));
 });
 
-t.test('what was answered is seen by whoever asks later', async (t) => {
+t.test('an acknowledged write is visible to every later read', async (t) => {
   t.notOk(fits(step(1, 2, { set: 1 }), step(3, 4, { saw: 0 })));
   t.notOk(
     fits(step(1, 9, { set: 1 }), step(2, 3, { saw: 1 }), step(4, 5, { saw: 0 })),
@@ -34,7 +34,7 @@ t.test('what was answered is seen by whoever asks later', async (t) => {
   t.notOk(fits(step(1, 2, { set: 1 }), step(3, 4, { set: 2 }), step(5, 6, { saw: 1 })));
 });
 
-t.test('a call without an outcome has happened or not, but not after its end', async (t) => {
+t.test('a call with an unknown outcome may take effect, but not after its end', async (t) => {
   const lost = step(1, 5, { set: 1, lost: true });
   t.ok(fits(lost, step(6, 7, { saw: 0 })));
   t.ok(fits(lost, step(6, 7, { saw: 1 })));
@@ -42,7 +42,7 @@ t.test('a call without an outcome has happened or not, but not after its end', a
   t.notOk(fits(lost, step(6, 7, { saw: 0 }), step(8, 9, { saw: 1 })));
 });
 
-t.test('a contradiction names the call at which every order ends', async (t) => {
+t.test('a contradiction names the call at which every ordering fails', async (t) => {
   const found = unexplained(
     [step(1, 2, { set: 1 }), step(3, 4, { saw: 1 }), step(5, 6, { saw: 2 })],
     0,
@@ -50,7 +50,7 @@ t.test('a contradiction names the call at which every order ends', async (t) => 
   t.match(found, { state: 1, gaveUp: false, stuck: [{ label: '{"saw":2}' }] });
 });
 
-t.test('many calls at the same moment do not make the search go astray', async (t) => {
+t.test('many simultaneous calls do not make the search explode', async (t) => {
   const crowd = Array.from({ length: 40 }, (_, index) => step(1, 10, { set: index % 4 }));
   t.ok(fits(...crowd, step(11, 12, { saw: 3 }), step(13, 14, { saw: 3 })));
 });

@@ -1,36 +1,36 @@
 /**
- * Whether calls that overlapped can have happened one after the other, each at some moment between
- * its beginning and its end, so that every answer is the right one. That is what everyone may
- * expect of replicas that share one store, however they share it (linearizability).
+ * Linearizability checker: searches for a sequential order of overlapping calls, each taking effect
+ * between its start and end, that explains every response. Replicas that share one store must
+ * provide this guarantee.
  */
 
 /** One call as the search sees it. */
 export interface Step<State> {
   readonly label: string;
   readonly beganMs: number;
-  /** If it has an effect, it has it until then. */
+  /** The latest time at which it can take effect. */
   readonly endedMs: number;
   /** Its outcome is unknown: it may never have happened. */
   readonly optional: boolean;
-  /** Steps with the same name do the same: of those that may come next, one is tried for all. */
+  /** Steps with the same name are equivalent, so the search tries only one of them. */
   readonly name: string;
-  /** It teaches but changes nothing, so the first moment at which it fits is as good as any. */
+  /** Whether it only observes the state. Such a step can be placed as early as it fits. */
   isPure(state: State): boolean;
-  /** The states it can lead to with the answer that it got; none: it does not fit here. */
+  /** The successor states that are consistent with its response. Empty if it does not fit here. */
   after(state: State): readonly State[];
 }
 
-/** No order explains the answers. `stuck`: what could not come next in the best attempt. */
+/** No order explains the responses. `stuck` lists the steps that blocked the best attempt. */
 export interface Unexplained<State> {
   readonly state: State;
   readonly stuck: readonly Step<State>[];
   readonly gaveUp: boolean;
 }
 
-/** States that a search looks at; far above what a run of this size needs. */
+/** Limit on visited states, far above what a run of this size needs. */
 const VISITS_MAX = 100_000;
 
-/** Undefined when there is an order that explains every answer. */
+/** Returns undefined if some order explains every response. */
 export function unexplained<State>(
   steps: readonly Step<State>[],
   initial: State,
@@ -39,12 +39,12 @@ export function unexplained<State>(
   return search.run() ? undefined : search.best;
 }
 
-/** How far an attempt is. */
-interface Place<State> {
+/** The progress of one attempt. */
+interface SearchPosition<State> {
   readonly state: State;
-  /** The first step that is neither done nor too late to be done. */
+  /** The first step that is neither placed nor too late to be placed. */
   readonly first: number;
-  /** The latest beginning of what is done: whatever ended before can happen no more. */
+  /** The latest start among placed steps. Steps that ended earlier can no longer be placed. */
   readonly nowMs: number;
 }
 
@@ -70,15 +70,15 @@ class Search<State> {
     return this.from({ state: this.initial, first: 0, nowMs: 0 });
   }
 
-  /** Tries to order all that is left. */
-  private from(place: Place<State>): boolean {
+  /** Tries to order the remaining steps. */
+  private from(place: SearchPosition<State>): boolean {
     const pure: number[] = [];
-    const found = this.goOn(this.passPure(place, pure));
+    const found = this.extend(this.passPure(place, pure));
     if (!found) for (const index of pure) this.undo(index);
     return found;
   }
 
-  private goOn(place: Place<State>): boolean {
+  private extend(place: SearchPosition<State>): boolean {
     const { state, first, nowMs } = place;
     const candidates = this.candidates(place);
     if (!candidates.some((index) => !this.steps[index]!.optional)) return true;
@@ -106,8 +106,8 @@ class Search<State> {
     return false;
   }
 
-  /** Does every pure step that fits here. */
-  private passPure(before: Place<State>, passed: number[]): Place<State> {
+  /** Places every pure step that fits here. */
+  private passPure(before: SearchPosition<State>, passed: number[]): SearchPosition<State> {
     let { state, first, nowMs } = before;
     for (let again = true; again; ) {
       again = false;
@@ -129,8 +129,8 @@ class Search<State> {
     return { state, first, nowMs };
   }
 
-  /** What may come next: whatever began before any of the rest had ended; certain ones first. */
-  private candidates({ first, nowMs }: Place<State>): number[] {
+  /** Steps that began before any remaining step ended, with non-optional ones first. */
+  private candidates({ first, nowMs }: SearchPosition<State>): number[] {
     const found: number[] = [];
     let firstEndMs = Number.POSITIVE_INFINITY;
     for (let index = first; index < this.steps.length; index += 1) {
@@ -145,13 +145,15 @@ class Search<State> {
       .sort((one, other) => this.rankOf(one) - this.rankOf(other));
   }
 
-  /** When the first step that need not happen can happen no more: a choice, not to be passed by. */
+  /**
+   * The earliest end of an optional step. Passing it is a choice that the search must branch on.
+   */
   private lastChanceMs(candidates: readonly number[]): number {
     const optional = candidates.map((index) => this.steps[index]!).filter((step) => step.optional);
     return Math.min(...optional.map(({ endedMs }) => endedMs));
   }
 
-  /** What must come soonest is tried first; what need not come at all, last. */
+  /** The step that ends soonest is tried first, and optional steps last. */
   private rankOf(index: number): number {
     const { endedMs, optional } = this.steps[index]!;
     return optional ? Number.MAX_SAFE_INTEGER : endedMs;
@@ -179,8 +181,8 @@ class Search<State> {
     this.best = { ...this.best, state, stuck: stuck.filter(({ optional }) => !optional) };
   }
 
-  /** The same for all attempts that have the same left to do, from the same state. */
-  private keyOf({ state, first, nowMs }: Place<State>): string {
+  /** Memoization key: equal for attempts with the same state and remaining steps. */
+  private keyOf({ state, first, nowMs }: SearchPosition<State>): string {
     let key = `${first} ${nowMs}`;
     for (let index = first; index < this.steps.length; index += 1) {
       if (this.done[index] && this.steps[index]!.endedMs >= nowMs) key += ` ${index}`;
@@ -189,7 +191,7 @@ class Search<State> {
   }
 }
 
-/** For `JSON.stringify`: the same text for the same content, however it came to be. */
+/** A `JSON.stringify` replacer that sorts object keys. */
 function inOrder(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   const entries = Object.entries(value);

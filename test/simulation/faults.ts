@@ -1,4 +1,4 @@
-/** What goes wrong in a run, when, and for how long; drawn from the run's seed. */
+/** Injects a run's faults, with times and durations drawn from its seed. */
 import { delay } from '../../src/runtime/time/clock.js';
 import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import type { StoredRecord } from '../../src/storage/store.js';
@@ -8,14 +8,14 @@ import { ModelStore } from './model/model-store.js';
 import type { FaultPeriods } from './settings.js';
 import type { World } from './world.js';
 
-/** A store that is down longer is an outage that operators see; what is to be shown is shorter. */
+/** Longer outages are visible to operators. The simulation targets the short ones. */
 const STORE_DOWN_MAX_MS = 2_500;
-/** How far the store's clock is set: less than a token's longest life, more than an overlap. */
+/** The largest clock step: less than a token's maximum lifetime, and more than an overlap. */
 const CLOCK_STEP_MAX_MS = 20_000;
-/** Asks of one burst: more than the small lanes hold. */
-const BURST_ASKS = 60;
+/** More than the small queues hold. */
+const BURST_REQUESTS = 60;
 
-/** Starts every kind of fault that the settings turn on; each ends when the run becomes calm. */
+/** Starts every enabled kind of fault. Each stops when the run becomes calm. */
 export function startFaults(world: World, lives: readonly Life[]): void {
   const { faults } = world.settings;
   for (const [name, periodMs] of Object.entries(faults) as [keyof FaultPeriods, number][]) {
@@ -88,8 +88,8 @@ async function finishUpgrade({ clock, faultDice, server, settings, trace }: Worl
 }
 
 /**
- * Another program writes a device's record again just as it is, as an import or a change of format
- * does: full state under the same key, decided under the lock. Whatever is sticky must outlive it.
+ * Rewrites a device's record unchanged, as an import or a format upgrade does: full state under the
+ * same key, decided under the lock. Sticky state must survive this.
  */
 async function rewrite({ faultDice, server, trace }: World): Promise<void> {
   if (server.down) return;
@@ -119,7 +119,7 @@ function burst({ clientDice, replicas }: World, lives: readonly Life[]): void {
   const credential = life.credentials.at(-1);
   if (credential === undefined) return;
   const replica = clientDice.pick(replicas);
-  for (let ask = 0; ask < BURST_ASKS; ask += 1) {
+  for (let ask = 0; ask < BURST_REQUESTS; ask += 1) {
     void life.ask({ kind: 'authenticate', credential }, replica);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The front thread's part without HTTP: what a client may ask, put to the production clients of the
- * actors, with the production rule about what is stale.
+ * The HTTP thread's logic without HTTP: passes client requests to the production actor clients,
+ * with the production staleness rule.
  */
 
 import type { KillEntry, KillListClient } from '../../src/actors/control/kill-list/contract.js';
@@ -30,7 +30,7 @@ import { type Clock, repeat } from '../../src/runtime/time/clock.js';
 import { adminParty } from '../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../src/writes/idempotency.js';
 
-/** What a client asks; `key` is its idempotency key. */
+/** A client request. `key` is its idempotency key. */
 export type Asked =
   | {
       readonly kind: 'mint';
@@ -51,7 +51,7 @@ export type Asked =
       readonly kind: 'rotate';
       readonly id: string;
       readonly overlapSeconds: number;
-      /** The device's own; absent when an admin asks. */
+      /** The device's own credential. Absent when an admin makes the call. */
       readonly credential?: string;
       readonly key?: string;
     }
@@ -75,22 +75,22 @@ export type Asked =
   | { readonly kind: 'exchange'; readonly subject: Exchange['subject'] }
   | { readonly kind: 'useToken'; readonly claims: Claims }
   | { readonly kind: 'revokeToken'; readonly jti: string }
-  /** A failed authentication is counted; asked by the front thread itself. */
+  /** Counts a failed authentication. The HTTP thread itself sends this. */
   | { readonly kind: 'fail'; readonly address: string };
 
-/** What is killed here; only these two concern devices. */
+/** Only these two kinds of kill affect devices. */
 export interface KillSubject {
   readonly kind: 'device' | 'user';
   readonly id: string;
 }
 
-/** All that the answers hold which is looked at here, under one roof. */
+/** The union of the response fields that the checks use. */
 export interface AnswerValue {
   readonly token?: string;
   readonly expiresAtMs?: number;
   readonly credential?: string;
   readonly device?: DeviceView;
-  /** Who was let in. */
+  /** The authenticated device. */
   readonly allowed?: { readonly id: string; readonly user: string };
   readonly items?: readonly DeviceView[];
   readonly next?: number;
@@ -101,12 +101,12 @@ export interface AnswerValue {
   readonly entries?: readonly KillEntry[];
 }
 
-/** What came back: a value, or the code of a problem. */
+/** A response: a value or an error code. */
 export type Answer = { readonly value: AnswerValue } | { readonly code: string };
 
 const WHOLE_GRANT = { issuer: 'halos', audiences: [], scope: [] };
 
-/** One front thread's way to the actors of its process. */
+/** One HTTP thread's access to the actors of its process. */
 export class ForwardAuth {
   private readonly devices: DevicesClient;
   private readonly remembered: CredentialCache<AnswerValue>;
@@ -124,7 +124,7 @@ export class ForwardAuth {
       allowed: { id: allowedId(packed), user: allowedUser(packed) },
     });
     this.agents = clientOf(agents, channel.ref(agents.name));
-    // Signatures need real threads, so a token is its claims here.
+    // Signing needs real threads, so a token here is only its unsigned claims.
     const unsigned = { verify: async (token: string) => JSON.parse(token) as Claims };
     this.agentTokens = new CredentialCache(
       agentAuthenticatingActor(unsigned, this.agents),
@@ -138,7 +138,7 @@ export class ForwardAuth {
     this.limiter = clientOf(limiter, channel.ref(limiter.name));
   }
 
-  /** Asks, and calls `settle` in the turn in which the answer leaves the process. */
+  /** Calls `settle` in the event-loop iteration in which the response leaves the process. */
   pass(asked: Asked, settle: (answer: Answer) => void): void {
     if (asked.kind === 'authenticate') {
       this.authenticate(this.remembered, digestOf(asked.credential), settle);
@@ -189,7 +189,7 @@ export class ForwardAuth {
     cache.ask(admission);
   }
 
-  /** News of an actor, in order with its answers. */
+  /** Handles an actor's broadcast, which is ordered with its responses. */
   hear(actor: string, broadcast: unknown): void {
     if (actor === devices.name) this.remembered.hear(broadcast as ForgetCredentials);
     if (actor === agents.name) this.agentTokens.hear(broadcast as ForgetCredentials);
@@ -261,7 +261,7 @@ export class ForwardAuth {
   }
 }
 
-/** Principal, call and body as the HTTP front makes them out of a request. */
+/** Derives the principal, call and body from a request, as the HTTP layer does. */
 function idempotencyOf(asked: Asked): { readonly idempotency?: Idempotency } {
   if (!('key' in asked) || asked.key === undefined) return {};
   const { key, ...body } = asked;

@@ -1,13 +1,13 @@
-/** Everything that was asked and answered in a run, as those who asked know it. */
+/** Every request and response of a run, as the clients saw them. */
 import type { Answer, Asked } from './forward-auth.js';
 
 /** One call of one client. Times are monotonic, in ms. */
 export interface Call {
   readonly number: number;
-  /** Which device's life it belongs to; 0: all of them. */
+  /** The device lifecycle that it belongs to, or 0 for all. */
   readonly life: number;
   readonly replica: string;
-  /** Which of the replica's actor threads, one after the other, answered; 0: one of several. */
+  /** Which successive actor thread of the replica responded, or 0 if ambiguous. */
   actorThread: number;
   readonly asked: Asked;
   readonly beganMs: number;
@@ -15,29 +15,29 @@ export interface Call {
   answer: Answer | undefined;
 }
 
-/** What was done to the store's data from outside, at one moment. */
+/** A backup or restore of the store's data. */
 export interface Turn {
   readonly kind: 'backup' | 'restore';
   readonly atMs: number;
 }
 
-/** Answers after which nothing of the call has happened nor will. */
+/** Error codes that guarantee that the call has had and will have no effect. */
 const NOTHING_HAPPENED = new Set([
   'store_unavailable',
   'overloaded',
   'actor_restarted',
   'idempotency_in_progress',
 ]);
-/** Answers after which nobody knows. */
+/** Error codes that leave the outcome unknown. */
 const UNKNOWN_OUTCOME = new Set(['outcome_unknown', 'connection_lost']);
-/** An authentication that failed so may have confirmed the device's first use. */
+/** An authentication that fails with these may still have confirmed the device's first use. */
 const FAILED_READ = new Set([...UNKNOWN_OUTCOME, 'stale', 'deadline_exceeded', 'actor_restarted']);
 
-/** What changes nothing that anyone could see later. */
+/** Calls without observable effects. */
 const READS = new Set<Asked['kind']>(['get', 'list', 'killList', 'fail', 'useToken']);
 
-/** Codes that say something about the call itself, by its kind. */
-const REFUSALS: Readonly<Record<Asked['kind'], readonly string[]>> = {
+/** The error codes that reject the request itself, by kind of call. */
+const REJECTION_CODES: Readonly<Record<Asked['kind'], readonly string[]>> = {
   mint: ['replay_superseded', 'idempotency_mismatch'],
   void: ['idempotency_mismatch', 'internal_error'],
   enroll: ['enrollment_token_invalid', 'idempotency_mismatch', 'internal_error'],
@@ -63,15 +63,15 @@ const REFUSALS: Readonly<Record<Asked['kind'], readonly string[]>> = {
   fail: ['too_many_failures'],
 };
 
-/** What an answer says about whether the call happened. */
+/** What a response implies about whether the call took effect. */
 export type Said = 'answered' | 'refused' | 'nothing' | 'unknown' | 'forbidden';
 
-/** Sorts an answer; `forbidden` is a code that this call must never get. */
+/** Classifies a response. `forbidden` means a code that this call must never get. */
 export function saidBy({ asked, answer }: Call): Said {
   if (answer === undefined) return 'unknown';
   if (!('code' in answer)) return 'answered';
   const { code } = answer;
-  if (REFUSALS[asked.kind].includes(code)) return 'refused';
+  if (REJECTION_CODES[asked.kind].includes(code)) return 'refused';
   const reads = READS.has(asked.kind);
   if (asked.kind === 'authenticate' && FAILED_READ.has(code)) return 'unknown';
   if (UNKNOWN_OUTCOME.has(code)) return reads ? 'nothing' : 'unknown';
@@ -109,7 +109,6 @@ export class History {
   }
 }
 
-/** One line about a call, for people. */
 export function describeCall(call: Call): string {
   const { number, replica, asked, beganMs, endedMs, answer } = call;
   const { kind, ...rest } = asked;
@@ -119,7 +118,7 @@ export function describeCall(call: Call): string {
   return `#${number} ${beganMs.toFixed(3)}–${ended} ${replica} ${kind} ${shorten(rest)} → ${said}`;
 }
 
-/** JSON, with secrets and ids cut to what tells them apart. */
+/** JSON with secrets and IDs shortened to their distinguishing part. */
 export function shorten(value: unknown): string {
   const text = JSON.stringify(value, (_, part: unknown) => {
     if (typeof part !== 'string') return part;

@@ -1,4 +1,4 @@
-/** Whether the answers about one device, taken together, are what the reference allows. */
+/** Checks all responses about one device against the reference model. */
 import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
 import { READ_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
 import { FRESHNESS_MAX_MS, READ_LEASE_MS } from '../../src/runtime/streams/freshness.js';
@@ -9,29 +9,29 @@ import { type LifeState, learn, learnView, NO_LIFE, outcomesOf, turned } from '.
 import type { World } from './world.js';
 
 /**
- * How long after an answer for want of time a call may still have its effect: its process may have
- * been stopped before the commit, and the store may have taken its time. When an answer was lost
- * on its way or with its process, all that ever happens has happened.
+ * How long after a timeout a call may still take effect: its process may have been paused before
+ * the commit, and storage may be slow. If the response was lost in transit or with its process, any
+ * effect has already happened.
  */
 const EFFECT_LATE_MAX_MS = 10_000;
 
-/** Calls that end what a device was allowed. */
+/** Calls that remove a device's access. */
 const REVOKES = new Set<Asked['kind']>(['revoke', 'rotate', 'kill']);
 
-/** Calls that a failure shows: a contradiction is seldom between calls further apart. */
+/** Calls shown in a failure. A contradiction rarely involves calls further apart. */
 const SHOWN_MAX = 60;
 
-/** Names of devices begin with the number of their life, so that a list tells whose they are. */
+/** Device names start with their lifecycle number, so that list entries can be attributed. */
 export function deviceName(life: number, suffix: string): string {
   return `${life}/${suffix}`;
 }
 
-/** Whose device it is. */
+/** The number of the lifecycle that the device belongs to. */
 export function lifeOf(view: DeviceView): number {
   return Number(view.name.split('/')[0]);
 }
 
-/** What is wrong with the answers about one life, with all of them, or undefined. */
+/** Describes an inconsistency in one lifecycle's responses, or returns undefined. */
 export function wrongAbout(world: World, life: number): string | undefined {
   const user = world.userOfLife.get(life) ?? '';
   const steps = stepsOf(world, life, user);
@@ -96,11 +96,11 @@ function callSteps(
   const code = answer && 'code' in answer ? answer.code : undefined;
   const unknown = said === 'unknown';
   const late = unknown && code !== 'stale' && (call.endedMs ?? 0) - beganMs >= READ_DEADLINE_MS;
-  // Whatever ends an allow must have been done a lease before it is answered.
+  // A call that removes access must take effect one read lease before its response.
   const waitedMs = value !== undefined && REVOKES.has(asked.kind) ? READ_LEASE_MS : 0;
   const endedMs = (call.endedMs ?? 0) + (late ? EFFECT_LATE_MAX_MS : -waitedMs);
-  // An allow must rest on what was true within the last second before it left, and not longer
-  // before it was asked for than a read lease lasts.
+  // An allow must reflect a state from the last second before it was sent, and from at most one
+  // read lease before the request.
   const sinceMs = value?.allowed
     ? Math.max(beganMs - READ_LEASE_MS, endedMs - FRESHNESS_MAX_MS)
     : beganMs;
@@ -134,7 +134,7 @@ function callSteps(
   ];
 }
 
-/** What a list says about one device: how it is, or, if the list is whole, that there is none. */
+/** What a list implies about one device: its state or, if the list is complete, its absence. */
 function listSteps(call: Call, life: number, user: string): Step<LifeState>[] {
   const { asked, answer, beganMs, endedMs = 0 } = call;
   const value = answer && 'value' in answer ? answer.value : undefined;

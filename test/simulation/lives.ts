@@ -1,6 +1,6 @@
 /**
- * The clients of a run. Each knows only what it was answered; the devices among them retry, race,
- * steal and try again after their end, since that is what the replicas must get right.
+ * The clients of a run. Each knows only its own responses. Devices retry, race, steal credentials
+ * and return after revocation, because replicas must handle all of that.
  */
 import { delay } from '../../src/runtime/time/clock.js';
 import type { Answer, AnswerValue, Asked } from './forward-auth.js';
@@ -9,7 +9,7 @@ import type { SimulatedReplica } from './replica.js';
 import { UNSTORABLE } from './simulated-store.js';
 import type { World } from './world.js';
 
-/** Answers after which the same call is tried again. */
+/** Error codes after which the call is retried. */
 const RETRIED = new Set([
   'store_unavailable',
   'overloaded',
@@ -20,22 +20,22 @@ const RETRIED = new Set([
   'stale',
   'idempotency_in_progress',
 ]);
-/** Tries of one call; whoever gets no further goes on with something else. */
+/** Attempts per call before a client moves on. */
 const TRIES_MAX = 5;
-/** Tries of what a life begins with. */
+/** Attempts for the calls that start a lifecycle. */
 const FIRST_TRIES_MAX = 25;
-/** Rounds of one device's use; keeps a run in the hundreds of calls. */
+/** Rounds of use per device, which keeps a run to hundreds of calls. */
 const ROUNDS_MAX = 30;
 const CROWDED_ROUNDS_MAX = 70;
 
-/** How often a gateway comes with one device in a crowded run. */
-const COMES_MAX = 100;
+/** Gateway authentications per device in a crowded run. */
+const AUTHENTICATIONS_MAX = 100;
 
-/** What is done with a device, and how often each. */
+/** Relative weights of the actions on a device. */
 const USE = { newest: 10, any: 3, twice: 2, rotate: 2, again: 1, look: 1 };
 const CROWDED_USE = { newest: 2, any: 1, twice: 2, rotate: 12, again: 1, look: 1 };
 
-/** One device, as those around it know it. */
+/** One device's lifecycle, as its clients know it. */
 export class Life {
   readonly tokens: string[] = [];
   readonly credentials: string[] = [];
@@ -50,7 +50,7 @@ export class Life {
     world.userOfLife.set(number, user);
   }
 
-  /** From the token to the end, whatever comes of it. */
+  /** Runs the lifecycle from the enrollment token to the end, whatever the outcomes. */
   async run(): Promise<void> {
     const { clientDice: dice, clock, settings } = this.world;
     await this.think(10);
@@ -68,11 +68,13 @@ export class Life {
       ...Array.from({ length: users }, () => this.use()),
       this.shutOut(),
       ...(crowded || dice.chance(0.5) ? [this.killAndLift()] : []),
-      ...(crowded ? this.world.replicas.map((replica) => this.keepComing(replica)) : []),
+      ...(crowded
+        ? this.world.replicas.map((replica) => this.authenticateRepeatedly(replica))
+        : []),
     ]);
   }
 
-  /** Asks some replica; asks again, perhaps another, while nobody knows or nothing happened. */
+  /** Calls a random replica, and retries while the outcome is unknown or the call had no effect. */
   async insist(asked: Asked, triesMax = TRIES_MAX): Promise<AnswerValue | string> {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.ask(asked);
@@ -82,7 +84,7 @@ export class Life {
     }
   }
 
-  /** One call, remembered but not repeated. */
+  /** Makes one recorded call, without retries. */
   async ask(asked: Asked, replica?: SimulatedReplica): Promise<Answer> {
     const { world } = this;
     const chosen = replica ?? world.clientDice.pick(world.replicas);
@@ -98,7 +100,7 @@ export class Life {
     if (credential !== undefined && !this.credentials.includes(credential)) {
       this.credentials.push(credential);
     }
-    // After a restore the same token may make another device.
+    // After a restore, the same token may enroll another device.
     this.id = device?.id ?? this.id;
   }
 
@@ -112,7 +114,7 @@ export class Life {
     if ('key' in asked && dice.chance(0.3)) await this.insist(dice.chance(0.3) ? other : asked);
   }
 
-  /** A token is minted and voided after the store's clock was set back behind an earlier void. */
+  /** Issues and voids a token after the storage clock was set back to before an earlier void. */
   private async voidBackInTime(): Promise<void> {
     const { clientDice: dice, storeTime, trace } = this.world;
     const { user } = this;
@@ -122,7 +124,7 @@ export class Life {
     storeTime.step(stepMs);
     await this.insist({ kind: 'mint', user, ttlSeconds: 600 });
     const voided = await this.insist({ kind: 'void', user });
-    // Otherwise it might make a device, and a life has one.
+    // If the void failed, the token might enroll a second device, and a lifecycle has only one.
     if (typeof voided !== 'string') await this.insist(this.enrolling('void', {}));
     this.tokens.length = 0;
     await this.mint();
@@ -165,7 +167,7 @@ export class Life {
       const what = dice.weighted(weights);
       if (what === 'newest') await this.authenticate(this.credentials.at(-1));
       else if (what === 'any') await this.authenticate(dice.pick(this.credentials));
-      else if (what === 'twice') await this.knockEverywhere();
+      else if (what === 'twice') await this.authenticateEverywhere();
       else if (what === 'rotate') await this.rotate();
       else if (what === 'again') await this.insist(this.enrolling('again', this.tokenKey()));
       else if (this.id !== undefined) await this.insist({ kind: 'get', id: this.id });
@@ -173,9 +175,9 @@ export class Life {
     }
   }
 
-  /** A gateway that lets the device through all the time: a catch-up is always under way. */
-  private async keepComing(replica: SimulatedReplica): Promise<void> {
-    for (let time = 0; time < COMES_MAX && !this.ended; time += 1) {
+  /** A gateway authenticates the device continuously, so a catch-up read is always in flight. */
+  private async authenticateRepeatedly(replica: SimulatedReplica): Promise<void> {
+    for (let time = 0; time < AUTHENTICATIONS_MAX && !this.ended; time += 1) {
       const credential = this.credentials.at(-1);
       if (credential !== undefined) await this.ask({ kind: 'authenticate', credential }, replica);
       await this.think(0.2);
@@ -199,17 +201,17 @@ export class Life {
       kind: 'rotate',
       id,
       overlapSeconds: dice.pick([0, 1, 4, 300]),
-      // Among many who rotate it, a device's own credential is seldom the current one.
+      // With many concurrent rotations, a device's own credential is rarely the current one.
       ...(dice.chance(settings.crowded ? 0.3 : 0.7) ? { credential } : {}),
       ...this.key(0.5),
     };
     const result = await this.insist(asked);
     if (asked.key !== undefined && dice.chance(0.2)) await this.insist(asked);
-    if (typeof result !== 'string' && dice.chance(0.5)) await this.knockEverywhere();
+    if (typeof result !== 'string' && dice.chance(0.5)) await this.authenticateEverywhere();
   }
 
-  /** Everything that ever let it in, at every replica at once. */
-  private async knockEverywhere(): Promise<void> {
+  /** Tries every credential that the device ever had, on all replicas concurrently. */
+  private async authenticateEverywhere(): Promise<void> {
     const knocks = this.world.replicas.flatMap((replica) =>
       this.credentials
         .slice(-3)
@@ -220,7 +222,7 @@ export class Life {
 
   private async shutOut(): Promise<void> {
     const { clientDice: dice, settings } = this.world;
-    // In a crowd there is more to see while the device lives.
+    // Crowded runs find more while the device is active, so it ends later.
     const [early, late] = settings.crowded ? [0.7, 1] : [0, 0.5];
     await delay(this.world.clock, settings.stormMs * dice.between(early, late));
     if (this.id === undefined || this.ended || dice.chance(0.25)) return;
@@ -229,20 +231,20 @@ export class Life {
     const other = { kind: 'revoke', id, reason: 'found by another admin' } as const;
     if (dice.chance(0.3)) await this.both(asked, other);
     await this.insist(asked);
-    await this.knockEverywhere();
+    await this.authenticateEverywhere();
     await Promise.all([this.rotate(), this.insist(this.enrolling('after', this.tokenKey()))]);
-    await this.knockEverywhere();
+    await this.authenticateEverywhere();
     await this.insist(dice.chance(0.5) ? asked : { ...asked, reason: 'stolen' });
     await this.insist({ kind: 'get', id });
   }
 
-  /** Somebody kills it at the very moment at which it comes for the first time. */
+  /** Kills the device at the moment of its first authentication. */
   private async killAtFirstUse(): Promise<void> {
     if (this.id === undefined) return;
     const { clientDice: dice, clock } = this.world;
     const target = { kind: 'device', id: this.id } as const;
     await Promise.all([
-      this.knockEverywhere(),
+      this.authenticateEverywhere(),
       this.insist({ kind: 'kill', target, reason: 'odd from the start' }),
     ]);
     await delay(clock, dice.between(0, 3_000));
@@ -263,14 +265,14 @@ export class Life {
         ? { expiresAtMs: storeTime.wallMs() + dice.whole(0, 3_000) }
         : {};
       await this.insist({ kind: 'kill', target, reason: 'odd', ...expiry, ...this.key(0.3) });
-      await this.knockEverywhere();
+      await this.authenticateEverywhere();
       await this.think(3);
       await this.insist({ kind: 'lift', target, ...this.key(0.3) });
-      await this.knockEverywhere();
+      await this.authenticateEverywhere();
     }
   }
 
-  /** Two calls at the same moment, to one replica or to two. */
+  /** Makes two concurrent calls, to one replica or to two. */
   private async both(one: Asked, other: Asked): Promise<void> {
     const { clientDice: dice, replicas } = this.world;
     const first = dice.pick(replicas);
@@ -294,7 +296,7 @@ export class Life {
   }
 }
 
-/** An admin who looks at lists all the time, whole ones and pages. */
+/** An admin who continuously reads complete and paged lists. */
 export async function lookAtLists(world: World): Promise<void> {
   const { clientDice: dice } = world;
   while (!world.calm) {
@@ -309,12 +311,12 @@ export async function lookAtLists(world: World): Promise<void> {
 /** More devices than a run has. */
 export const WHOLE_LIST = { limit: 1_000, after: 0 };
 
-/** An admin who voids a user's tokens now and then, and tries until it is done. */
+/** An admin who occasionally voids a user's tokens, with retries. */
 export async function voidTokens(world: World, users: readonly string[]): Promise<void> {
   const { clientDice: dice } = world;
   while (!world.calm) {
     await delay(world.clock, dice.pauseMs(700));
-    // What the store refuses is in a batch with what others ask, which must not fail for it.
+    // A write that storage rejects shares a batch with other writes, which must still succeed.
     const user = dice.chance(0.3) ? UNSTORABLE : dice.pick(users);
     const asked: Asked = { kind: 'void', user };
     for (let attempt = 0; attempt < TRIES_MAX && !world.calm; attempt += 1) {
@@ -324,7 +326,7 @@ export async function voidTokens(world: World, users: readonly string[]): Promis
   }
 }
 
-/** Someone who guesses credentials at every replica, from a few addresses. */
+/** A client that tries invalid credentials on every replica, from a few addresses. */
 export async function guess(world: World): Promise<void> {
   const { clientDice: dice } = world;
   while (!world.calm) {

@@ -1,12 +1,12 @@
 /**
- * The rules that the simulation is there for, each taken out of a copy of the compiled code, to see
- * the simulation fail: `node dist/test/simulation/prove.js`.
+ * Mutation tests for the simulation: each removes one safety rule from a copy of the compiled code,
+ * and the simulation must then fail. Run `node dist/test/simulation/prove.js`.
  */
 
-/** One rule taken out. `find` occurs exactly once in the compiled file. */
+/** `find` must occur exactly once in the compiled file. */
 export interface Mutation {
   readonly name: string;
-  /** Below `dist/src`. */
+  /** Relative to `dist/src`. */
   readonly file: string;
   readonly find: RegExp;
   readonly put: string;

@@ -1,7 +1,7 @@
 /**
- * Takes each rule of `mutations.ts` out of a copy of the compiled code and runs seeds until one
- * fails: `node dist/test/simulation/prove.js [--seeds 400] [words of a name]`. Exits 1 if a rule
- * can be taken out unnoticed.
+ * Applies each mutation in `mutations.ts` to a copy of the compiled code, and runs seeds until one
+ * fails: `node dist/test/simulation/prove.js [--seeds 400] [words of a name]`. Exits with code 1 if
+ * a mutation goes undetected.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const { values, positionals } = parseArgs({
   },
 });
 
-/** The first seed that fails without the rule, and how; undefined when none does. */
+/** Describes the first seed that fails with the mutation, or returns undefined. */
 function firstFailure(mutation: Mutation): string | undefined {
   const folder = mkdtempSync(join(tmpdir(), 'halo-mutation-'));
   try {

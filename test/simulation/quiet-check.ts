@@ -1,4 +1,4 @@
-/** What must hold once nothing goes wrong any more and nobody asks anything. */
+/** Invariants that must hold after all faults and clients have stopped. */
 import { isDeepStrictEqual } from 'node:util';
 import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
 import type { Answer, Asked } from './forward-auth.js';
@@ -8,14 +8,14 @@ import { WHOLE_LIST } from './lives.js';
 import type { SimulatedReplica } from './replica.js';
 import type { World } from './world.js';
 
-/** A view is replayed with pauses of at most 5 s between two tries, and a pause may last 3 s. */
+/** Replay retries back off for at most 5 s, and a process pause may last 3 s. */
 const RECOVERY_MS = 9_000;
-/** Each step of the check is answered in much less when nothing goes wrong. */
+/** Without faults, each step of the check takes much less. */
 const SETTLED_WITHIN_MS = 10_000;
 /** A page small enough for the devices of a run to need several. */
 const PAGE_LIMIT = 3;
 
-/** Waits until everything works again, uses it once, and compares all that anyone can see. */
+/** Waits for recovery, exercises every operation once, and compares all observable state. */
 export async function checkQuiet(world: World, lives: readonly Life[]): Promise<void> {
   await world.clock.runUntil(() => world.pendingCount === 0, RECOVERY_MS);
   await world.clock.advance(RECOVERY_MS);
@@ -29,7 +29,7 @@ export async function checkQuiet(world: World, lives: readonly Life[]): Promise<
   if (world.server.database.evidenceLog.events === 0) world.fail('nothing at all was recorded');
 }
 
-/** Every replica serves everything again, and every credential is tried on each of them. */
+/** Checks that every replica serves requests again, and tries every credential on each. */
 async function useEverything(world: World, lives: readonly Life[]): Promise<void> {
   for (const [index, replica] of world.replicas.entries()) {
     await newDevice(world, replica, lives.length + index + 1);
@@ -72,7 +72,7 @@ async function newDevice(world: World, replica: SimulatedReplica, number: number
   }
 }
 
-/** All replicas list the same, in pages too, and so does one that has just been started. */
+/** All replicas, including a newly started one, must return the same lists and pages. */
 async function compareLists(world: World): Promise<void> {
   const lists: string[] = [];
   for (const replica of world.replicas) {
@@ -87,7 +87,7 @@ async function compareLists(world: World): Promise<void> {
     world.fail(`the replicas list different devices: ${lists.join('\n')}`);
 }
 
-/** An address that guesses at all replicas at once is granted one budget by all of them. */
+/** All replicas share one failure allowance for an address that attacks them concurrently. */
 async function shareOneBudget(world: World): Promise<void> {
   const asked: Asked = { kind: 'fail', address: '198.51.100.7' };
   let granted = 0;
@@ -118,13 +118,13 @@ async function listOf(world: World, replica: SimulatedReplica, limit: number): P
   return lines.join('\n');
 }
 
-/** What a view alone remembers is no part of what replicas share. */
+/** Fields that are local to a view, and may differ between replicas. */
 const OWN_FIELDS = new Set(['packed', 'notedAtSeconds']);
 
 function compareViews(world: World): void {
   const [first, ...others] = world.replicas.map((replica) => replica.views());
   for (const [name, { facts, state }] of first ?? []) {
-    // What an actor without streams knows is its own.
+    // An actor without streams has only local state.
     if (state === undefined) continue;
     for (const other of others) {
       const compared = other.get(name);
@@ -139,7 +139,7 @@ function compareViews(world: World): void {
   }
 }
 
-/** A copy without what is a view's own; of a map, its entries by name, whatever their order. */
+/** A copy without local fields. Maps are compared by key, regardless of insertion order. */
 function shared(value: unknown): unknown {
   if (value instanceof Map) {
     const entries = [...value].map(([key, one]): [string, unknown] => [String(key), shared(one)]);

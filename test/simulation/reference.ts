@@ -1,21 +1,21 @@
 /**
- * What one device's life may look like, as it is promised to clients: the token, the device that it
- * makes, its credentials, its end. A plain sequential model that shares nothing with the actors;
- * where the store's clock decides, every outcome that it may have decided on is possible.
+ * The reference model of a device's lifecycle as guaranteed to clients: token, enrollment,
+ * credentials and revocation. It is sequential and shares no code with the actors. Where the
+ * storage clock decides, it allows every outcome that the clock could have produced.
  */
 import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
 import type { AnswerValue, Asked, KillSubject } from './forward-auth.js';
 import { UNSTORABLE } from './simulated-store.js';
 import type { Moment } from './store-time.js';
 
-/** A time on the store's clock that is known only so far. */
+/** A time on the storage clock that is known only within a range. */
 export interface Span {
   readonly lowMs: number;
   readonly highMs: number;
 }
 
 interface TokenFacts {
-  /** What works now; a replay of the call that minted it replaces it. */
+  /** The currently valid token. Replaying the call that issued it replaces it. */
   readonly text: string;
   readonly expires: Span;
   readonly isVoid: boolean;
@@ -26,7 +26,7 @@ interface TokenFacts {
 }
 
 interface DeviceFacts {
-  /** Absent while no answer has named it. */
+  /** Absent until a response reveals it. */
   readonly id?: string;
   readonly name: string;
   readonly current: string;
@@ -43,7 +43,7 @@ interface CredentialCache {
   readonly credential?: string;
 }
 
-/** All that the store holds of one life. */
+/** The stored state of one lifecycle. */
 export interface LifeState {
   readonly token?: TokenFacts;
   readonly device?: DeviceFacts;
@@ -54,7 +54,7 @@ export interface LifeState {
   readonly saved?: LifeState;
 }
 
-/** One thing that may come of a call; without `refused` it is answered with a value. */
+/** A possible result of a call. Without `refused`, the call succeeds. */
 export interface Outcome {
   readonly state: LifeState;
   readonly refused?: string;
@@ -62,11 +62,11 @@ export interface Outcome {
 
 export const NO_LIFE: LifeState = { kills: {}, calls: {} };
 
-/** What a call may depend on beside the state. */
+/** A call's inputs other than the state. */
 export interface Circumstances {
   readonly moment: Moment;
   readonly user: string;
-  /** The secret that the answer holds; if the answer was lost, a name for what nobody knows. */
+  /** The secret in the response, or a placeholder if the response was lost. */
   readonly secret: string;
 }
 
@@ -77,7 +77,7 @@ const after = ({ lowMs, highMs }: Moment, seconds: number): Span => ({
   highMs: highMs + seconds * 1000,
 });
 
-/** Everything that may come of it. */
+/** All possible results of a call. */
 export function outcomesOf(state: LifeState, asked: Asked, at: Circumstances): Outcome[] {
   const before = rememberedCall(state, asked);
   if (before === 'mismatch' && asked.kind !== 'rotate') {
@@ -181,8 +181,8 @@ function enroll(
 }
 
 /**
- * What comes of a call that names the device by its id. After a restore the token may have made
- * another device than the one whose id is known; as long as nobody has seen its id, it may be both.
+ * The results of a call that identifies the device by ID. After a restore, the token may have
+ * enrolled a different device. Both cases are possible until a response reveals its ID.
  */
 function withDevice(
   state: LifeState,
@@ -195,8 +195,8 @@ function withDevice(
   return device.id === undefined ? [...decide(device), missing] : decide(device);
 }
 
-/** Whether a credential may be taken for live, and whether it may be taken for dead. */
-function judge(
+/** Whether a credential may be considered valid, and whether it may be considered invalid. */
+function credentialValidity(
   device: DeviceFacts | undefined,
   credential: string,
   moment: Moment,
@@ -209,7 +209,7 @@ function judge(
 
 function authenticate(state: LifeState, credential: string, at: Circumstances): Outcome[] {
   const { device } = state;
-  const { live, dead } = judge(device, credential, at.moment);
+  const { live, dead } = credentialValidity(device, credential, at.moment);
   const outcomes: Outcome[] = dead ? [{ state, refused: 'device_unknown' }] : [];
   if (!live || !device) return outcomes;
   if (device.revoked) return [...outcomes, { state, refused: 'device_revoked' }];
@@ -236,7 +236,7 @@ function rotate(
   if (own === undefined) {
     return withDevice(state, asked.id, (found) => rotateDevice(state, found, asked, before, at));
   }
-  const { live, dead } = judge(device, own, at.moment);
+  const { live, dead } = credentialValidity(device, own, at.moment);
   const outcomes: Outcome[] = dead ? [{ state, refused: 'device_unknown' }] : [];
   if (!live || !device) return outcomes;
   if (device.id !== asked.id && !device.revoked) {
@@ -328,7 +328,7 @@ function callName(asked: Asked): string | undefined {
     : `${asked.kind} ${asked.key}`;
 }
 
-/** What makes two calls with one key the same call. */
+/** The part of a request that must match when an idempotency key is reused. */
 function bodyOf(asked: Asked): string {
   const { kind: _, ...body } = asked;
   return JSON.stringify('credential' in body ? { ...body, credential: '' } : body);
@@ -353,8 +353,8 @@ function supersede(state: LifeState, name: string): LifeState {
 }
 
 /**
- * The state as it must be if this answer was given: what nobody knew before is learnt, and nothing
- * that was known may be different. Undefined if the answer does not fit.
+ * Refines the state with a response: unknown facts are filled in, and known facts must match.
+ * Returns undefined if the response is inconsistent.
  */
 export function learn(
   state: LifeState,
@@ -389,7 +389,7 @@ function learnExpiry(state: LifeState, expiresAtMs = 0): LifeState | undefined {
   return { ...state, token: { ...token, expires } };
 }
 
-/** Learns from a device as it is shown; an enrolment's answer never shows a revocation. */
+/** Refines the state with a device view. An enrollment response never shows a revocation. */
 export function learnView(
   state: LifeState,
   view: DeviceView,
@@ -410,7 +410,7 @@ export function learnView(
   return { ...state, device: { ...known, revoked: { reason, atMs } } };
 }
 
-/** A backup was taken, or the store was set back to the one that was taken last. */
+/** Applies a backup, or a restore of the latest backup. */
 export function turned(state: LifeState, kind: 'backup' | 'restore'): LifeState {
   if (kind === 'backup') {
     const { saved: _, ...now } = state;

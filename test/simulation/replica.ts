@@ -1,6 +1,6 @@
 /**
- * One replica: a front thread and an actor thread with the production actors, joined by the
- * simulated bus, on a connection of their own to the store. It can be stopped, stalled and killed.
+ * One replica: an HTTP thread and an actor thread with the production actors, joined by the
+ * simulated bus, with its own storage connection. It can be paused, stalled and killed.
  */
 
 import { auditChainer } from '../../src/actors/audit/chain/contract.js';
@@ -27,9 +27,9 @@ import type { DevicesView } from './view-check.js';
 import type { World } from './world.js';
 
 /**
- * The chainer is left out: it signs on a pool of real threads, and has rounds of its own with real
- * processes. What the others enqueue stays in the model's outbox, and so nothing is exported.
- * Nobody leads here, and access requests tell a webhook under a lease.
+ * The chainer is excluded, because it signs on real threads and has its own multi-process tests.
+ * Audit events therefore stay in the model's outbox, and nothing is exported. There is no leader
+ * election, which access requests need to call their webhook.
  */
 const LEFT_OUT: readonly string[] = [
   auditChainer.name,
@@ -41,7 +41,7 @@ const LEFT_OUT: readonly string[] = [
   reports.name,
 ];
 const SIMULATED_ACTORS = ACTOR_NAMES.filter((name) => !LEFT_OUT.includes(name));
-/** Bugs in one actor that the simulation makes at most: five in a minute end a process. */
+/** Injected bugs per actor. Five in a minute would end the process. */
 const BUGS_MAX = 3;
 
 interface ActorThread {
@@ -80,7 +80,7 @@ export class SimulatedReplica {
   }
 
   /**
-   * Asks as a client over the network does; always answered, with `connection_lost` if the process
+   * Sends a request like a network client. Always resolves, with `connection_lost` if the process
    * dies.
    */
   ask(asked: Asked): Promise<Answer> {
@@ -94,23 +94,23 @@ export class SimulatedReplica {
     });
   }
 
-  /** Counts up with every actor thread that it starts. */
+  /** Increases with each actor thread that it starts. */
   get actorThread(): number {
     return this.actorThreads;
   }
 
-  /** For how long its front thread could do nothing, up to now. */
+  /** Total time for which its HTTP thread has been suspended. */
   heldMs(): number {
     return this.heldBeforeMs + this.front.heldMs();
   }
 
-  /** SIGSTOP now, SIGCONT after that time. */
+  /** SIGSTOP now, and SIGCONT after `forMs`. */
   pause(forMs: number): void {
     this.world.trace.note(`${this.name} is stopped for ${forMs.toFixed(0)} ms`);
     this.holdFor([this.front, this.actors.clock], forMs);
   }
 
-  /** One thread is busy with something else. */
+  /** Blocks one thread. */
   stall(thread: 'front' | 'actors', forMs: number): void {
     this.world.trace.note(`${this.name} stalls its ${thread} thread for ${forMs.toFixed(0)} ms`);
     this.holdFor([thread === 'front' ? this.front : this.actors.clock], forMs);
@@ -120,7 +120,7 @@ export class SimulatedReplica {
     return this.front.held && this.actors.clock.held;
   }
 
-  /** Kill -9 and a new process. */
+  /** Simulates SIGKILL and a restart. */
   crash(): void {
     this.world.trace.note(`${this.name} is killed and starts anew`);
     for (const settle of [...this.outstanding]) settle({ code: 'connection_lost' });
@@ -133,14 +133,14 @@ export class SimulatedReplica {
     this.actors = this.startActors();
   }
 
-  /** The actor thread dies alone, as when it runs out of memory; the supervisor starts another. */
+  /** Only the actor thread dies, as when it runs out of memory. The supervisor replaces it. */
   crashActorThread(): void {
     this.world.trace.note(`${this.name} loses its actor thread and starts another`);
     this.dropActors();
     this.actors = this.startActors();
   }
 
-  /** An orderly end. */
+  /** Shuts down gracefully. */
   async close(): Promise<void> {
     this.actors.link.cut();
     await this.actors.host.close();
@@ -157,7 +157,7 @@ export class SimulatedReplica {
     return { state, position: views[0]?.position };
   }
 
-  /** What its actors say about themselves, and the views that they have. */
+  /** Its actors' inspection data and views. */
   views(): ReadonlyMap<string, { readonly facts: unknown; readonly state: unknown }> {
     const found = new Map<string, { facts: unknown; state: unknown }>();
     for (const { name, facts } of this.actors.host.snapshots()) {
@@ -194,7 +194,7 @@ export class SimulatedReplica {
     const chaining = { replica: { id: this.name } };
     const own = { store, clock, random, settings: new AcceptedSettings() };
     const common = { ...own, log: silentLog, evidence: world.recorder, chaining };
-    // What only the actors want that are left out is not there.
+    // Dependencies that only the excluded actors need are missing.
     const environment = common as unknown as ActorEnvironment;
     const definitions = SIMULATED_ACTORS.map((name): ActorDefinition => {
       const definition = actorDefinition(name, environment);
@@ -218,7 +218,7 @@ export class SimulatedReplica {
     return { clock, host, store, link, incarnations };
   }
 
-  /** Long enough for knowledge to become stale, short enough for others to go on. */
+  /** Long enough for its state to become stale, and short enough for others to continue. */
   private pauseFromWithin(): void {
     if (this.paused || this.world.calm) return;
     this.pause(this.world.faultDice.between(200, 3_000));

@@ -7,9 +7,8 @@ import { simulate } from './simulator.js';
 
 const USAGE = `npm run sim -- SEED                     replays one seed, with its trace if it fails
 npm run sim -- --seeds COUNT [--from N]  runs many and prints those that fail
-  --answers-only  judges by what clients see, not by the replicas' views
+  --answers-only  checks only responses, not the replicas' views
   --first         stops at the first seed that fails`;
-/** Wrong usage, as in every program of this project. */
 const EXIT_USAGE = 2;
 
 async function replay(seed: number, answersOnly: boolean): Promise<boolean> {
@@ -40,7 +39,6 @@ async function many(
   return failed.length === 0;
 }
 
-/** A whole number, or a usage error. */
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new TypeError(`${text} is not a whole number`);
   return Number(text);

@@ -1,75 +1,74 @@
 /**
- * What kind of run a seed is. Every run turns some faults on and others off and draws its own
- * sizes, since a run with everything at once seldom gets far enough to show what two faults do
- * together.
+ * Derives a run's settings from its seed. Each run enables only some faults and picks its own
+ * sizes, because a run with all faults rarely gets far enough to show how two of them interact.
  */
 import type { ActorBounds } from '../../src/runtime/actors/actor.js';
 import { Dice } from './dice.js';
 
-/** How often each kind of disturbance happens, as a mean time between two of them; 0: never. */
+/** The mean time between faults of each kind. 0 disables a kind. */
 export interface FaultPeriods {
-  /** A process is stopped and continued (SIGSTOP, SIGCONT). */
+  /** A process is paused and resumed (SIGSTOP, SIGCONT). */
   readonly pauseMs: number;
-  /** One thread of a process does not come to its events. */
+  /** One thread's event loop is blocked. */
   readonly stallMs: number;
   readonly processCrashMs: number;
   readonly actorThreadCrashMs: number;
-  /** The store is down for a while and comes back with all it had. */
+  /** Storage is down for a while, and returns without data loss. */
   readonly storeRestartMs: number;
-  /** The store comes back with what it had some time ago. */
+  /** Storage is restored from an earlier backup. */
   readonly storeRestoreMs: number;
   readonly storeClockStepMs: number;
-  /** Somebody writes device records again as they are, as a change of their format would. */
+  /** Device records are rewritten unchanged, as in a format upgrade. */
   readonly rewriteMs: number;
-  /** More asks in one turn than the lanes hold. */
+  /** More requests arrive in one event-loop iteration than the queues hold. */
   readonly burstMs: number;
 }
 
-/** How the store answers while there are faults; chances are per operation. */
+/** Storage behavior during faults. Probabilities are per operation. */
 export interface StoreWeather {
-  /** Catch-ups answer in the same turn, as those of the file backend may. */
+  /** Catch-up reads return synchronously, as they may with the file backend. */
   readonly synchronousCatchUps: boolean;
   readonly delayMaxMs: number;
   readonly slowChance: number;
   readonly slowMaxMs: number;
-  /** The answer alone takes long, so that answers overtake each other. */
+  /** Only the response is delayed, so responses are reordered. */
   readonly lateChance: number;
   readonly lateMaxMs: number;
-  /** Nothing is done: `store_unavailable`. */
+  /** The operation has no effect: `store_unavailable`. */
   readonly refuseChance: number;
   /** Decided, but the connection breaks before the commit: `store_unavailable`. */
   readonly breakChance: number;
-  /** All is done and the answer is lost: `outcome_unknown`. */
+  /** The operation succeeds, but its response is lost: `outcome_unknown`. */
   readonly loseChance: number;
-  /** The process is stopped just when an answer of the store is on its way to it. */
+  /** The process is paused while a storage response is in transit. */
   readonly pauseAfterChance: number;
-  /** A catch-up ends in a bug, which restarts the actor. */
+  /** A catch-up read hits a bug, which restarts the actor. */
   readonly bugChance: number;
 }
 
 export interface Settings {
   readonly replicas: number;
   readonly busDelayMaxMs: number;
-  /** Only one replica's answers from the store are late: the others go on meanwhile. */
+  /** Storage responses are late for only one replica, while the others continue. */
   readonly oneIsLate: boolean;
   readonly bounds: Partial<ActorBounds>;
-  /** Records that a catch-up returns at most. */
+  /** The maximum number of records per catch-up read. */
   readonly pageMax: number;
-  /** Whether the store starts with the older format and is told the newer one in the middle. */
+  /** Whether storage starts with the older format and is upgraded mid-run. */
   readonly upgrades: boolean;
   readonly weather: StoreWeather;
   readonly faults: FaultPeriods;
-  /** Devices that come to be in the run. */
+  /** The number of device lifecycles. */
   readonly lives: number;
-  /** Few devices that are changed all the time, from everywhere at once. */
+  /** A few devices, which all replicas change constantly and concurrently. */
   readonly crowded: boolean;
-  /** How long things go wrong. */
+  /** How long faults are injected. */
   readonly stormMs: number;
-  /** How long clients wait between two calls: short means contention. */
+  /** Mean pause between a client's calls. Short pauses cause contention. */
   readonly thinkMeanMs: number;
 }
 
-/** A store that works, for the end of a run. */
+/** Fault-free storage, for the end of a run. */
 export const CALM: StoreWeather = {
   synchronousCatchUps: false,
   delayMaxMs: 3,
@@ -84,7 +83,7 @@ export const CALM: StoreWeather = {
   bugChance: 0,
 };
 
-/** The operators that a run has at once; the small lanes' reserve lets all of them in. */
+/** Concurrent operator requests. The small queues' reserve fits all of them. */
 export const OPERATORS_MAX = 16;
 
 const SMALL_BOUNDS: Partial<ActorBounds> = {
@@ -94,16 +93,15 @@ const SMALL_BOUNDS: Partial<ActorBounds> = {
   writeBatchMax: 4,
 };
 
-/** The kind of run that a seed is. */
 export function settingsOf(seed: number): Settings {
   const dice = new Dice(seed);
   return dice.chance(CROWDED_SHARE) ? crowdedSettings(dice) : wideSettings(dice);
 }
 
-/** How many of the runs are crowded: they are shorter, and show what the others seldom do. */
+/** The share of crowded runs, which are shorter and reach races that the others rarely do. */
 const CROWDED_SHARE = 0.25;
 
-/** Many devices, each with a life of its own; anything may happen. */
+/** Many independent devices, with any kind of fault. */
 function wideSettings(dice: Dice): Settings {
   return {
     ...sharedSettings(dice),
@@ -130,8 +128,8 @@ function wideSettings(dice: Dice): Settings {
 }
 
 /**
- * One or two devices that everyone changes as fast as the store allows, on replicas whose answers
- * from the store overtake each other.
+ * One or two devices that all clients change as fast as storage allows, with reordered storage
+ * responses.
  */
 function crowdedSettings(dice: Dice): Settings {
   return {
@@ -182,7 +180,7 @@ function sharedSettings(
   };
 }
 
-/** Background catch-ups that overlap those of batches are rare at their usual period. */
+/** At the default period, background catch-up reads rarely overlap those of batches. */
 function boundsOf(dice: Dice, busyChance: number): Partial<ActorBounds> {
   return {
     ...(dice.chance(0.4) ? SMALL_BOUNDS : {}),

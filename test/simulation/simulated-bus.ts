@@ -1,7 +1,6 @@
 /**
- * Ports for simulations: a channel and a host in one thread, with a message taking as long as the
- * seed says. Like a MessagePort it keeps order, clones what it carries, and loses everything when
- * it is cut.
+ * Simulated ports that join a channel and a host in one thread, with seeded message delays. Like a
+ * MessagePort, a link preserves order, clones messages, and loses those in transit when it is cut.
  */
 import type { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
 import type { ActorHost } from '../../src/runtime/actors/actor-host.js';
@@ -9,15 +8,15 @@ import type { AskMessage, FromActorThread } from '../../src/runtime/actors/proto
 import type { Random } from '../../src/runtime/random.js';
 import type { Clock } from '../../src/runtime/time/clock.js';
 
-/** A channel and a host that were joined. Once cut, only another link joins them again. */
+/** A link between a channel and a host. Once cut, it cannot be reused. */
 export interface SimulatedLink {
-  /** Nothing that is under way arrives any more; the channel notices. */
+  /** Drops all messages in transit, and notifies the channel. */
   cut(): void;
 }
 
 /**
- * Joins them; every message takes up to `delayMaxMs` and arrives on the clock of the thread that it
- * is for, so that it waits for a thread that is held.
+ * Each message takes up to `delayMaxMs` and arrives on the receiving thread's clock, so it waits
+ * while that thread is suspended.
  */
 export function linkOverBus(
   channel: ActorChannel,

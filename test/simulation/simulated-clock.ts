@@ -12,18 +12,18 @@ interface Event {
 }
 
 /**
- * Turns that the real loop is asked for at once. Promise callbacks run between any two of them, and
- * nothing simulated uses that loop; a way around the whole loop for each would cost more than most
- * events do.
+ * Real event-loop callbacks scheduled per batch. Promise callbacks run between any two of them, and
+ * nothing simulated uses the real loop. A full loop iteration per event would cost more than most
+ * events.
  */
 const TURNS_AT_ONCE = 64;
 
-/** Where simulated wall clocks start: some day in 2026; durations start at 1 s. */
+/** Simulated wall time starts in 2026. Monotonic time starts at 1 s. */
 const WALL_START_MS = 1_790_000_000_000;
 
 /**
- * Stands still but for `runUntil` and `advance`, whatever real time passes. Events run in the order
- * of their times, those of the same time in the order they were scheduled.
+ * Advances only in `runUntil` and `advance`, regardless of real time. Events run in time order, and
+ * ties in scheduling order.
  */
 export class SimulatedClock implements Clock {
   private elapsedMs = 1_000;
@@ -57,9 +57,9 @@ export class SimulatedClock implements Clock {
   }
 
   /**
-   * Runs events until `done` says so or `withinMs` of simulated time have passed; resolves with
-   * whether it was done, rejects with what an event throws. Every promise that an event settles is
-   * followed up before the next event.
+   * Runs events until `done` returns true or `withinMs` of simulated time has passed. Resolves with
+   * whether it was done, and rejects if an event throws. Promise callbacks run before the next
+   * event.
    */
   runUntil(done: () => boolean, withinMs: number): Promise<boolean> {
     const endMs = this.elapsedMs + withinMs;
@@ -87,7 +87,9 @@ export class SimulatedClock implements Clock {
     });
   }
 
-  /** Runs the next event that is due by then; false, and time has moved there, if there is none. */
+  /**
+   * Runs the next event due by `endMs`. If there is none, advances to `endMs` and returns false.
+   */
   private runNext(endMs: number): boolean {
     for (;;) {
       const next = this.events[0];
@@ -103,7 +105,6 @@ export class SimulatedClock implements Clock {
     }
   }
 
-  /** Lets that much simulated time pass. */
   async advance(byMs: number): Promise<void> {
     await this.runUntil(() => false, byMs);
   }

@@ -1,6 +1,6 @@
 /**
- * The model store as a server that one reaches over a network: slow, down, restored, out of reach,
- * cut off before or after a commit. What the data is remains the model's.
+ * Wraps the model store as a networked server that can be slow, down, restored, unreachable, or
+ * disconnected before or after a commit. The model still holds the data.
  */
 
 import { GATEWAYS_STREAM } from '../../src/actors/control/gateways/state.js';
@@ -25,12 +25,12 @@ import { type ModelHooks, type ModelOperation, ModelStore } from './model/model-
 import type { StoreWeather } from './settings.js';
 import { DevicesLog } from './view-check.js';
 
-/** A name with this in it is refused by the store, as text that a database cannot hold is. */
+/** Storage rejects names that contain this, like text that a database cannot store. */
 export const UNSTORABLE = 'unstorable';
 
-/** The data, read in pages of the run's size; everything written is noted beside it. */
+/** The model database with the run's page size, and a log of all writes for the checks. */
 export class SimulatedDatabase extends ModelDatabase {
-  /** Shared by all replicas, as no store of several could: the strictest form of it. */
+  /** Shared by all replicas, which no real shared backend could do. This is the strictest case. */
   private readonly word = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   readonly log = new DevicesLog();
   readonly evidenceLog = new EvidenceLog();
@@ -47,7 +47,7 @@ export class SimulatedDatabase extends ModelDatabase {
     return super.catchUp(position, limit);
   }
 
-  /** Fails for a position of another history. */
+  /** Throws for a position from another history. */
   revisionOf(position: Position): SharedRevision | undefined {
     const isNewest = super.catchUp(position, 1).records.length === 0;
     return isNewest ? { word: this.word, value: Atomics.load(this.word, 0) } : undefined;
@@ -79,7 +79,7 @@ export class SimulatedDatabase extends ModelDatabase {
   }
 }
 
-/** The server: its data, its weather, and whether it runs. */
+/** The storage server: its data, its fault settings, and whether it is running. */
 export class StoreServer {
   down = false;
   private backup: ModelBackup | undefined;
@@ -95,7 +95,7 @@ export class StoreServer {
     this.down = true;
   }
 
-  /** With all the data that it had. */
+  /** Restarts without data loss. */
   start(): void {
     this.down = false;
     this.database.restart();
@@ -109,7 +109,7 @@ export class StoreServer {
     return this.backup !== undefined;
   }
 
-  /** With the data of the backup. */
+  /** Restarts from the backup. */
   startRestored(): void {
     if (this.backup === undefined) throw new Error('there is no backup');
     this.down = false;
@@ -117,15 +117,15 @@ export class StoreServer {
   }
 }
 
-/** What a thread of a process must provide so that the store's answers reach it. */
+/** The thread that storage responses are delivered to. */
 export interface StoreClient {
-  /** The thread's own clock: nothing reaches it while it is held. */
+  /** The thread's own clock, so that nothing is delivered while it is suspended. */
   readonly clock: Clock;
-  /** Whether the weather's late answers are its. */
+  /** Whether late responses apply to this client. */
   readonly late: boolean;
-  /** The thread's process is stopped for a while. */
+  /** Pauses the thread's process for a while. */
   pause(): void;
-  /** A bug has to happen now and then; not so often that the process must give up. */
+  /** Limits injected bugs, so that the process does not exit. */
   mayHaveBug(): boolean;
 }
 
@@ -138,7 +138,7 @@ export class SimulatedStore extends ModelStore {
     super(server.database, hooksOf(server, client));
   }
 
-  /** As on files: only where catch-ups answer at once. */
+  /** As with the file backend, available only when catch-up reads are synchronous. */
   revisionOf(position: Position): SharedRevision | undefined {
     const { database, weather, down } = this.server;
     return weather.synchronousCatchUps && !down ? database.revisionOf(position) : undefined;
@@ -160,8 +160,8 @@ export class SimulatedStore extends ModelStore {
 function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
   const { dice } = server;
   const before = async (operation: ModelOperation): Promise<void> => {
-    // A read that was sent is read also when its sender is stopped; a commit is decided there.
-    await delay(operation === 'commit' ? client.clock : server.clock, wayMs(server));
+    // A read that was sent executes even if its sender is paused. A commit needs the sender.
+    await delay(operation === 'commit' ? client.clock : server.clock, latencyMs(server));
     if (server.down || dice.chance(server.weather.refuseChance)) throw unavailable();
     if (operation === 'catchUp' && dice.chance(server.weather.bugChance) && client.mayHaveBug()) {
       throw new TypeError('a bug that the simulation made');
@@ -169,7 +169,7 @@ function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
   };
   const after = async (operation: ModelOperation): Promise<void> => {
     if (dice.chance(server.weather.pauseAfterChance)) client.pause();
-    await delay(client.clock, wayMs(server) + (client.late ? lateMs(server) : 0));
+    await delay(client.clock, latencyMs(server) + (client.late ? lateMs(server) : 0));
     if (!server.down && !dice.chance(server.weather.loseChance)) return;
     if (operation !== 'commit') throw unavailable();
     throw new StoreError('outcome_unknown', 'The connection broke during the commit.');
@@ -185,8 +185,8 @@ function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
   };
 }
 
-/** One way over the network, with whatever the server does on it. */
-function wayMs({ dice, weather }: StoreServer): number {
+/** One-way network latency, including the server's processing time. */
+function latencyMs({ dice, weather }: StoreServer): number {
   if (dice.chance(weather.slowChance)) return dice.between(0, weather.slowMaxMs);
   return dice.between(0, weather.delayMaxMs);
 }

@@ -1,7 +1,4 @@
-/**
- * One run: a seed is a world with clients and faults; what went wrong in it, if anything, and the
- * trace of all that happened.
- */
+/** Runs one simulation from a seed, and returns its first failure, if any, and its trace. */
 
 import { describe } from '../../src/runtime/failure.js';
 import { runAgents } from './agent-lives.js';
@@ -14,7 +11,7 @@ import { World } from './world.js';
 
 export interface Run {
   readonly seed: number;
-  /** What went wrong first; undefined when every promise was kept. */
+  /** The first violation, or undefined if every invariant held. */
   readonly failure: string | undefined;
   readonly trace: readonly string[];
   /** The same for every run of the seed. */
@@ -25,8 +22,8 @@ export interface Run {
 const USERS = ['ann', 'bob', 'cyd'];
 
 /**
- * Never rejects: what is thrown in a run is a failure of the run. With `answersOnly` it is judged
- * by what clients can see, without a look into the replicas' views.
+ * Never rejects: an exception is a failure of the run. With `answersOnly`, only responses are
+ * checked, and not the replicas' views.
  */
 export async function simulate(seed: number, answersOnly = false): Promise<Run> {
   const world = new World(seed, settingsOf(seed), answersOnly);

@@ -1,14 +1,14 @@
 /**
- * The store's own clock: it is stepped, as when an administrator or a time server sets a clock, and
- * remembers what it showed, so that the reference can judge expiries as the store did.
+ * The storage clock. It can be stepped, as by an administrator or NTP, and keeps its history so
+ * that the reference model can evaluate expirations as storage did.
  */
 import type { Clock, Timer } from '../../src/runtime/time/clock.js';
 
-/** What the store's clock showed during one call, in ms since the Unix epoch. */
+/** The range of the storage clock during one call, in ms since the Unix epoch. */
 export interface Moment {
   readonly lowMs: number;
   readonly highMs: number;
-  /** The most that it showed at any time up to the end of the call. */
+  /** Its highest value at any time up to the end of the call. */
   readonly highestMs: number;
 }
 
@@ -41,13 +41,13 @@ export class StoreTime implements Clock {
     this.base.afterTurn(callback);
   }
 
-  /** Forwards or, with a negative number, backwards. */
+  /** A negative step moves the clock backward. */
   step(byMs: number): void {
     const offsetMs = this.stretches.at(-1)!.offsetMs + byMs;
     this.stretches.push({ fromMs: this.base.monotonicMs(), offsetMs });
   }
 
-  /** Both ends are monotonic times; an end that is not reached yet counts as now. */
+  /** Both arguments are monotonic times. An end in the future is treated as now. */
   during(beganMs: number, endedMs: number): Moment {
     const endMs = Math.min(endedMs, this.base.monotonicMs());
     let lowMs = Number.POSITIVE_INFINITY;

@@ -1,7 +1,6 @@
 /**
- * The clock of one thread of a simulated process. While the thread is held (the process is
- * stopped, the thread is busy) time passes, but nothing of the thread runs; what came due meanwhile
- * runs in its order when it is released. A thread that died runs nothing any more.
+ * The clock of one simulated thread. While the thread is held (paused or busy), time passes but its
+ * timers do not run. They run in order when it is released. A dead thread runs nothing.
  */
 import type { Clock, Timer } from '../../src/runtime/time/clock.js';
 
@@ -45,7 +44,7 @@ export class ThreadClock implements Clock {
     return this.holds > 0;
   }
 
-  /** As many releases as holds let it run again: a process may be stopped while it is busy. */
+  /** Holds nest, because a process may be paused while it is busy. Each needs a release. */
   hold(): void {
     if (this.holds === 0) this.heldSinceMs = this.monotonicMs();
     this.holds += 1;
@@ -60,7 +59,7 @@ export class ThreadClock implements Clock {
     for (const due of waiting) this.base.schedule(due, 0);
   }
 
-  /** For how long it has been held in all, up to now. */
+  /** The total time for which it has been held. */
   heldMs(): number {
     return this.heldBeforeMs + (this.holds > 0 ? this.monotonicMs() - this.heldSinceMs : 0);
   }

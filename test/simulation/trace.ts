@@ -1,8 +1,8 @@
-/** What happened in a run, line by line; its hash tells whether two runs were the same. */
+/** A run's event log. Its hash shows whether two runs were identical. */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../src/runtime/time/clock.js';
 
-/** One run's lines. A run is bounded, and with it the trace. */
+/** Needs no size limit, because a run is bounded. */
 export class Trace {
   readonly lines: string[] = [];
 

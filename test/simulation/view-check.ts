@@ -1,7 +1,6 @@
 /**
- * Whether a replica's view of the devices is what the store held at the view's own cursor: all that
- * was written up to there and nothing else. Looked at whenever a replica answers, since a view that
- * went wrong may be right again a moment later.
+ * Checks that a replica's device view equals the stored state at the view's own cursor. Runs on
+ * every response, because an incorrect view may correct itself a moment later.
  */
 import {
   applyRecord,
@@ -10,7 +9,7 @@ import {
 } from '../../src/actors/identity/devices/state.js';
 import type { StoredRecord } from '../../src/storage/store.js';
 
-/** The parts of a stream actor that are looked at from outside, for want of a way in. */
+/** The private fields of a stream actor that this check inspects. */
 export interface DevicesView {
   readonly state: DevicesState;
   readonly position:
@@ -20,12 +19,12 @@ export interface DevicesView {
 
 interface Written {
   readonly id: number;
-  /** Of a device's record. */
+  /** Set for device records. */
   readonly digest: string | undefined;
   readonly unconfirmed: boolean;
 }
 
-/** Every record of the devices' stream, by its key and in order. */
+/** Every record of the devices stream, grouped by key, in order. */
 export class DevicesLog {
   private readonly written = new Map<string, Written[]>();
 
@@ -45,13 +44,13 @@ export class DevicesLog {
     }
   }
 
-  /** What is wrong with the view, or undefined. */
+  /** Describes an inconsistency in the view, or returns undefined. */
   faultOf({ state, position }: DevicesView): string | undefined {
     if (position === undefined) return undefined;
     const cursor = position.cursors[DEVICES_STREAM]?.id ?? 0;
     for (const [key, records] of this.written) {
       const known = records.filter((record) => record.id <= cursor);
-      // Between two pages of a catch-up, the newest may stand on a later page than the cursor.
+      // Between two pages of a catch-up read, the newest record may be on a later page.
       const passed = known.length < records.length ? [undefined, ...known] : [known.at(-1)];
       const [kind, id = ''] = key.split('/');
       const fits =

@@ -1,4 +1,4 @@
-/** Everything that one run consists of; whatever is asked in it is asked through `call`. */
+/** All state of one run. Every client request goes through `call`. */
 
 import { type Random, seededRandom } from '../../src/runtime/random.js';
 import type { EvidenceRecorder } from '../../src/writes/audit-recorder.js';
@@ -6,8 +6,8 @@ import { Dice } from './dice.js';
 import { simulatedRecorder } from './evidence-check.js';
 import type { Answer, Asked } from './forward-auth.js';
 import { type Call, describeCall, History, shorten } from './history.js';
-import { Promises } from './promises.js';
 import { SimulatedReplica } from './replica.js';
+import { Promises } from './response-invariants.js';
 import { CALM, type Settings } from './settings.js';
 import { SimulatedClock } from './simulated-clock.js';
 import { SimulatedDatabase, StoreServer } from './simulated-store.js';
@@ -21,22 +21,22 @@ export class World {
   readonly history = new History();
   readonly replicas: SimulatedReplica[];
   readonly server: StoreServer;
-  /** What the production code draws from. */
+  /** The random source for the production code. */
   readonly random: Random;
-  /** What all replicas record with: they hold the same key. */
+  /** Shared by all replicas, which hold the same key. */
   readonly recorder: EvidenceRecorder;
   readonly busRandom: Random;
   readonly faultDice: Dice;
   readonly clientDice: Dice;
-  /** The user of each life, by its number. */
+  /** The user of each lifecycle, by its number. */
   readonly userOfLife = new Map<number, string>();
-  /** Nothing goes wrong any more. */
+  /** Set when fault injection has ended. */
   calm = false;
   failure: string | undefined;
   private readonly promises = new Promises();
   private outstanding = 0;
 
-  /** With `answersOnly` nothing is looked at that clients cannot see. */
+  /** With `answersOnly`, only client-visible behavior is checked. */
   constructor(
     seed: number,
     readonly settings: Settings,
@@ -58,7 +58,7 @@ export class World {
     );
   }
 
-  /** The first thing that went wrong ends the run. */
+  /** The first failure ends the run. */
   fail(reason: string): void {
     if (this.failure !== undefined) return;
     this.failure = reason;
@@ -69,7 +69,7 @@ export class World {
     return this.outstanding;
   }
 
-  /** One call of a client; `life` is the device's that it concerns, 0 for all of them. */
+  /** Makes one client call. `life` is the lifecycle that it concerns, or 0 for all. */
   async call(life: number, replica: SimulatedReplica, asked: Asked): Promise<Answer> {
     const call = this.history.begin(life, replica, asked, this.clock.monotonicMs());
     const { kind, ...rest } = asked;
@@ -88,7 +88,7 @@ export class World {
     return answer;
   }
 
-  /** Only of one history: after a restore, the same ids may stand for something else. */
+  /** Valid only within one history, because IDs may be reused after a restore. */
   private checkView(replica: SimulatedReplica): void {
     if (this.answersOnly) return;
     const unproved = this.server.database.evidenceLog.fault;

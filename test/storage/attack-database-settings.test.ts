@@ -1,4 +1,4 @@
-/** What is set for a role or a database changes nothing that Halos promises. */
+/** Role-level and database-level settings do not affect Halos's guarantees. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { systemRandom } from '../../src/runtime/random.js';
@@ -18,7 +18,7 @@ import { body, unkeyed, View } from './contract/view.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** Settings that ordinary installations have, each at a value that hurts. */
+/** Common settings, each with a harmful value. */
 const HARSH = {
   default_transaction_isolation: 'serializable',
   lock_timeout: '1ms',
@@ -42,7 +42,7 @@ async function harshDatabase(): Promise<TestDatabase> {
   return database;
 }
 
-/** What a connection of ours is held to, beside what was asked for. */
+/** The effective settings of a Halos connection. */
 async function settingsOf(database: TestDatabase): Promise<Record<string, unknown>> {
   const client = new pg.Client(directConfig(clientConfig({ url: database.url })));
   await client.connect();
@@ -54,7 +54,7 @@ async function settingsOf(database: TestDatabase): Promise<Record<string, unknow
   return Object.fromEntries(rows.map(({ name, setting }) => [name, setting]));
 }
 
-t.test('a direct connection has bounds and an isolation of its own', async (t: Test) => {
+t.test('a direct connection sets its own timeouts and isolation level', async (t: Test) => {
   const settings = await settingsOf(await harshDatabase());
   t.has(settings, {
     default_transaction_isolation: 'read committed',
@@ -68,7 +68,7 @@ t.test('a direct connection has bounds and an isolation of its own', async (t: T
   });
 });
 
-/** Waits until the server would have closed every connection of that role that may be idle. */
+/** Waits until the role's connections have been idle for longer than the server allows. */
 async function idleLongerThan(database: TestDatabase, role: string): Promise<void> {
   await until('all have been idle for long', async () => {
     const [row] = await database.sql(`
@@ -91,10 +91,10 @@ async function atOnce(
 for (const pooled of [false, true]) {
   const way = pooled ? 'behind a pooler' : 'directly';
   t.test(
-    `replicas that touch the same rows at once never fail, reached ${way}`,
+    `replicas that write the same rows concurrently never fail, reached ${way}`,
     async (t: Test) => {
       const database = await harshDatabase();
-      // It would be the pooler that notices a connection which the server has closed.
+      // Behind a pooler, only the pooler would see the server close an idle connection.
       if (pooled) {
         await database.sql(
           `ALTER ROLE halo_serving IN DATABASE ${database.name} RESET idle_session_timeout`,
@@ -115,7 +115,7 @@ for (const pooled of [false, true]) {
   );
 }
 
-/** Every call of a store that reads rows, on a store that has some. */
+/** Every store method that reads rows, for use on a populated store. */
 const READS: Record<string, (store: PostgresStore, view: View) => Promise<unknown>> = {
   catchUp: (store, { position }) => Promise.resolve(store.catchUp(position)),
   replay: (store) => store.replay(['a'], () => undefined),
@@ -134,7 +134,7 @@ const READS: Record<string, (store: PostgresStore, view: View) => Promise<unknow
   drain: (store) => store.evidence.drain(10),
 };
 
-t.test('rows that are hidden from the role are never taken for missing ones', async (t: Test) => {
+t.test('rows hidden from the role are never treated as missing', async (t: Test) => {
   const database = await cluster.database();
   const all = (what: string) =>
     database.sql(`DO $$ DECLARE one text; BEGIN
@@ -171,7 +171,7 @@ t.test('rows that are hidden from the role are never taken for missing ones', as
   await t.rejects(migrate({ url: database.ownerUrl }), { code: 'database_unsuitable' });
 });
 
-t.test('a connection that may not be idle is still there when it is needed', async (t: Test) => {
+t.test('a connection stays usable despite an idle session timeout', async (t: Test) => {
   const database = await harshDatabase();
   const store = openStore(t, database.url);
   const view = await View.replay(store, ['a']);
@@ -185,7 +185,7 @@ t.test('a connection that may not be idle is still there when it is needed', asy
   t.equal(store.facts()['dbErrors'], before, 'no connection was lost');
 });
 
-t.test('hints arrive though connections may not be idle', async (t: Test) => {
+t.test('notifications arrive despite an idle session timeout', async (t: Test) => {
   const database = await harshDatabase();
   const stopped: string[] = [];
   const log = { debug: note, info: note, warn: note, error: note };
@@ -206,33 +206,36 @@ t.test('hints arrive though connections may not be idle', async (t: Test) => {
   t.same(stopped, ['Receiving LISTEN/NOTIFY notifications from other replicas.']);
 });
 
-t.test('a unit is durable before its answer though somebody turned that off', async (t: Test) => {
-  const database = await cluster.database();
-  const store = openStore(t, database.url);
-  const view = await View.replay(store, ['a']);
-  await database.sql(`
+t.test(
+  'a commit is durable before it returns, even with synchronous_commit off',
+  async (t: Test) => {
+    const database = await cluster.database();
+    const store = openStore(t, database.url);
+    const view = await View.replay(store, ['a']);
+    await database.sql(`
     CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
       IF current_setting('synchronous_commit') <> TG_ARGV[0] THEN
         RAISE EXCEPTION 'not durable' USING ERRCODE = '57014';
       END IF;
       RETURN new;
     END $$`);
-  for (const [said, used] of [
-    ['off', 'on'],
-    ['local', 'local'],
-    ['remote_apply', 'remote_apply'],
-  ] as const) {
-    await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = ${said}`);
-    await database.sql(`CREATE OR REPLACE TRIGGER durable BEFORE INSERT ON halo_journal
+    for (const [said, used] of [
+      ['off', 'on'],
+      ['local', 'local'],
+      ['remote_apply', 'remote_apply'],
+    ] as const) {
+      await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = ${said}`);
+      await database.sql(`CREATE OR REPLACE TRIGGER durable BEFORE INSERT ON halo_journal
       FOR EACH ROW EXECUTE FUNCTION refuse(${used})`);
-    const later = await View.replay(openStore(t, database.url), ['a']);
-    t.equal(await codeOf(() => later.append(unkeyed('a', said))), undefined, said);
-  }
-  await view.catchUp();
-  t.equal(view.bodies('a').length, 3);
-});
+      const later = await View.replay(openStore(t, database.url), ['a']);
+      t.equal(await codeOf(() => later.append(unkeyed('a', said))), undefined, said);
+    }
+    await view.catchUp();
+    t.equal(view.bodies('a').length, 3);
+  },
+);
 
-t.test('a replica whose answers would not be durable is not ready', async (t: Test) => {
+t.test('a replica whose commits would not be durable is not ready', async (t: Test) => {
   const database = await cluster.database();
   const probe = new PostgresProbe({
     ...{ url: database.url, replica: 'a', clock: systemClock },
@@ -245,7 +248,7 @@ t.test('a replica whose answers would not be durable is not ready', async (t: Te
   await probe.ping();
 });
 
-t.test('a bound for queries ends no migration that waits for another', async (t: Test) => {
+t.test('a query timeout does not abort a migration that waits for another', async (t: Test) => {
   const database = await cluster.emptyDatabase();
   // This session starts before the bounds are set, so they do not apply to it.
   const lock = 'SELECT pg_advisory_xact_lock(7521983763894560626)';

@@ -1,9 +1,9 @@
-/** A database URL that is almost right is refused at once, rather than read as another one. */
+/** A slightly malformed database URL is rejected instead of being misinterpreted. */
 import t from 'tap';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
 import { DatabaseError } from '../../src/storage/postgres/database-error.js';
 
-function refusal(url: string): string {
+function errorFor(url: string): string {
   try {
     clientConfig({ url });
     return 'accepted';
@@ -12,7 +12,7 @@ function refusal(url: string): string {
   }
 }
 
-t.test('a port that is none is refused, where the default would be somebody else’s', async (t) => {
+t.test('an invalid port is rejected instead of falling back to the default', async (t) => {
   for (const port of [
     'abc',
     '0',
@@ -25,27 +25,24 @@ t.test('a port that is none is refused, where the default would be somebody else
     '0x10',
     '1e3',
   ]) {
-    t.equal(refusal(`postgres://u@127.0.0.1/x?port=${port}`), 'database_url_invalid', port);
+    t.equal(errorFor(`postgres://u@127.0.0.1/x?port=${port}`), 'database_url_invalid', port);
   }
   for (const port of ['0', '65536', 'abc']) {
-    t.equal(refusal(`postgres://u@127.0.0.1:${port}/x`), 'database_url_invalid', port);
+    t.equal(errorFor(`postgres://u@127.0.0.1:${port}/x`), 'database_url_invalid', port);
   }
   t.equal(clientConfig({ url: 'postgres://u@127.0.0.1/x?port=65535' }).port, 65_535);
   t.equal(clientConfig({ url: 'postgres://u@127.0.0.1:1/x' }).port, 1);
   t.equal(clientConfig({ url: 'postgres://u@127.0.0.1/x?port=' }).port, 5432);
 });
 
-t.test(
-  'a password that ends the URL early is refused with how to write it, and not told',
-  async (t) => {
-    for (const password of ['pa#ss', 'pa/ss', 'pa?ss', '12#ss']) {
-      const read = (): unknown => clientConfig({ url: `postgres://u:${password}@127.0.0.1/d` });
-      t.throws(read, { message: /^The database URL [a-zA-Z ]+: in a password, encode # as %23, / });
-    }
-  },
-);
+t.test('a password that truncates the URL is rejected with a hint, and not echoed', async (t) => {
+  for (const password of ['pa#ss', 'pa/ss', 'pa?ss', '12#ss']) {
+    const read = (): unknown => clientConfig({ url: `postgres://u:${password}@127.0.0.1/d` });
+    t.throws(read, { message: /^The database URL [a-zA-Z ]+: in a password, encode # as %23, / });
+  }
+});
 
-t.test('a NUL, with which a name could become another setting, is refused', async (t) => {
+t.test('a NUL byte, which could inject another setting, is rejected', async (t) => {
   for (const url of [
     'postgres://u%00x@127.0.0.1/d',
     'postgres://u:p%00x@127.0.0.1/d',
@@ -54,15 +51,15 @@ t.test('a NUL, with which a name could become another setting, is refused', asyn
     'postgres://u@127.0.0.1/d?options=%00',
     'postgres://u@/d?host=/tmp%00',
   ]) {
-    t.equal(refusal(url), 'database_url_invalid', url);
+    t.equal(errorFor(url), 'database_url_invalid', url);
   }
 });
 
-t.test('certificates are not named in vain', async (t) => {
+t.test('certificate options are never silently ignored', async (t) => {
   for (const name of ['sslrootcert', 'sslcert', 'sslkey']) {
     for (const mode of ['', '&sslmode=disable']) {
       const url = `postgres://u@127.0.0.1/d?${name}=/etc/x.pem${mode}`;
-      t.equal(refusal(url), 'database_url_invalid', url);
+      t.equal(errorFor(url), 'database_url_invalid', url);
     }
   }
 });
@@ -75,7 +72,7 @@ t.test('a role or a database may have any name', async (t) => {
   }
 });
 
-t.test('what psql takes and Halos does not is refused with what to write', async (t) => {
+t.test('URL forms that only psql supports are rejected with an alternative', async (t) => {
   const said = (url: string): string => {
     try {
       clientConfig({ url });

@@ -1,4 +1,6 @@
-/** What happens to a data directory while it is used: nothing is answered that is not kept. */
+/**
+ * A data directory is tampered with while in use. No write is acknowledged unless it is durable.
+ */
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -9,7 +11,7 @@ function probe(opened: ReturnType<typeof openInProcess>): Promise<void> {
   return new Promise((resolve, reject) => opened.database.probe(resolve, reject));
 }
 
-/** A store with one record in it, below a folder of the test. */
+/** A store with one record, in a subfolder of the test directory. */
 async function opened(t: Test) {
   const dataDir = join(t.testdir(), 'data');
   const store = openInProcess(dataDir);
@@ -41,7 +43,7 @@ const HARM: Readonly<Record<string, (paths: { dataDir: string; log: string }) =>
 };
 
 for (const [what, harm] of Object.entries(HARM)) {
-  t.test(`nothing is answered any more when the data directory ${what}`, async (t: Test) => {
+  t.test(`no write is acknowledged when the data directory ${what}`, async (t: Test) => {
     const { store, view, ...paths } = await opened(t);
     harm(paths);
     t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'store_unavailable');
@@ -51,7 +53,7 @@ for (const [what, harm] of Object.entries(HARM)) {
   });
 }
 
-t.test('a data directory that comes back is written again, without what was refused', async (t) => {
+t.test('a data directory that returns is writable again, without the failed writes', async (t) => {
   const { dataDir, store, view } = await opened(t);
   renameSync(dataDir, `${dataDir}-moved`);
   t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'store_unavailable');

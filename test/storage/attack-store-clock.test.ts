@@ -1,4 +1,4 @@
-/** A store's clock that was wrong and is put right: what is killed stays out. */
+/** Kills stay enforced when an incorrect storage clock is corrected. */
 import t from 'tap';
 import { killListActor } from '../../src/actors/control/kill-list/actor.js';
 import { killList } from '../../src/actors/control/kill-list/contract.js';
@@ -30,7 +30,7 @@ async function open() {
   return { clock, replicas, kills, close: () => host.close().then(close) };
 }
 
-t.test('a kill that ends holds everywhere after the clock was hours ahead', async (t) => {
+t.test('an expiring kill is enforced everywhere after the clock was hours ahead', async (t) => {
   const { clock, replicas, kills, close } = await open();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -54,7 +54,7 @@ t.test('a kill that ends holds everywhere after the clock was hours ahead', asyn
   for (const replica of replicas) t.match(await replica.authenticate(device.credential), /^dev_/);
 });
 
-t.test('an old credential ends by the clock that is right', async (t) => {
+t.test('an old credential expires according to the corrected clock', async (t) => {
   const { clock, replicas, close } = await open();
   t.teardown(close);
   const [a] = replicas as [(typeof replicas)[0]];
@@ -72,7 +72,7 @@ t.test('an old credential ends by the clock that is right', async (t) => {
   t.equal(await a.authenticate(device.credential), 'device_unknown', 'and not at its end');
 });
 
-t.test('answers of the store that overtake each other do not turn the clock back', async (t) => {
+t.test('reordered storage responses do not turn the clock back', async (t) => {
   const { clock, replicas, close } = await open();
   t.teardown(close);
   const [a] = replicas as [(typeof replicas)[0]];

@@ -9,7 +9,7 @@ import { ModelStore } from '../simulation/model/model-store.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
 import { registerStorageContract } from './contract.js';
 
-/** A clock that stands still until it is moved on. */
+/** A clock that moves only on `advance`. */
 function manualClock(): Clock & { advance(ms: number): void } {
   let nowMs = 1_790_000_000_000;
   return {
@@ -46,49 +46,43 @@ registerStorageContract({
   },
 });
 
-t.test(
-  'model: a hook refuses before or loses the answer after, and the data shows it',
-  async (t) => {
-    const database = new ModelDatabase(manualClock(), seededRandom(1));
-    let faults: { before?: string; after?: string } = {};
-    const fail = (code: string | undefined): void => {
-      if (code !== undefined) throw new StoreError(code as 'store_unavailable', 'injected');
-    };
-    const store = new ModelStore(database, {
-      before: () => fail(faults.before),
-      after: () => fail(faults.after),
-    });
-    const view = await View.replay(store, ['a']);
-    faults = { before: 'store_unavailable' };
-    t.equal(await codeOf(() => view.append(unkeyed('a', 1))), 'store_unavailable');
-    faults = { after: 'outcome_unknown' };
-    t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'outcome_unknown');
-    faults = {};
-    t.same(
-      (await view.catchUp()).map((record) => record.body),
-      [body(2)],
-    );
-  },
-);
+t.test('model: hooks can fail an operation or lose its response', async (t) => {
+  const database = new ModelDatabase(manualClock(), seededRandom(1));
+  let faults: { before?: string; after?: string } = {};
+  const fail = (code: string | undefined): void => {
+    if (code !== undefined) throw new StoreError(code as 'store_unavailable', 'injected');
+  };
+  const store = new ModelStore(database, {
+    before: () => fail(faults.before),
+    after: () => fail(faults.after),
+  });
+  const view = await View.replay(store, ['a']);
+  faults = { before: 'store_unavailable' };
+  t.equal(await codeOf(() => view.append(unkeyed('a', 1))), 'store_unavailable');
+  faults = { after: 'outcome_unknown' };
+  t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'outcome_unknown');
+  faults = {};
+  t.same(
+    (await view.catchUp()).map((record) => record.body),
+    [body(2)],
+  );
+});
 
-t.test(
-  'model: a delayed answer is as old as its step, and an undelayed one synchronous',
-  async (t) => {
-    const database = new ModelDatabase(manualClock(), seededRandom(1));
-    let release: () => void = () => undefined;
-    const slow = new ModelStore(database, {
-      after: (operation) =>
-        operation === 'catchUp'
-          ? new Promise<void>((resolve) => {
-              release = resolve;
-            })
-          : undefined,
-    });
-    const view = await View.replay(new ModelStore(database), ['a']);
-    const old = slow.catchUp(view.position);
-    await view.append(unkeyed('a', 1));
-    release();
-    t.same((await old).records, []);
-    t.notOk(view.store.catchUp(view.position) instanceof Promise);
-  },
-);
+t.test('model: a delayed response is a snapshot, and an undelayed one synchronous', async (t) => {
+  const database = new ModelDatabase(manualClock(), seededRandom(1));
+  let release: () => void = () => undefined;
+  const slow = new ModelStore(database, {
+    after: (operation) =>
+      operation === 'catchUp'
+        ? new Promise<void>((resolve) => {
+            release = resolve;
+          })
+        : undefined,
+  });
+  const view = await View.replay(new ModelStore(database), ['a']);
+  const old = slow.catchUp(view.position);
+  await view.append(unkeyed('a', 1));
+  release();
+  t.same((await old).records, []);
+  t.notOk(view.store.catchUp(view.position) instanceof Promise);
+});

@@ -1,4 +1,4 @@
-/** The contract of the storage seam behind a pooler in transaction mode. */
+/** The storage contract behind a pooler in transaction mode. */
 import t from 'tap';
 import { reportMissing } from '../fixtures/installed.js';
 import { startCluster } from '../fixtures/postgres/database.js';

@@ -1,4 +1,4 @@
-/** The contract of the storage seam on the older of the two releases that are tried. */
+/** The storage contract on the older of the two tested PostgreSQL releases. */
 import t from 'tap';
 import { reportMissing } from '../fixtures/installed.js';
 import { hasPostgres } from '../fixtures/postgres/binaries.js';

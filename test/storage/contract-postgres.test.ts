@@ -1,4 +1,4 @@
-/** The contract of the storage seam on PostgreSQL, as a role that has only DML. */
+/** The storage contract on PostgreSQL, with a role that has only DML privileges. */
 import t from 'tap';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { registerStorageContract } from './contract.js';

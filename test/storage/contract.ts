@@ -1,7 +1,7 @@
 /**
- * The contract of the storage seam (src/storage/store.ts), run unchanged against every backend:
- * `registerStorageContract({name, open})` in a test file of the backend's own. Nothing in it knows
- * a backend; what a backend cannot do is an absent member of `ContractStore`.
+ * The contract of the storage interface (src/storage/store.ts), run unchanged against every
+ * backend: each calls `registerStorageContract({name, open})` in its own test file. The tests are
+ * backend-neutral. Optional capabilities are optional members of `ContractStore`.
  */
 import type { LeaseStore } from '../../src/runtime/leases/lease.js';
 import type { Store } from '../../src/storage/store.js';
@@ -18,12 +18,12 @@ import { registerTables } from './contract/tables.js';
 import { registerUnitOfWork } from './contract/unit-of-work.js';
 
 export interface ContractBackend {
-  /** Begins the name of every test. */
+  /** The prefix of every test name. */
   readonly name: string;
   /** Whether it can be restored while open. Its stores then have `rememberForRestore`. */
   readonly isRestorable?: boolean;
   /**
-   * A store on data of its own: no test sees what another wrote. Evidence is made with the keys of
+   * Opens a store with isolated data. Audit events use the keys of
    * `fixtures/audit/contract-evidence.ts`.
    */
   open(): Promise<ContractStore>;
@@ -31,18 +31,18 @@ export interface ContractBackend {
 
 export interface ContractStore {
   readonly store: Store;
-  /** A second store on the same data, as another replica or another thread has. */
+  /** Opens a second store on the same data, like another replica or thread. */
   another(): Promise<Store>;
-  /** The leases of the same data, as another process's elector has them. */
+  /** Opens the leases of the same data, like another process's elector. */
   leases(): LeaseStore;
-  /** Moves the store's clock on. Absent: the tests wait for the real one. */
+  /** Advances the storage clock. If absent, the tests wait in real time. */
   advance?(ms: number): void | Promise<void>;
   /**
-   * Remembers the data as it is and returns what brings it back to that, as a restored backup
-   * does, under the open stores. Absent: the backend cannot be restored while it is open.
+   * Takes a backup, and returns a function that restores it while the stores are open. Absent if
+   * the backend cannot be restored while open.
    */
   rememberForRestore?(): Promise<() => Promise<void>>;
-  /** Closes every store it gave out, and removes the data. */
+  /** Closes every store that it opened, and removes the data. */
   close(): Promise<void>;
 }
 

@@ -1,4 +1,6 @@
-/** What reading the chain costs on files: no more than what is read, and never a blocked thread. */
+/**
+ * With the file backend, audit log reads cost only what they return, and never block the thread.
+ */
 import {
   readdirSync,
   readFileSync,
@@ -24,7 +26,7 @@ const SEGMENT_RECORDS = 500;
 const DAMAGED = 1_100;
 const linker = contractEvidence.store.linker as DirectLinker;
 
-/** Counts what is read of the chain without blocking, and refuses to read it otherwise. */
+/** Counts asynchronous reads of the audit log, and fails synchronous ones. */
 function watchedFileSystem() {
   const read = { bytes: 0, largest: 0, isWatched: false };
   const fileSystem: FileSystem = {
@@ -59,7 +61,7 @@ async function fill(store: Store): Promise<string[]> {
   return refs;
 }
 
-t.test('a reading costs what is read, however long the chain', async (t) => {
+t.test('the cost of a read does not depend on the length of the audit log', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, read, cost } = watchedFileSystem();
   const options = { fileSystem, linker, segmentRecordsMax: SEGMENT_RECORDS };
@@ -100,7 +102,7 @@ t.test('a reading costs what is read, however long the chain', async (t) => {
   rmSync(missing);
   truncateSync(cut, 100);
   const damaged = readFileSync(changed);
-  // The ref of a record that is looked for: eight words, then six for each record.
+  // The index entry of the wanted ref: eight header words, then six per record.
   const word = 8 + (DAMAGED - 2 * SEGMENT_RECORDS + 1) * 6 + 2;
   damaged.writeInt32LE(damaged.readInt32LE(4 * word) ^ 1, 4 * word);
   writeFileSync(changed, damaged);

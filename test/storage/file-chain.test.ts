@@ -1,4 +1,4 @@
-/** Evidence on files: in the line of its commit, and in segments that follow it. */
+/** The file backend writes audit records in their commit's log line, and then to segments. */
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -75,7 +75,7 @@ async function reopen(t: Test, opened: ReturnType<typeof open>, dataDir: string,
   return again;
 }
 
-t.test('a commit chains what it is evidence of, with a genesis before the first', async (t) => {
+t.test('a commit chains its audit events, after a genesis record if it is the first', async (t) => {
   const dataDir = t.testdir();
   const opened = open(dataDir);
   const store = opened.connect();
@@ -99,7 +99,7 @@ t.test('a commit chains what it is evidence of, with a genesis before the first'
   t.equal(await verified(after), 'verified');
 });
 
-t.test('nothing is chained of what is not written, and nothing written without it', async (t) => {
+t.test('changes and their audit records are written together or not at all', async (t) => {
   const opened = open(t.testdir());
   t.teardown(() => opened.close());
   const store = opened.connect();
@@ -140,7 +140,7 @@ t.test('nothing is chained of what is not written, and nothing written without i
   t.equal(await verified(store), 'verified');
 });
 
-t.test('segments are repaired from the log, and never guessed at', async (t) => {
+t.test('segments are repaired only from the log', async (t) => {
   const dataDir = t.testdir();
   let opened = open(dataDir);
   await record(opened.connect(), 20);
@@ -179,54 +179,43 @@ t.test('segments are repaired from the log, and never guessed at', async (t) => 
   t.equal(await verified(opened.connect()), 'verified');
 });
 
-t.test(
-  'when logs have gone, the segments have what they said; older ones may be archived',
-  async (t) => {
-    const dataDir = t.testdir();
-    const options = { logBytesMin: 40_000 };
-    let opened = open(dataDir, options);
-    let store = opened.connect();
-    const refs: string[] = [];
-    const snapshots = (): number =>
-      readdirSync(dataDir).filter((name) => /^snapshot/.test(name)).length;
-    for (let round = 0; round < 12; round += 1)
-      refs.push(...(await record(store, 1_000, 'y'.repeat(80))));
-    await until('a snapshot is written', () => snapshots() > 0);
-    t.ok(segments(dataDir).length >= 2, 'a full segment is followed by another');
-    opened = await reopen(t, opened, dataDir, options);
-    store = opened.connect();
-    t.equal((await store.evidence.head()).seq, 12_000);
-    t.equal(await verified(store), 'verified');
-    for (const ref of [refs[0], refs[6_000], refs.at(-1)])
-      t.ok(await store.evidence.find(ref ?? ''));
-    await opened.close();
-    const [first = ''] = segments(dataDir);
-    mkdirSync(join(dataDir, 'archive'));
-    renameSync(join(dataDir, 'chain', first), join(dataDir, 'archive', first));
-    opened = open(dataDir, options);
-    t.teardown(() => opened.close());
-    store = opened.connect();
-    await record(store);
-    t.equal((await store.evidence.head()).seq, 12_001);
-    t.equal(await store.evidence.find(refs[0] ?? ''), undefined);
-    const [statement] = await store.evidence.append({ kind: 'checkpoint' });
-    const { data } = JSON.parse(statement?.text ?? '{}') as { data: { chain: string } };
-    const genesis = readFileSync(join(dataDir, 'archive', first), 'utf8').split('\n')[0] ?? '{}';
-    t.equal(data.chain, (JSON.parse(genesis) as { hash: string }).hash, 'the chain knows its id');
-    await opened.close();
-    renameSync(
-      join(dataDir, 'chain', segments(dataDir).at(-1) ?? ''),
-      join(dataDir, 'archive', 'x'),
-    );
-    await t.rejects(
-      async () => open(dataDir, options),
-      { code: 'damaged' },
-      'the newest must stay',
-    );
-  },
-);
+t.test('segments keep the records of deleted logs, and old ones may be archived', async (t) => {
+  const dataDir = t.testdir();
+  const options = { logBytesMin: 40_000 };
+  let opened = open(dataDir, options);
+  let store = opened.connect();
+  const refs: string[] = [];
+  const snapshots = (): number =>
+    readdirSync(dataDir).filter((name) => /^snapshot/.test(name)).length;
+  for (let round = 0; round < 12; round += 1)
+    refs.push(...(await record(store, 1_000, 'y'.repeat(80))));
+  await until('a snapshot is written', () => snapshots() > 0);
+  t.ok(segments(dataDir).length >= 2, 'a full segment is followed by another');
+  opened = await reopen(t, opened, dataDir, options);
+  store = opened.connect();
+  t.equal((await store.evidence.head()).seq, 12_000);
+  t.equal(await verified(store), 'verified');
+  for (const ref of [refs[0], refs[6_000], refs.at(-1)]) t.ok(await store.evidence.find(ref ?? ''));
+  await opened.close();
+  const [first = ''] = segments(dataDir);
+  mkdirSync(join(dataDir, 'archive'));
+  renameSync(join(dataDir, 'chain', first), join(dataDir, 'archive', first));
+  opened = open(dataDir, options);
+  t.teardown(() => opened.close());
+  store = opened.connect();
+  await record(store);
+  t.equal((await store.evidence.head()).seq, 12_001);
+  t.equal(await store.evidence.find(refs[0] ?? ''), undefined);
+  const [statement] = await store.evidence.append({ kind: 'checkpoint' });
+  const { data } = JSON.parse(statement?.text ?? '{}') as { data: { chain: string } };
+  const genesis = readFileSync(join(dataDir, 'archive', first), 'utf8').split('\n')[0] ?? '{}';
+  t.equal(data.chain, (JSON.parse(genesis) as { hash: string }).hash, 'the chain knows its id');
+  await opened.close();
+  renameSync(join(dataDir, 'chain', segments(dataDir).at(-1) ?? ''), join(dataDir, 'archive', 'x'));
+  await t.rejects(async () => open(dataDir, options), { code: 'damaged' }, 'the newest must stay');
+});
 
-t.test('a copy made of links and its original write no file of each other', async (t) => {
+t.test('a hard-linked copy and its original never write to each other’s files', async (t) => {
   const dir = t.testdir({});
   const [live, copy] = [join(dir, 'live'), join(dir, 'copy')];
   const head = async (opened: ReturnType<typeof open>): Promise<number> => {
@@ -271,7 +260,7 @@ t.test('a copy made of links and its original write no file of each other', asyn
   await again.close();
 });
 
-t.test('a directory that is opened without a key refuses evidence, and nothing else', async (t) => {
+t.test('a directory opened without a key rejects only audit events', async (t) => {
   const opened = openInProcess(t.testdir());
   t.teardown(() => opened.close());
   const store = opened.connect();
@@ -280,7 +269,7 @@ t.test('a directory that is opened without a key refuses evidence, and nothing e
   t.equal((await store.kv.get(['k'])).size, 1);
 });
 
-/** One sync of a segment fails: a second one would say yes to bytes that the kernel has dropped. */
+/** Fails one segment sync. A retry would report success for bytes that the kernel has dropped. */
 function failingSegments(call: 'sync' | 'syncLater') {
   const segments = new Set<number>();
   const failed: string[] = [];
@@ -300,7 +289,7 @@ function failingSegments(call: 'sync' | 'syncLater') {
   return { fileSystem, failed };
 }
 
-/** Opens the directory again: everything that was answered is there, and verifies. */
+/** Reopens the directory, and checks that all acknowledged records exist and verify. */
 async function hasAll(t: Test, dataDir: string, answered: number): Promise<void> {
   const again = open(dataDir);
   const after = again.connect();
@@ -310,7 +299,7 @@ async function hasAll(t: Test, dataDir: string, answered: number): Promise<void>
   await again.close();
 }
 
-t.test('a segment that cannot be synced ends all writing: the log is all there is', async (t) => {
+t.test('a failed segment sync stops all writes, and the log keeps the records', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, failed } = failingSegments('sync');
   const opened = open(dataDir, { fileSystem });
@@ -328,7 +317,7 @@ t.test('a segment that cannot be synced ends all writing: the log is all there i
   await hasAll(t, dataDir, refs.length);
 });
 
-t.test('a segment that is full while it is being synced is closed after that', async (t) => {
+t.test('a segment that fills during a sync is closed after the sync', async (t) => {
   const dataDir = t.testdir({ chain: {} });
   const closed: number[] = [];
   let synced = (): void => undefined;
@@ -376,7 +365,7 @@ t.test('no snapshot replaces the log while a segment could not be synced', async
   await hasAll(t, dataDir, refs.length);
 });
 
-t.test('commits that share a sync leave the evidence of each', async (t) => {
+t.test('commits that share a sync each keep their audit records', async (t) => {
   const dataDir = t.testdir();
   const opened = open(dataDir);
   const { database } = opened;
@@ -384,7 +373,7 @@ t.test('commits that share a sync leave the evidence of each', async (t) => {
   const events = ['one', 'two', 'three'].map((data) =>
     parts.recorder.event({ kind: 'test.happened', by, atMs: Date.now(), data: { data } }),
   );
-  // In one turn: they are written as one group.
+  // Sent in one event-loop iteration, so they are written as one group.
   const written = events.map(
     (event) =>
       new Promise<string[]>((resolve, reject) => {

@@ -14,7 +14,7 @@ import { FaultyFileSystem, type Harm, unsyncedFileSystem } from './fixtures/file
 const WRITER = fileURLToPath(new URL('./fixtures/file-killed-writer.js', import.meta.url));
 
 const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
-/** Of so many system calls a real process is killed at one. */
+/** A real process is killed at every nth system call. */
 const KILLED_OF = 3;
 
 interface Run {
@@ -23,11 +23,11 @@ interface Run {
   readonly acknowledged: number[];
   /** Why the directory could not be opened. */
   readonly refusal: unknown;
-  /** How many of the calls opened it. */
+  /** The number of system calls that opening took. */
   readonly callsToOpen: number;
 }
 
-/** The workload on a directory up to the harm, or to its end. */
+/** Runs the workload until the injected fault, or to its end. */
 async function run(dataDir: string, harm: Harm | undefined, first = 1): Promise<Run> {
   mkdirSync(dataDir, { recursive: true });
   const fileSystem = new FaultyFileSystem(dataDir, harm, seededRandom(seed + (harm?.atCall ?? 0)));
@@ -40,20 +40,20 @@ async function run(dataDir: string, harm: Harm | undefined, first = 1): Promise<
     refusal = error;
   }
   const callsToOpen = fileSystem.calls.length;
-  // A process that is gone has acknowledged nothing more.
+  // A dead process cannot acknowledge anything.
   const note = (n: number): void => void (fileSystem.dead || acknowledged.push(n));
-  // What the harm must leave behind is looked at by the caller.
+  // Errors are ignored here: the caller checks the state that the fault leaves.
   if (opened !== undefined) {
     await runWorkload(opened.connect(), note, first, evidenceOf).catch(() => undefined);
   }
   await opened?.close();
-  // What failed may still be in the kernel's hands: whoever goes on as if it were not is found out.
+  // Data may still be only in the page cache, so a power cut exposes code that ignored the error.
   if (harm?.kind === 'fail') fileSystem.cutPower();
   const { calls, harmed } = fileSystem;
   return { calls, harmed, acknowledged, refusal, callsToOpen };
 }
 
-/** Opens the directory again, looks for faults, writes on, and looks again after another open. */
+/** Reopens and checks the directory, writes more, then reopens and checks it again. */
 async function faultAfter(dataDir: string, acknowledged: readonly number[]): Promise<unknown> {
   const expected = [...acknowledged];
   for (const first of [1_001, 2_001]) {
@@ -73,7 +73,7 @@ async function faultAfter(dataDir: string, acknowledged: readonly number[]): Pro
   return undefined;
 }
 
-/** A run for each call that is harmed, with what must hold after it. */
+/** Runs once per system call with a fault at that call, and checks the invariants afterward. */
 async function sweep(
   t: Test,
   harmAt: (atCall: number) => Harm,
@@ -86,12 +86,12 @@ async function sweep(
     const dataDir = join(root, String(atCall));
     if (before !== undefined) cpSync(before.dataDir, dataDir, { recursive: true });
     const result = await run(dataDir, harmAt(atCall), before === undefined ? 1 : 501);
-    // What a store does once it is open is harmed by the runs that begin with nothing.
+    // Calls after opening are covered by the runs that start from an empty directory.
     if (!result.harmed || (before !== undefined && atCall > result.callsToOpen)) break;
     const call = result.calls[atCall - 1] ?? '';
     harmedCalls.push(call);
     const acknowledged = [...(before?.acknowledged ?? []), ...result.acknowledged];
-    const fault = wrongRefusal(result) ?? (await faultAfter(dataDir, acknowledged));
+    const fault = wrongOpenError(result) ?? (await faultAfter(dataDir, acknowledged));
     if (fault !== undefined) t.fail(`at call ${atCall}, ${call}: ${JSON.stringify(fault)}`);
     rmSync(dataDir, { recursive: true });
   }
@@ -99,8 +99,8 @@ async function sweep(
   return harmedCalls;
 }
 
-/** A disk that fails is no damage: that would send somebody to look for who has changed a file. */
-function wrongRefusal({ refusal }: Run): string | undefined {
+/** An I/O error must not be reported as damage, which would suggest that a file was modified. */
+function wrongOpenError({ refusal }: Run): string | undefined {
   const { code, message } = (refusal ?? {}) as { code?: string; message?: string };
   return code === 'damaged' ? `refused as damaged: ${message}` : undefined;
 }
@@ -118,7 +118,7 @@ t.test('a crash before any system call loses nothing that was acknowledged', asy
 });
 
 for (const partOfWrite of [0.5, 0.99]) {
-  t.test(`a crash after ${partOfWrite} of any write leaves no commit half there`, async (t) => {
+  t.test(`a crash after ${partOfWrite} of any write leaves no partial commit`, async (t) => {
     includesAll(t, await sweep(t, (atCall) => ({ kind: 'die', atCall, partOfWrite })), WRITING);
   });
 }
@@ -133,7 +133,7 @@ interface Prepared {
   readonly acknowledged: readonly number[];
 }
 
-/** What a power cut can leave: logs without their snapshot, and segments far behind and torn. */
+/** Simulates a power cut's result: logs without their snapshot, and torn, lagging segments. */
 async function interrupted(t: Test): Promise<Prepared> {
   const dataDir = join(t.testdir({ prepared: {} }), 'prepared');
   const whole = await run(join(t.testdirName, 'whole'), undefined);
@@ -145,7 +145,7 @@ async function interrupted(t: Test): Promise<Prepared> {
   return { dataDir, acknowledged };
 }
 
-t.test('a start that dies or fails at any system call is made good by the next', async (t) => {
+t.test('a startup that fails at any system call is recovered by the next', async (t) => {
   const before = await interrupted(t);
   for (const kind of ['die', 'fail', 'power-cut'] as const) {
     await t.test(kind, async (t) => {
@@ -175,7 +175,7 @@ t.test('kill -9 of a real process at any system call loses nothing acknowledged'
     const fault = await faultAfter(dataDir, acknowledged);
     if (fault !== undefined) t.fail(`at call ${atCall}: ${JSON.stringify(fault)}`);
   };
-  // The sweeps above try each call; a process takes half a second, so that each run draws others.
+  // The sweeps above cover every call. A process takes half a second, so each run samples some.
   const calls = Array.from({ length: total }, (_, call) => call + 1);
   const drawn = calls.filter((call) => (call + seed) % KILLED_OF === 0);
   for (let at = 0; at < drawn.length; at += 2) {
@@ -184,7 +184,7 @@ t.test('kill -9 of a real process at any system call loses nothing acknowledged'
   t.ok(killed >= drawn.length - 3, `${killed} of ${drawn.length} were killed`);
 });
 
-t.test('a system call that fails once costs at most its own commits', async (t) => {
+t.test('a system call that fails once affects only its own commits', async (t) => {
   for (const errorCode of ['EIO', 'ENOSPC']) {
     const fail = (atCall: number): Harm => ({ kind: 'fail', atCall, errorCode, partOfWrite: 0.5 });
     includesAll(t, await sweep(t, fail), WRITING);

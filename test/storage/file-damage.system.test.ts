@@ -27,7 +27,7 @@ function open(dataDir: string, logBytesMin = ONE_LOG): InProcess {
   return openInProcess(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin });
 }
 
-/** A directory with the workload in it; returns what was acknowledged. */
+/** Runs the workload in the directory, and returns the acknowledged commits. */
 async function fill(dataDir: string, logBytesMin = ONE_LOG): Promise<number[]> {
   mkdirSync(dataDir, { recursive: true });
   const opened = open(dataDir, logBytesMin);
@@ -73,7 +73,7 @@ function failureOf(dataDir: string): { code?: string; message: string } | undefi
   }
 }
 
-t.test('a last line that is torn at any byte is cut off and reported', async (t) => {
+t.test('a last line that is torn at any byte is truncated and reported', async (t) => {
   const root = t.testdir();
   const whole = join(root, 'whole');
   await fill(whole);
@@ -98,7 +98,7 @@ t.test('a last line that is torn at any byte is cut off and reported', async (t)
       fields['offset'] === last.offset &&
       fields['bytes'] === end - last.offset &&
       fields['file'] === join(torn, 'log-0000000001.jsonl');
-    // Nothing was cut off where nothing is left of the line.
+    // If nothing of the line remains, there is nothing to truncate.
     if (!(end === last.offset ? reports.length === 0 : isReported)) {
       t.fail(`torn at byte ${end}: ${JSON.stringify(opened.events)}`);
     }
@@ -111,7 +111,7 @@ t.test('a last line that is torn at any byte is cut off and reported', async (t)
   t.comment(`${last.end - last.offset} bytes`);
 });
 
-t.test('a last write of which whole sectors never reached the disk is cut off', async (t) => {
+t.test('a last write with sectors that never reached the disk is truncated', async (t) => {
   const dataDir = t.testdir();
   const acknowledged = await fill(dataDir);
   const log = file(dataDir, /^log/);
@@ -129,7 +129,7 @@ t.test('a last write of which whole sectors never reached the disk is cut off', 
   t.equal(statSync(log).size, bytes.length);
 });
 
-/** Flips a bit of every byte in turn, and expects to be told where. */
+/** Flips a bit in each byte in turn, and expects an error with the location. */
 async function flipEveryByte(t: Test, dataDir: string, path: string): Promise<void> {
   const bytes = readFileSync(path);
   for (const { number, offset, end } of linesOf(bytes)) {
@@ -138,7 +138,7 @@ async function flipEveryByte(t: Test, dataDir: string, path: string): Promise<vo
       flipped[at] = (bytes[at] ?? 0) ^ (1 << (at % 8));
       writeFileSync(path, flipped);
       const failure = failureOf(dataDir);
-      // A line feed that is none joins two lines: the damage is said to begin at the first.
+      // A corrupted line feed joins two lines, and the damage is reported at the first.
       const where = `${path}, line ${number}, byte offset ${offset}: `;
       if (failure?.code !== 'damaged' || !failure.message.startsWith(where)) {
         t.fail(`byte ${at} of line ${number}: ${failure?.code} ${failure?.message}`);
@@ -150,13 +150,13 @@ async function flipEveryByte(t: Test, dataDir: string, path: string): Promise<vo
   t.equal(failureOf(dataDir), undefined, `${bytes.length} bytes of ${path.slice(-24)}`);
 }
 
-t.test('a flipped bit anywhere in the log is refused with file, line and offset', async (t) => {
+t.test('a flipped bit anywhere in the log is reported with file, line and offset', async (t) => {
   const dataDir = t.testdir();
   await fill(dataDir);
   await flipEveryByte(t, dataDir, file(dataDir, /^log/));
 });
 
-t.test('a flipped bit anywhere in a snapshot or a closed log is refused likewise', async (t) => {
+t.test('a flipped bit in a snapshot or a closed log is reported the same way', async (t) => {
   const dataDir = t.testdir();
   await fill(dataDir, MANY_LOGS);
   await flipEveryByte(t, dataDir, file(dataDir, /^snapshot/));
@@ -178,7 +178,7 @@ for (const [where, logBytesMin] of [
     t.teardown(() => opened.close());
     const view = await View.replay(opened.connect(), ['a']);
     await view.append(keyed('a', 'revoked', 'yes'));
-    const said = (text: string): (() => boolean) => {
+    const logged = (text: string): (() => boolean) => {
       const before = opened.events.length;
       return () => opened.events.slice(before).some(({ message }) => message.startsWith(text));
     };
@@ -186,20 +186,20 @@ for (const [where, logBytesMin] of [
       for (let n = 0; !isDone() && n < 10_000; n += 1) await view.append(keyed('a', 'other', n));
       t.ok(isDone());
     };
-    if (where === 'snapshot') await appendUntil(said('Wrote a snapshot.'));
+    if (where === 'snapshot') await appendUntil(logged('Wrote a snapshot.'));
     const path = file(dataDir, new RegExp(`^${where}`));
     const bytes = readFileSync(path);
-    // One bit, and it is the record of another kind, which replays pass over.
+    // One flipped bit turns it into another kind of record, which replays skip.
     const at = bytes.lastIndexOf('["j","a",', bytes.indexOf('"revoked"'));
     bytes[at + 2]! ^= 1;
     writeFileSync(path, bytes);
     await t.rejects(View.replay(opened.connect(), ['a']), { code: 'damaged' });
-    // The next snapshot would have lacked the record, and replaced what has it.
-    await appendUntil(said('Failed to write a snapshot'));
+    // Otherwise the next snapshot would omit the record and replace the file that has it.
+    await appendUntil(logged('Failed to write a snapshot'));
   });
 }
 
-t.test('a closed log or a snapshot that ends early is refused', async (t) => {
+t.test('a truncated closed log or snapshot is rejected', async (t) => {
   const root = t.testdir();
   const whole = join(root, 'whole');
   await fill(whole, MANY_LOGS);
@@ -220,7 +220,7 @@ t.test('a closed log or a snapshot that ends early is refused', async (t) => {
   }
 });
 
-t.test('a snapshot with anything behind its end is refused', async (t) => {
+t.test('a snapshot with trailing data is rejected', async (t) => {
   const dataDir = t.testdir();
   await fill(dataDir, MANY_LOGS);
   const path = file(dataDir, /^snapshot/);
@@ -231,7 +231,7 @@ t.test('a snapshot with anything behind its end is refused', async (t) => {
   }
 });
 
-t.test('a missing log is refused, and named', async (t) => {
+t.test('a missing log is reported by name', async (t) => {
   const dataDir = t.testdir();
   await fill(dataDir, MANY_LOGS);
   const log = file(dataDir, /^log/);
@@ -262,7 +262,7 @@ t.test('a file of another layout, or of another generation, is not misread', asy
   t.equal(failureOf(dataDir)?.code, 'damaged');
 });
 
-t.test('what a crash left over is removed, and nothing else', async (t) => {
+t.test('only the leftovers of a crash are removed', async (t) => {
   const dataDir = t.testdir();
   const acknowledged = await fill(dataDir, MANY_LOGS);
   const kept = ['token', 'log-1.txt', 'chain/notes'];

@@ -17,7 +17,7 @@ const CONTENDERS = 20;
 const RACES = 2;
 const seedBase = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
 
-/** A process beside this one that contends for the directory when told to. */
+/** A child process that contends for the directory lock on command. */
 class Contender {
   readonly child: ChildProcess;
   private readonly lines: AsyncIterableIterator<string>;
@@ -62,7 +62,7 @@ function lockNames(dataDir: string): string[] {
   return readdirSync(dataDir).filter((name) => name.startsWith('lock-'));
 }
 
-t.test('of twenty processes that race over a stale lock exactly one holds it', async (t) => {
+t.test('exactly one of twenty processes that race for a stale lock gets it', async (t) => {
   t.comment(`SEED=${seedBase}`);
   const dataDir = t.testdir();
   t.equal(await outcome(dataDir), 'held', 'whose holder was killed and left a stale socket');
@@ -99,7 +99,7 @@ t.test('a directory is free after kill -9 of its holder, and held until then', a
   t.equal(await outcome(dataDir), 'held');
 });
 
-t.test('a stopped holder still holds, however many ask', async (t) => {
+t.test('a paused holder keeps the lock against any number of contenders', async (t) => {
   const dataDir = t.testdir();
   const holder = new Contender(dataDir);
   await holder.line();
@@ -111,7 +111,7 @@ t.test('a stopped holder still holds, however many ask', async (t) => {
   t.equal(await outcome(dataDir), 'directory_held');
 });
 
-t.test('process ids and network namespaces play no part', async (t) => {
+t.test('the lock does not depend on process IDs or network namespaces', async (t) => {
   const unshare = ['unshare', '--pid', '--fork', '--kill-child', '--net'];
   if (spawnSync(unshare[0] ?? '', [...unshare.slice(1), 'true']).status !== 0) {
     t.pass('namespaces', { skip: 'this user cannot create PID and network namespaces' });
@@ -139,12 +139,12 @@ t.test('a data directory with a path longer than a socket address can be held', 
   (await lockDirectory(environment)).release();
 });
 
-t.test('a number that a slow process takes below a later holder is given back', async (t) => {
+t.test('a slow process releases a lock number below that of a newer holder', async (t) => {
   // A short path: this test binds a socket of its own.
   const dataDir = mkdtempSync(join(tmpdir(), 'halos-lock-'));
   t.teardown(() => rmSync(dataDir, { recursive: true }));
   const environment = { dataDir, fileSystem: systemFileSystem, random: systemRandom };
-  // While this process looks at number 0, a whole life of number 1 passes and number 2 holds.
+  // While this process checks number 0, number 1 is taken and released, and number 2 is taken.
   let listings = 0;
   const slow: FileSystem = {
     ...systemFileSystem,
@@ -162,7 +162,7 @@ t.test('a number that a slow process takes below a later holder is given back', 
   t.same(lockNames(dataDir), ['lock-2.sock']);
 });
 
-t.test('a file that is no socket does not hold the directory', async (t) => {
+t.test('a file that is not a socket does not lock the directory', async (t) => {
   const dataDir = t.testdir();
   writeFileSync(join(dataDir, 'lock-7.sock'), '');
   const lock = await lockDirectory({ dataDir, fileSystem: systemFileSystem, random: systemRandom });

@@ -12,7 +12,7 @@ import { body, codeOf, unkeyed, View } from './contract/view.js';
 
 type Call = 'write' | 'sync' | 'truncate' | 'create' | 'syncLater' | 'syncDirectory' | 'rename';
 
-/** The system's calls, of which some fail while they are in `failing`. */
+/** The real file system, except that the calls listed in `failing` fail. */
 function failingFileSystem(): { fileSystem: FileSystem; failing: Map<Call, string> } {
   const failing = new Map<Call, string>();
   const check = (call: Call): void => {
@@ -23,7 +23,7 @@ function failingFileSystem(): { fileSystem: FileSystem; failing: Map<Call, strin
     ...systemFileSystem,
     write: (descriptor, bytes, position) => {
       if (failing.has('write')) {
-        // A disk that fills up takes a part, then nothing.
+        // A disk that is filling up accepts a partial write, then nothing.
         const part = bytes.subarray(0, Math.floor(bytes.length / 2));
         systemFileSystem.write(descriptor, part, position);
       }
@@ -62,7 +62,7 @@ function probe(opened: ReturnType<typeof openInProcess>): Promise<void> {
   return new Promise((resolve, reject) => opened.database.probe(resolve, reject));
 }
 
-t.test('a full disk refuses commits, and they work again when there is room', async (t) => {
+t.test('a full disk rejects commits until there is space again', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, failing } = failingFileSystem();
   const opened = openInProcess(dataDir, { fileSystem });
@@ -106,7 +106,7 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
   t.ok(length === 1 || length === 2, 'the unknown one is there or not');
 });
 
-t.test('a refused write that cannot be taken back ends all writing', async (t) => {
+t.test('a failed write that cannot be rolled back stops all writes', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
   const opened = openInProcess(t.testdir(), { fileSystem });
   t.teardown(() => opened.close());
@@ -117,7 +117,7 @@ t.test('a refused write that cannot be taken back ends all writing', async (t) =
   t.equal(await codeOf(() => view.append(unkeyed('a', 3))), 'store_unavailable');
 });
 
-t.test('writers that wait behind a failed sync are refused, not left waiting', async (t) => {
+t.test('writers queued behind a failed sync are rejected, not left waiting', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
   const opened = openInProcess(t.testdir(), { fileSystem });
   t.teardown(() => opened.close());
@@ -135,37 +135,34 @@ t.test('writers that wait behind a failed sync are refused, not left waiting', a
   t.equal(codes.filter((code) => code === 'store_unavailable').length, 9);
 });
 
-t.test(
-  'a snapshot that cannot be written leaves the store at work, and is tried again',
-  async (t) => {
-    const dataDir = t.testdir();
-    const { fileSystem, failing } = failingFileSystem();
-    const opened = openInProcess(dataDir, { fileSystem, logBytesMin: 500 });
-    t.teardown(() => opened.close());
-    const view = await View.replay(opened.connect(), ['a']);
-    let n = 0;
-    const appendUntil = async (done: () => boolean): Promise<void> => {
-      for (const deadlineMs = Date.now() + 20_000; !done() && Date.now() < deadlineMs; ) {
-        n += 1;
-        await view.append(unkeyed('a', n));
-      }
-      t.ok(done());
-    };
-    const reported = (text: string): boolean =>
-      opened.events.some(({ message }) => message.startsWith(text));
-    for (const call of ['create', 'rename'] as const) {
-      opened.events.length = 0;
-      failing.set(call, 'ENOSPC');
-      await appendUntil(() => reported('Failed to write a snapshot'));
-      failing.clear();
-      await appendUntil(() => reported('Wrote a snapshot'));
+t.test('a failed snapshot does not stop the store, and is retried', async (t) => {
+  const dataDir = t.testdir();
+  const { fileSystem, failing } = failingFileSystem();
+  const opened = openInProcess(dataDir, { fileSystem, logBytesMin: 500 });
+  t.teardown(() => opened.close());
+  const view = await View.replay(opened.connect(), ['a']);
+  let n = 0;
+  const appendUntil = async (done: () => boolean): Promise<void> => {
+    for (const deadlineMs = Date.now() + 20_000; !done() && Date.now() < deadlineMs; ) {
+      n += 1;
+      await view.append(unkeyed('a', n));
     }
-    t.equal(view.bodies('a').length, n);
-    t.same((await View.replay(opened.connect(), ['a'])).contents(), view.contents());
-  },
-);
+    t.ok(done());
+  };
+  const reported = (text: string): boolean =>
+    opened.events.some(({ message }) => message.startsWith(text));
+  for (const call of ['create', 'rename'] as const) {
+    opened.events.length = 0;
+    failing.set(call, 'ENOSPC');
+    await appendUntil(() => reported('Failed to write a snapshot'));
+    failing.clear();
+    await appendUntil(() => reported('Wrote a snapshot'));
+  }
+  t.equal(view.bodies('a').length, n);
+  t.same((await View.replay(opened.connect(), ['a'])).contents(), view.contents());
+});
 
-t.test('a failed sync of a snapshot ends all writing as any other', async (t) => {
+t.test('a failed snapshot sync stops all writes, like any failed sync', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
   const opened = openInProcess(t.testdir(), { fileSystem, logBytesMin: 500 });
   t.teardown(() => opened.close());
@@ -181,7 +178,7 @@ t.test('a failed sync of a snapshot ends all writing as any other', async (t) =>
   );
 });
 
-t.test('a real file system that is full refuses commits, and takes them again', async (t) => {
+t.test('a real full file system rejects commits, then accepts them again', async (t) => {
   const mountPoint = mkdtempSync(join(tmpdir(), 'halos-full-'));
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'none', mountPoint]);
   if (mounted.status !== 0) {

@@ -9,7 +9,7 @@ import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/wri
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { codeOf, unkeyed, View } from './contract/view.js';
 
-/** The system's clock, with timers that run when the test says that the time has passed. */
+/** The system clock, with timers that the test advances manually. */
 class ManualTimers {
   private nowMs = 1_000;
   private timers: { readonly atMs: number; readonly callback: () => void }[] = [];
@@ -35,7 +35,7 @@ class ManualTimers {
   }
 }
 
-/** A client that speaks the protocol itself, to stop in the middle of it. */
+/** A client that speaks the raw protocol, so that it can stop midway. */
 class RawClient {
   readonly port: MessagePort;
   private newestId = 0;
@@ -66,7 +66,7 @@ class RawClient {
   }
 }
 
-/** Lets every message that was sent arrive and be answered. */
+/** Waits for all sent messages to be delivered and handled. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -95,40 +95,37 @@ t.test('a thread that dies while it decides frees its locks', async (t) => {
   await thread.close();
 });
 
-t.test(
-  'when the storage thread dies all that is pending rejects, and the data stays',
-  async (t) => {
-    const dataDir = t.testdir();
-    const entry = new URL('../../src/storage/file/writer/storage-worker.js', import.meta.url);
-    const worker = new Worker(entry, { workerData: { dataDir } });
-    const [{ heads }] = (await once(worker, 'message')) as [{ heads: SharedArrayBuffer }];
-    const { port1, port2 } = new MessageChannel();
-    worker.postMessage({ type: 'connect', port: port1 }, [port1]);
-    const store = new FileStore({ port: port2, heads, dataDir }, systemClock);
-    const view = await View.replay(store, ['a']);
-    await view.append(unkeyed('a', 1));
-    await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
-    const pending = Promise.all([
-      ...Array.from({ length: 50 }, (_, i) => codeOf(() => store.kv.put(`k${i}`, 'v', null))),
-      codeOf(() => view.append(unkeyed('a', 2))),
-      codeOf(() => store.kv.get(['k'])),
-    ]);
-    await worker.terminate();
-    for (const code of await pending) {
-      t.ok([undefined, 'outcome_unknown', 'store_unavailable'].includes(code), String(code));
-    }
-    t.equal(await codeOf(() => store.catchUp(view.position)), 'store_unavailable');
-    await store.close();
-    const thread = await startStorageThread({ dataDir });
-    const again = await View.replay(new FileStore(thread.connect(), systemClock), ['a']);
-    t.ok(again.bodies('a').length >= 1, 'the directory was freed with the thread');
-    await again.store.close();
-    await thread.close();
-    await t.rejects(thread.probe(), { code: 'store_unavailable' });
-  },
-);
+t.test('when the storage thread dies, pending calls reject and the data survives', async (t) => {
+  const dataDir = t.testdir();
+  const entry = new URL('../../src/storage/file/writer/storage-worker.js', import.meta.url);
+  const worker = new Worker(entry, { workerData: { dataDir } });
+  const [{ heads }] = (await once(worker, 'message')) as [{ heads: SharedArrayBuffer }];
+  const { port1, port2 } = new MessageChannel();
+  worker.postMessage({ type: 'connect', port: port1 }, [port1]);
+  const store = new FileStore({ port: port2, heads, dataDir }, systemClock);
+  const view = await View.replay(store, ['a']);
+  await view.append(unkeyed('a', 1));
+  await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
+  const pending = Promise.all([
+    ...Array.from({ length: 50 }, (_, i) => codeOf(() => store.kv.put(`k${i}`, 'v', null))),
+    codeOf(() => view.append(unkeyed('a', 2))),
+    codeOf(() => store.kv.get(['k'])),
+  ]);
+  await worker.terminate();
+  for (const code of await pending) {
+    t.ok([undefined, 'outcome_unknown', 'store_unavailable'].includes(code), String(code));
+  }
+  t.equal(await codeOf(() => store.catchUp(view.position)), 'store_unavailable');
+  await store.close();
+  const thread = await startStorageThread({ dataDir });
+  const again = await View.replay(new FileStore(thread.connect(), systemClock), ['a']);
+  t.ok(again.bodies('a').length >= 1, 'the directory was freed with the thread');
+  await again.store.close();
+  await thread.close();
+  await t.rejects(thread.probe(), { code: 'store_unavailable' });
+});
 
-t.test('the death of the storage thread is told, its close is not', async (t) => {
+t.test('a storage thread’s death is reported, but a normal close is not', async (t) => {
   const deaths: unknown[] = [];
   const closed = await startStorageThread({ dataDir: t.testdir() });
   closed.onDeath((cause) => deaths.push(cause));
@@ -136,7 +133,7 @@ t.test('the death of the storage thread is told, its close is not', async (t) =>
   t.same(deaths, []);
 });
 
-t.test('a client that goes away frees what it held and what it waited for', async (t) => {
+t.test('a client that disconnects releases its locks and queued requests', async (t) => {
   const opened = openInProcess(t.testdir());
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
@@ -150,7 +147,7 @@ t.test('a client that goes away frees what it held and what it waited for', asyn
   await view.append(unkeyed('a', 1));
 });
 
-t.test('locks held without writing are freed in time, and the late write is refused', async (t) => {
+t.test('idle locks are released after a timeout, and the late write is rejected', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());
@@ -175,12 +172,12 @@ t.test('locks held without writing are freed in time, and the late write is refu
   t.equal((await View.replay(view.store, ['a'])).bodies('a').length, 1);
 });
 
-t.test('a unit whose lock is not free in time is refused, and later ones are not', async (t) => {
+t.test('a commit that times out on its lock fails without affecting later ones', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
-  // Two clients in turn, each idle for as long as one may be, are longer than one may wait.
+  // Two consecutive holders, each idle for the maximum time, exceed the lock wait limit.
   const holders = Array.from({ length: 2 }, () => new RawClient(opened));
   for (const holder of holders) t.teardown(() => holder.port.close());
   for (const holder of holders) void holder.hold(view);
@@ -197,7 +194,7 @@ t.test('a unit whose lock is not free in time is refused, and later ones are not
   await view.append(unkeyed('a', 2));
 });
 
-t.test('a statement and a unit wait for the unit that read their row', async (t) => {
+t.test('statements and commits wait for the unit of work that read their row', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());
@@ -231,7 +228,7 @@ t.test('a statement and a unit wait for the unit that read their row', async (t)
   t.equal((await store.kv.get(['row'])).get('row')?.value, '3');
 });
 
-t.test('a unit writes once, and only for its own client', async (t) => {
+t.test('a unit of work writes once, and only for its own client', async (t) => {
   const opened = openInProcess(t.testdir());
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
@@ -256,7 +253,7 @@ t.test('a unit writes once, and only for its own client', async (t) => {
   t.equal((await View.replay(view.store, ['a'])).bodies('a').length, 1);
 });
 
-t.test('a row that stays locked refuses the statement in time', async (t) => {
+t.test('a statement on a row that stays locked times out', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());

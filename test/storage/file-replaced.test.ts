@@ -1,4 +1,4 @@
-/** Files that are written whole, and what already stands under their name. */
+/** Atomic file replacement, for each kind of existing target. */
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,
@@ -21,7 +21,7 @@ async function write(path: string, text: string): Promise<void> {
   await file.keep();
 }
 
-t.test('a file is there whole or as it was, and a link leads to it as before', async (t) => {
+t.test('a file is replaced atomically, and a link still points to it', async (t) => {
   const folder = t.testdir({ kept: 'old', links: {} });
   const path = join(folder, 'kept');
   const link = join(folder, 'links/link');
@@ -38,7 +38,7 @@ t.test('a file is there whole or as it was, and a link leads to it as before', a
   t.same(readdirSync(folder).sort(), ['kept', 'links']);
 });
 
-t.test('a pipe and what is open get what is written', async (t) => {
+t.test('pipes and open descriptors are written to directly', async (t) => {
   const folder = t.testdir({ log: 'before ' });
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);

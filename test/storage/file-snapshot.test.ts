@@ -42,7 +42,7 @@ async function appendUntil(view: View, condition: () => boolean): Promise<void> 
   }
 }
 
-t.test('commits and replays go on while snapshots are written', async (t) => {
+t.test('commits and replays continue while snapshots are written', async (t) => {
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir, { logBytesMin: SMALL_LOG_BYTES });
   t.teardown(() => opened.close());
@@ -98,7 +98,7 @@ t.test('files that a replay reads stay until it is done', async (t) => {
   const view = await View.replay(opened.connect(), ['a', 'b']);
   await appendUntil(view, () => snapshots(opened) >= 1);
   const before = names(dataDir, 'snapshot');
-  // The replaying thread is slow: its clock gives it no next turn until the gate is open.
+  // Makes the replaying thread slow: its clock blocks until the gate opens.
   const { port } = opened.connection();
   const slowClock = {
     ...systemClock,
@@ -121,7 +121,7 @@ t.test('files that a replay reads stay until it is done', async (t) => {
   t.equal(names(dataDir, 'snapshot').length, 1);
 });
 
-t.test('whoever wants no records gets the position without a file being read', async (t) => {
+t.test('a replay of no streams returns the position without reading a file', async (t) => {
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir, { fileSystem: unsyncedFileSystem });
   t.teardown(() => opened.close());
@@ -148,7 +148,7 @@ t.test('whoever wants no records gets the position without a file being read', a
   );
 });
 
-t.test('what expired is not carried into a snapshot, and ids go on after it', async (t) => {
+t.test('expired rows are left out of a snapshot, and IDs continue after it', async (t) => {
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir, { logBytesMin: SMALL_LOG_BYTES });
   t.teardown(() => opened.close());
@@ -210,7 +210,7 @@ t.test('a view far behind catches up from the files, page by page', async (t) =>
   t.same(late.contents(), writer.contents());
 });
 
-t.test('a store goes on in its envelope format until the upgrade is finished', async (t) => {
+t.test('a store keeps its envelope format until the upgrade is finished', async (t) => {
   const dataDir = join(t.testdir(), 'data');
   const formatOf = async (): Promise<number> => {
     const thread = await startStorageThread({ dataDir });
@@ -245,14 +245,14 @@ t.test('a store goes on in its envelope format until the upgrade is finished', a
   }
 });
 
-t.test('the directory is held while an upgrade is finished, and needed for it', async (t) => {
+t.test('finishing an upgrade requires and holds the directory lock', async (t) => {
   const dataDir = t.testdir();
   const thread = await startStorageThread({ dataDir });
   await t.rejects(finishUpgrade({ dataDir }), { code: 'directory_held' });
   await thread.close();
 });
 
-t.test('the store’s clock does not follow the machine’s a little back, but far back', async (t) => {
+t.test('the storage clock ignores small backward steps but follows large ones', async (t) => {
   t.equal(storeTime(1_000_000, 2_000_000), 2_000_000);
   t.equal(storeTime(1_000_000, 999_000), 1_000_000);
   t.equal(storeTime(10_000_000, 1_000), 1_000, 'a clock that was plain wrong is put right');

@@ -1,4 +1,4 @@
-/** What has expired leaves the memory of a store on files, however fast rows come. */
+/** The file backend frees the memory of expired rows, however fast new rows arrive. */
 import t from 'tap';
 import { type Expiring, Sweep } from '../../src/storage/file/tables/expiry.js';
 import { Tables } from '../../src/storage/file/tables/tables.js';
@@ -17,7 +17,7 @@ t.test('a table that gets 400 rows a second stops growing', async (t) => {
   t.ok(rows.size < 2 * rowsOfPeriod * lifePeriods, `${rows.size} rows`);
 });
 
-t.test('documents that are replaced, deleted or swept give their room back', async (t) => {
+t.test('replaced, deleted and swept documents release their capacity', async (t) => {
   const tables = new Tables();
   const listed = () => tables.list('k', '', 10, 0).map(({ id }) => id);
   for (const id of ['c', 'a', 'b']) tables.apply(['d', 'k', id, 1, 'x', 5]);

@@ -1,4 +1,4 @@
-/** Rows of a stopped store on files, copied into a database: they are what the store had. */
+/** Importing a stopped file backend into PostgreSQL preserves its rows. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
 
-/** Everything that a store answers of the names that were given. */
+/** Everything that a store returns for the source's keys. */
 async function contents(store: Store, source: StoppedStore): Promise<unknown> {
   const names = {
     kv: new Set<string>(),
@@ -30,7 +30,7 @@ async function contents(store: Store, source: StoppedStore): Promise<unknown> {
       if (table in names) names[table as keyof typeof names].add(String(values[0]));
     }
   }
-  // By its name, since a replay may bring what a later record replaces.
+  // Keyed by name, because a replay may return a record that a later one replaces.
   const records = new Map<string, StoredRecord>();
   const { cursors } = await store.replay(['one', 'two'], (page) => {
     for (const one of page) records.set(`${one.stream} ${one.key ?? one.id}`, one);
@@ -50,7 +50,7 @@ async function contents(store: Store, source: StoppedStore): Promise<unknown> {
   };
 }
 
-t.test('a database answers what the files answer, whatever replaced what', async (t) => {
+t.test('an imported database returns the same data as the files', async (t) => {
   for (const logBytesMin of [20_000, 10_000_000]) {
     const seed = Math.floor(Math.random() * 1e9);
     const dataDir = t.testdir();
@@ -69,7 +69,7 @@ t.test('a database answers what the files answer, whatever replaced what', async
   }
 });
 
-/** A source that ends only when something else has. */
+/** A source that does not finish before `until` does. */
 function slowly(source: StoppedStore, until: () => unknown): CopySource {
   const { writeFormat, newestTimeMs, head, bytes } = source;
   return {
@@ -83,7 +83,7 @@ function slowly(source: StoppedStore, until: () => unknown): CopySource {
   };
 }
 
-t.test('it is said of every table and column what an import does with it', async (t) => {
+t.test('the import specifies how every table and column is handled', async (t) => {
   const { sql } = await databases.database();
   const columns = await sql(`
     SELECT table_name AS name, array_agg(column_name::text ORDER BY column_name) AS columns,
@@ -102,7 +102,7 @@ t.test('it is said of every table and column what an import does with it', async
   t.equal(columns.length, copied.size + Object.keys(OTHER_TABLES).length, 'no table is missing');
 });
 
-t.test('nobody writes while rows are copied', async (t) => {
+t.test('writes are blocked while rows are copied', async (t) => {
   const dataDir = t.testdir();
   await makeStoppedDirectory(dataDir, { seed: 1, commits: 20 });
   const database = await databases.database();
@@ -118,7 +118,7 @@ t.test('nobody writes while rows are copied', async (t) => {
   t.equal(await written, '55P03', 'it waited in vain');
 });
 
-t.test('a server that was started meanwhile undoes the import', async (t) => {
+t.test('a server started during the import rolls it back', async (t) => {
   const dataDir = t.testdir();
   await makeStoppedDirectory(dataDir, { seed: 1, commits: 20 });
   const source = await StoppedStore.open({ dataDir });
@@ -130,7 +130,7 @@ t.test('a server that was started meanwhile undoes the import', async (t) => {
   await importStore({ url }, await StoppedStore.open({ dataDir }));
 });
 
-t.test('whoever lost the answer to the commit learns it from the next attempt', async (t) => {
+t.test('a retry detects an import whose commit response was lost', async (t) => {
   const dataDir = t.testdir();
   await makeStoppedDirectory(dataDir, { seed: 1, commits: 20 });
   const source = await StoppedStore.open({ dataDir });

@@ -1,4 +1,4 @@
-/** Which files are migrations, and what each must say. */
+/** Naming and header rules for migration files. */
 import { readdirSync } from 'node:fs';
 import t from 'tap';
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
@@ -17,7 +17,7 @@ t.test('this binary has migrations from 1 on, each with a header', async (t) => 
   t.equal(files.length, migrations.length, 'and nothing else lies beside them');
 });
 
-t.test('a file that is misnamed, missing or headless is refused', async (t) => {
+t.test('a misnamed, missing or headerless migration file is rejected', async (t) => {
   const bad: Record<string, Record<string, string>> = {
     gap: { '0001_a.sql': HEADER, '0003_c.sql': HEADER },
     twice: { '0001_a.sql': HEADER, '0001_b.sql': HEADER },

@@ -1,4 +1,4 @@
-/** Migrating a database: each migration once, one transaction, and who may run on the result. */
+/** Migrations run once, in one transaction, and determine which binaries can use the result. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -21,7 +21,7 @@ const cluster = await startCluster();
 t.teardown(() => cluster.stop());
 const newest = readMigrations();
 
-/** This binary's migrations and one of a later binary. */
+/** This binary's migrations, plus one from a later version. */
 function withNext(sql: string, minBinary = 1): Migration[] {
   const version = newest.length + 1;
   return [...newest, { version, name: 'next', minBinary, sql }];
@@ -32,7 +32,7 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   const url = database.ownerUrl;
   const target = newest.length;
   const all = newest.map(({ version, name }) => ({ version, name }));
-  // What test databases are set to: they are thrown away.
+  // Test databases are disposable, so these durability settings are off.
   const hazards = ['fsync', 'full_page_writes'];
   t.same(await plan({ url }), { version: 0, target, pending: all, hazards });
   await t.rejects(check({ url }), {
@@ -64,7 +64,7 @@ t.test('two databases have two epochs', async (t) => {
   t.not(one, two);
 });
 
-t.test('of processes that start together on an empty database one migrates', async (t) => {
+t.test('only one of several processes that start on an empty database migrates', async (t) => {
   const { ownerUrl, sql } = await cluster.emptyDatabase();
   const program = fileURLToPath(new URL('./fixtures/migrator.js', import.meta.url));
   const run = promisify(execFile);
@@ -78,7 +78,7 @@ t.test('of processes that start together on an empty database one migrates', asy
   ]);
 });
 
-t.test('of twelve connections that migrate at once one does it', async (t) => {
+t.test('only one of twelve concurrent connections applies the migrations', async (t) => {
   const { ownerUrl: url } = await cluster.emptyDatabase();
   const results = await Promise.all(Array.from({ length: 12 }, () => migrate({ url })));
   t.equal(results.filter(({ applied }) => applied.length > 0).length, 1);
@@ -108,7 +108,7 @@ t.test('a newer database is accepted while each newer migration accepts the bina
   t.match(await plan({ url }), { pending: [] });
 });
 
-t.test('a newer database that no longer accepts the binary is refused', async (t) => {
+t.test('a newer database that no longer supports the binary is rejected', async (t) => {
   const { ownerUrl: url } = await cluster.database();
   const version = newest.length + 1;
   await migrate({ url, migrations: withNext('DROP TABLE halo_counters;', version) });
@@ -146,7 +146,7 @@ t.test('finish raises the format once no live replica needs the old one', async 
   await t.rejects(finish({ url }), { code: 'schema_ahead' });
 });
 
-t.test('beside a dump a migration waits, says for whom, and holds nobody up', async (t) => {
+t.test('a migration waits for a dump, reports the blocker, and blocks no one', async (t) => {
   const database = await cluster.database();
   const connect = async (url: string, name: string): Promise<pg.Client> => {
     const client = new pg.Client({ connectionString: url, application_name: name });
@@ -170,7 +170,7 @@ t.test('beside a dump a migration waits, says for whom, and holds nobody up', as
   t.match(await migrating, { applied: [{ name: 'next' }] });
 });
 
-t.test('a database that is not in UTF8 is refused before anything is made', async (t) => {
+t.test('a database that is not UTF8 is rejected before anything is created', async (t) => {
   await cluster.server.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
   const url = cluster.server.superuserUrl('latin');
   await t.rejects(migrate({ url }), { code: 'database_unsuitable', message: /LATIN1/ });
@@ -180,7 +180,7 @@ t.test('a database that is not in UTF8 is refused before anything is made', asyn
   );
 });
 
-t.test('a database that answers before a commit is durable is refused', async (t) => {
+t.test('a database without durable commits is rejected', async (t) => {
   const { name, url, sql } = await cluster.database();
   await sql(`ALTER DATABASE ${name} SET synchronous_commit = off`);
   const refusal = { code: 'database_unsuitable', message: /synchronous_commit/ };
@@ -189,12 +189,12 @@ t.test('a database that answers before a commit is durable is refused', async (t
   await check({ url });
 });
 
-t.test('a role without the right to make tables cannot migrate, and is told why', async (t) => {
+t.test('a role that cannot create tables gets an explanatory migration error', async (t) => {
   const { url } = await cluster.emptyDatabase();
   await t.rejects(migrate({ url }), { code: 'store_unavailable', message: /42501/ });
 });
 
-t.test('a server that is not there is named by its address, and the next step too', async (t) => {
+t.test('an unreachable server is reported with its address and a next step', async (t) => {
   const error = await plan({ url: 'postgres://u:pass-w0rd@127.0.0.1:1/x' }).catch((e: Error) => e);
   const message = /database at 127\.0\.0\.1:1 failed \(ECONNREFUSED\): check that it is running/;
   t.match(error, { code: 'store_unavailable', message });

@@ -1,7 +1,7 @@
 /**
- * What the migrations make, compared with `schema.sql` beside this file, so that a change of the
- * schema is read by whoever reviews it. After a new migration, write it anew with
- * `HALO_UPDATE_SCHEMA=1 node dist/test/storage/migrations-schema.test.js`.
+ * Compares the migrated schema with `schema.sql`, so that schema changes show up in review. After a
+ * new migration, regenerate it with `HALO_UPDATE_SCHEMA=1 node
+ * dist/test/storage/migrations-schema.test.js`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -28,7 +28,7 @@ for (const version of ['18', '15'] as const) {
   });
 }
 
-t.test('one migration after the other comes to the same as all at once', async (t) => {
+t.test('migrating step by step gives the same schema as migrating all at once', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const { ownerUrl: url } = await cluster.emptyDatabase();

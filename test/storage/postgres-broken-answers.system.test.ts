@@ -1,4 +1,4 @@
-/** However an answer ends, its statement fails and nothing else: what is uncaught ends a server. */
+/** A broken response fails only its statement. An uncaught error would crash the server. */
 import t, { type Test } from 'tap';
 import { EvidenceReader } from '../../src/storage/postgres/audit/auditor-reader.js';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
@@ -32,7 +32,7 @@ async function startProxy(t: Test): Promise<TcpProxy> {
 }
 
 for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
-  t.test(`${what}, in one packet with the welcome, fails that connection`, async (t) => {
+  t.test(`${what}, in the same packet as the handshake, fails that connection`, async (t) => {
     const proxy = await startProxy(t);
     proxy.watchAnswers((chunk, { client }) => {
       if (!chunk.includes(READY)) return 'pass';
@@ -49,7 +49,7 @@ for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
   });
 }
 
-t.test('a pooler may lose its server at any byte of an answer', async (t) => {
+t.test('a pooler may lose its server at any byte of a response', async (t) => {
   if (!hasPgbouncer()) {
     reportMissing(t, 'pgbouncer');
     return;

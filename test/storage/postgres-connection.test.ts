@@ -1,4 +1,4 @@
-/** What a database URL may say, and that a verified server really is verified. */
+/** Database URL rules, and TLS verification of the server. */
 import { chownSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
@@ -23,7 +23,7 @@ function codeOf(url: string, insecureTls = false): string {
   }
 }
 
-t.test('a URL to another host must say verify-full', async (t) => {
+t.test('a URL to another host must specify verify-full', async (t) => {
   const away = `postgres://u:${SECRET}@db.example:5433/halos`;
   for (const query of ['', '?sslmode=disable', '?sslmode=require', '?sslmode=verify-ca']) {
     t.equal(codeOf(away + query), 'database_tls_required', query);
@@ -42,7 +42,7 @@ t.test('a URL to another host must say verify-full', async (t) => {
   t.equal(codeOf(`${away}?sslmode=require`, true), 'accepted');
 });
 
-t.test('a URL to this machine may do without TLS', async (t) => {
+t.test('a URL to this machine does not need TLS', async (t) => {
   for (const host of ['localhost', '127.0.0.1', '127.9.9.9', '[::1]', '[::ffff:127.0.0.1]', '']) {
     t.equal(codeOf(`postgres://u@${host}/halos`), 'accepted', host);
   }
@@ -54,7 +54,7 @@ t.test('a URL to this machine may do without TLS', async (t) => {
   );
 });
 
-t.test('a URL that cannot be read is refused without being repeated', async (t) => {
+t.test('an unparsable URL is rejected without being echoed', async (t) => {
   const bad = [
     `not a url ${SECRET}`,
     `mysql://u:${SECRET}@localhost/x`,
@@ -71,7 +71,7 @@ t.test('a URL that cannot be read is refused without being repeated', async (t) 
   for (const url of bad) t.equal(codeOf(url), 'database_url_invalid', url);
 });
 
-t.test('the environment changes nothing about where and how to connect', async (t) => {
+t.test('environment variables do not affect where and how to connect', async (t) => {
   const before = { ...process.env };
   t.teardown(() => {
     process.env = before;
@@ -175,7 +175,7 @@ t.test('new connections use a renewed certificate and password', async (t) => {
   t.equal(await attempt(), 'connected', 'missing files keep the last credentials');
 });
 
-t.test('a password is bound to the TLS connection where the URL says so', async (t) => {
+t.test('channel binding is used when the URL requests it', async (t) => {
   const { server, root } = await startWithCertificate('127.0.0.1', 'scram');
   t.teardown(() => server.stop());
   const verified = `sslmode=verify-full&sslrootcert=${root}`;

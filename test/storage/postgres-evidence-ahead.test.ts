@@ -12,13 +12,13 @@ const LIMIT = 3;
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 
 interface Draining extends EvidenceDatabase {
-  /** A store whose drains were the first and have linked the next batch ahead. */
+  /** A store that has drained first, and has linked the next batch in advance. */
   readonly ahead: PostgresStore;
-  /** What its linker was given so far, as the names of each batch. */
+  /** The event names of each batch that its linker has received. */
   readonly linked: string[];
 }
 
-/** Nine events wait, in three batches; the first is chained. */
+/** Queues nine events in three batches, and chains the first batch. */
 async function open(t: Test): Promise<Draining> {
   const one = openEvidence(t, await cluster.database());
   const linked: string[] = [];
@@ -44,14 +44,14 @@ async function isWhole(t: Test, one: EvidenceDatabase, names: readonly string[])
   t.match(await one.verified(), { status: 'verified', pending: 0 });
 }
 
-t.test('what was linked ahead is not linked again', async (t) => {
+t.test('a batch linked in advance is not linked again', async (t) => {
   const one = await open(t);
   while ((await one.ahead.evidence.pending()) > 0) await one.ahead.evidence.drain(LIMIT);
   t.same(one.linked, ['abc', 'def', 'ghi'], 'each batch once');
   await isWhole(t, one, NAMES);
 });
 
-t.test('what another replica has chained meanwhile is not chained again', async (t) => {
+t.test('events that another replica has chained meanwhile are not chained again', async (t) => {
   const one = await open(t);
   await one.store.evidence.drain(LIMIT - 1);
   await one.ahead.evidence.drain(LIMIT);
@@ -60,7 +60,7 @@ t.test('what another replica has chained meanwhile is not chained again', async 
   await isWhole(t, one, NAMES);
 });
 
-t.test('a statement that came between is followed on', async (t) => {
+t.test('the next batch follows a statement that was appended in between', async (t) => {
   const one = await open(t);
   await one.store.evidence.append({ kind: 'checkpoint' });
   await one.ahead.evidence.drain(LIMIT);
@@ -69,7 +69,7 @@ t.test('a statement that came between is followed on', async (t) => {
   await isWhole(t, one, NAMES);
 });
 
-t.test('what is done to a row after it was linked ahead is found', async (t) => {
+t.test('a change to a row after it was linked in advance is detected', async (t) => {
   const one = await open(t);
   const { database, ahead } = one;
   await database.sql('CREATE TABLE kept AS TABLE halo_evidence_outbox');
@@ -88,7 +88,7 @@ t.test('what is done to a row after it was linked ahead is found', async (t) => 
   await isWhole(t, one, NAMES);
 });
 
-t.test('a row that cannot be chained is told of when it is its turn, and not before', async (t) => {
+t.test('a row that cannot be chained is reported only when its batch is due', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record(...NAMES);
   await one.database.sql(

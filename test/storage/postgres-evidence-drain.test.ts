@@ -1,4 +1,4 @@
-/** A drain is all of it or nothing, whatever fails in it, and whoever comes next goes on. */
+/** A drain is atomic under any failure, and the next drain continues from there. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { type EvidenceDatabase, linkerWith, openEvidence } from '../fixtures/audit/database.js';
@@ -9,7 +9,7 @@ import { codeOf, timed, until } from '../fixtures/postgres/stores.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** The server ends a transaction that stands still after 2 s; a busy machine adds to it. */
+/** The server ends a stalled transaction after 2 s. The rest allows for a busy machine. */
 const FREE_WITHIN_MS = 5_000;
 
 async function open(t: Test): Promise<EvidenceDatabase> {
@@ -21,7 +21,7 @@ async function open(t: Test): Promise<EvidenceDatabase> {
   return one;
 }
 
-/** Everything that a drain writes. */
+/** The contents of all tables that a drain writes. */
 async function tables({ database }: EvidenceDatabase): Promise<string> {
   const names = ['halo_audit', 'halo_audit_head', 'halo_evidence_outbox', 'halo_evidence_writers'];
   const rows: unknown[] = [];
@@ -35,7 +35,7 @@ async function isWhole(t: Test, one: EvidenceDatabase): Promise<void> {
   t.match(await one.verified(), { status: 'verified', pending: 0, records: 5 });
 }
 
-/** A statement made to fail, and what undoes that. */
+/** SQL that makes one statement fail, and SQL that undoes it. */
 const FAILURES: readonly (readonly [name: string, fail: string, heal: string])[] = [
   ...[
     ['the look at the lock and the head', 'UPDATE', 'halo_audit_head'],
@@ -71,7 +71,7 @@ const FAILURES: readonly (readonly [name: string, fail: string, heal: string])[]
   ],
 ];
 
-t.test('each statement of a drain failing in turn leaves everything as it was', async (t) => {
+t.test('a failure of any statement in a drain changes nothing', async (t) => {
   const one = await open(t);
   await one.database.sql(`
     CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS
@@ -86,7 +86,7 @@ t.test('each statement of a drain failing in turn leaves everything as it was', 
   await isWhole(t, one);
 });
 
-t.test('a connection that breaks at any moment of a drain loses and doubles nothing', async (t) => {
+t.test('a connection that breaks during a drain loses and duplicates nothing', async (t) => {
   const moments = {
     'before it began': { side: 'asked', cutAt: 'BEGIN ', code: 'store_unavailable' },
     'when it had begun': { side: 'answered', cutAt: 'BEGIN\0', code: 'store_unavailable' },
@@ -109,7 +109,7 @@ t.test('a connection that breaks at any moment of a drain loses and doubles noth
   }
 });
 
-t.test('a drain whose backend is ended leaves its work to the next one', async (t) => {
+t.test('a drain whose backend is terminated leaves its work to the next one', async (t) => {
   const one = await open(t);
   const linker = linkerWith(one.parts.store.linker, async () => {
     t.same(await one.store.evidence.drain(10), { kind: 'busy' }, 'it has the lock');
@@ -130,7 +130,7 @@ t.test('a drain whose backend is ended leaves its work to the next one', async (
   await isWhole(t, one);
 });
 
-t.test('a server that restarts in a drain has all of it or nothing', async (t) => {
+t.test('a drain is atomic across a server restart', async (t) => {
   const own = await startCluster();
   t.teardown(() => own.stop());
   for (const mode of ['fast', 'immediate'] as const) {
@@ -146,7 +146,7 @@ t.test('a server that restarts in a drain has all of it or nothing', async (t) =
   }
 });
 
-t.test('whoever stands still in a drain is busy for a moment, and not for ever', async (t) => {
+t.test('a stalled drain blocks others only briefly', async (t) => {
   const one = await open(t);
   let go: () => void = () => undefined;
   const stands = new Promise<void>((resolve) => {
@@ -172,7 +172,7 @@ t.test('whoever stands still in a drain is busy for a moment, and not for ever',
   await isWhole(t, one);
 });
 
-t.test('a head that is missing, or leads to another record, is never written behind', async (t) => {
+t.test('nothing is appended after a missing or mismatched head', async (t) => {
   const one = await open(t);
   await one.database.sql('CREATE SCHEMA kept');
   for (const name of ['halo_audit', 'halo_audit_head']) {
@@ -203,7 +203,7 @@ t.test('a head that is missing, or leads to another record, is never written beh
   await isWhole(t, one);
 });
 
-/** Queues an event in a transaction of its own, which is committed when the test says so. */
+/** Queues an event in its own transaction, and returns a function that commits it. */
 async function queueLate(t: Test, one: EvidenceDatabase, what: string): Promise<() => unknown> {
   const late = new pg.Client({ connectionString: one.database.url });
   await late.connect();
@@ -220,7 +220,7 @@ async function queueLate(t: Test, one: EvidenceDatabase, what: string): Promise<
   return () => late.query('COMMIT');
 }
 
-t.test('what was numbered first and committed last is never skipped', async (t) => {
+t.test('an event that is numbered first but committed last is never skipped', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const commitAfter = await queueLate(t, one, 'after the drain');
   const commitWithin = await queueLate(t, one, 'within the drain');

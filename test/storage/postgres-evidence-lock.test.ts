@@ -1,6 +1,6 @@
 /**
- * One replica at a time chains: by a lock that it asks for each time, that whoever decides never
- * waits for, and without which nobody can fork the chain either.
+ * One replica at a time appends, under a lock that it acquires for each drain. Writers never wait
+ * for that lock, and the chain cannot fork even without it.
  */
 import t from 'tap';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
@@ -15,7 +15,7 @@ t.teardown(() => cluster.stop());
 
 const BUSY = { kind: 'busy' };
 
-t.test('the lock is asked for at each drain: never remembered, never waited for', async (t) => {
+t.test('each drain tries the lock again, without caching it or waiting for it', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const replicas = [one.store, one.another()];
   for (const { evidence } of [...replicas, ...replicas]) {
@@ -35,7 +35,7 @@ t.test('the lock is asked for at each drain: never remembered, never waited for'
   t.match(await one.verified(), { status: 'verified', pending: 0 });
 });
 
-t.test('whoever decides never waits for whoever chains', async (t) => {
+t.test('recording an event never waits for a drain', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('before');
   let go = (): void => undefined;
@@ -60,7 +60,7 @@ t.test('whoever decides never waits for whoever chains', async (t) => {
   t.same(await one.chained(), ['before', 'meanwhile']);
 });
 
-t.test('a writer that goes past the lock cannot fork the chain', async (t) => {
+t.test('a writer that bypasses the lock cannot fork the chain', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const { database } = one;
   await one.record('a', 'b');
@@ -96,7 +96,7 @@ t.test('a writer that goes past the lock cannot fork the chain', async (t) => {
   t.equal((await one.verified()).status, 'verified');
 });
 
-t.test('the backend decides how evidence is written, and no option does', async (t) => {
+t.test('only the backend determines how audit events are written', async (t) => {
   const one = openEvidence(t, await cluster.database());
   t.equal(one.store.evidence.mode, 'deferred');
   const files = openInProcess(t.testdir());

@@ -6,16 +6,16 @@ import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit
 import { startCluster } from '../fixtures/postgres/database.js';
 
 const CHAIN_ROWS = 100_000;
-/** More blocks of the index than a search takes at once. */
+/** More index blocks than a search reads in one step. */
 const SEARCHED_ROWS = 20_000;
 const WRITER_ROWS = 20_000;
-/** More than the server plans anew before it settles for a plan of any values. */
+/** More executions than PostgreSQL plans individually before it switches to a generic plan. */
 const TIMES = 8;
 
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
 
-/** A long chain, whose records are none, under one that was chained. */
+/** Pads the audit log with dummy rows below a real record. */
 async function lengthen({ database }: EvidenceDatabase): Promise<void> {
   await database.sql(`
     INSERT INTO halo_audit (seq, ref, prev_hash, hash, record)
@@ -26,7 +26,7 @@ async function lengthen({ database }: EvidenceDatabase): Promise<void> {
   await database.sql('ANALYZE');
 }
 
-/** Rows that scans of whole tables have read so far. Backends report when they end. */
+/** Rows read by sequential scans so far. Backends report statistics when they exit. */
 async function scanned({ database }: EvidenceDatabase): Promise<Record<string, number>> {
   const rows = await database.sql(`
     SELECT relname, seq_tup_read FROM pg_stat_user_tables
@@ -36,7 +36,7 @@ async function scanned({ database }: EvidenceDatabase): Promise<Record<string, n
   );
 }
 
-t.test('nothing that is read or chained scans a table', async (t) => {
+t.test('no audit log read or append scans a table', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const [chained = ''] = await one.record('chained');
   await one.settle();
@@ -45,7 +45,7 @@ t.test('nothing that is read or chained scans a table', async (t) => {
   const waiting = await one.record(...names);
   // An idle backend would report the scans of the setup seconds later, during a measurement.
   await one.store.close();
-  const asks: Record<string, (store: PostgresStore) => Promise<unknown>> = {
+  const reads: Record<string, (store: PostgresStore) => Promise<unknown>> = {
     find: (store) => store.evidence.find(chained),
     'find what waits': (store) => store.evidence.find(waiting[7] ?? ''),
     'find nothing': (store) => store.evidence.find('ev_none'),
@@ -61,7 +61,7 @@ t.test('nothing that is read or chained scans a table', async (t) => {
     append: (store) => store.evidence.append({ kind: 'checkpoint' }),
     commit: (store) => recordIn(store, [one.event('more')]),
   };
-  for (const [name, ask] of Object.entries(asks)) {
+  for (const [name, ask] of Object.entries(reads)) {
     const store = one.another();
     const before = await scanned(one);
     for (let time = 0; time < TIMES; time += 1) await ask(store);
@@ -80,7 +80,7 @@ async function search(store: PostgresStore, filter: EvidenceFilter): Promise<num
   return seqs;
 }
 
-t.test('what is rare is found in the index, unless that is of another chain', async (t) => {
+t.test('rare records are found through the index, unless it is from another chain', async (t) => {
   const { database, store } = openEvidence(t, await cluster.database());
   const kind = `CASE WHEN n % 901 = 5 THEN 'test.rare' ELSE 'test.other' END`;
   await database.sql(`

@@ -1,4 +1,4 @@
-/** A database comes back as it was, while whoever writes evidence into it goes on. */
+/** A database is restored while a writer keeps recording audit events. */
 import t from 'tap';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { copyTables } from '../fixtures/postgres/backup.js';
@@ -10,7 +10,7 @@ t.teardown(() => cluster.stop());
 
 for (const isChained of [false, true]) {
   const state = isChained ? 'was chained' : 'waited';
-  t.test(`evidence goes on where what the backup had ${state}`, async (t) => {
+  t.test(`audit writes continue where what the backup had ${state}`, async (t) => {
     const one = openEvidence(t, await cluster.database());
     const { database, store } = one;
     const other = one.another();
@@ -36,7 +36,7 @@ for (const isChained of [false, true]) {
   });
 }
 
-t.test('nobody is refused whose evidence is all there', async (t) => {
+t.test('a writer whose events all survive the restore is not rejected', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('kept');
   const restore = await copyTables(one.database);
@@ -47,7 +47,7 @@ t.test('nobody is refused whose evidence is all there', async (t) => {
   t.same(await one.chained(), ['kept', 'new']);
 });
 
-t.test('a row that somebody takes out is noticed by whoever wrote it', async (t) => {
+t.test('a writer detects that one of its outbox rows was deleted', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('kept', 'taken out');
   await one.database.sql('DELETE FROM halo_evidence_outbox WHERE writer_count = 2');

@@ -1,4 +1,4 @@
-/** What somebody did to the outbox stops the drain, is named with its row, and is never skipped. */
+/** Tampering with the outbox stops the drain, is reported with its row, and is never skipped. */
 import t from 'tap';
 import { openEvidence } from '../fixtures/audit/database.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
@@ -21,7 +21,7 @@ const copyOf = (changed: string): string =>
 const set = (column: string, value: string, where = 'writer_count = 3'): string =>
   `UPDATE halo_evidence_outbox SET ${column} = ${value} WHERE ${where}`;
 
-/** Three rows wait, of one writer, with the numbers 2 to 4; its first was chained. */
+/** Each case starts with one writer's events 2 to 4 pending, and event 1 chained. */
 const TAMPERINGS: readonly Tampering[] = [
   {
     name: 'a row planted under a writer of its own',
@@ -105,7 +105,7 @@ const TAMPERINGS: readonly Tampering[] = [
   },
 ];
 
-t.test('whatever is done to what waits stops the drain at its row', async (t) => {
+t.test('any tampering with a pending event stops the drain at its row', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const { database, store } = one;
   await one.record('zero');
@@ -142,7 +142,7 @@ t.test('whatever is done to what waits stops the drain at its row', async (t) =>
   t.match(await one.verified(), { status: 'verified', pending: 0 });
 });
 
-t.test('a row that was chained cannot be chained again, whatever its writer says', async (t) => {
+t.test('a chained row cannot be chained again, whatever writer it claims', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const { database, store } = one;
   await one.record('once');
@@ -159,7 +159,7 @@ t.test('a row that was chained cannot be chained again, whatever its writer says
   t.same(await one.chained(), ['once']);
 });
 
-t.test('a row that this binary cannot read, of a key that it has, waits for another', async (t) => {
+t.test('an authentic row that this binary cannot read waits for a newer one', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const { database, store, parts } = one;
   await one.record('before');

@@ -1,4 +1,4 @@
-/** Numbers of writers have no gaps, and what was acknowledged is chained once, whoever dies. */
+/** Writers number events without gaps, and acknowledged events are chained once despite crashes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -12,10 +12,10 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
 
-/** `EVIDENCE_ROUNDS=100` for a night. */
+/** Use `EVIDENCE_ROUNDS=100` for a long run. */
 const ROUNDS = Number(process.env['EVIDENCE_ROUNDS'] ?? 4);
 const REPLICAS = 3;
-/** Acknowledged between two deaths, at most: enough for every process to be in the midst of it. */
+/** The most acknowledgments between two kills: enough for every process to be busy. */
 const ACKNOWLEDGED_MAX = 120;
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 
@@ -36,7 +36,7 @@ async function numbers({ database }: EvidenceDatabase): Promise<Record<string, n
   return found;
 }
 
-t.test('what is rolled back gives its numbers to the next unit', async (t) => {
+t.test('a rolled-back commit’s numbers are reused by the next one', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('a', 'b');
   await one.store.kv.put('taken', 'v', null);
@@ -60,7 +60,7 @@ t.test('what is rolled back gives its numbers to the next unit', async (t) => {
   t.same(await one.chained(), ['a', 'b', 'c', 'd']);
 });
 
-t.test('a ref that waits cannot be queued a second time', async (t) => {
+t.test('a pending ref cannot be queued a second time', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const event = one.event('once');
   await recordIn(one.store, [event]);
@@ -98,7 +98,7 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
   }
 });
 
-t.test('units at the same time have writers of their own', async (t) => {
+t.test('concurrent units of work use separate writers', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const units = Array.from({ length: 40 }, (_, n) => one.record(`${n}a`, `${n}b`));
   await Promise.all(units);
@@ -130,7 +130,7 @@ function startReplica(one: EvidenceDatabase, url: string, pooled: boolean): Repl
   };
   const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'], env });
   const replica: Replica = { child, acknowledged: [], complaints: [] };
-  // What was cut in the midst of a line was no acknowledgement.
+  // A truncated line is not an acknowledgment.
   createInterface({ input: child.stdout }).on('line', (line) => {
     if (/^ev_[0-9a-f-]{36}$/.test(line)) replica.acknowledged.push(line);
     else if (line.startsWith('!')) replica.complaints.push(line);
@@ -145,7 +145,7 @@ async function kill({ child }: Replica): Promise<void> {
   await ended;
 }
 
-/** Processes die one after another, at random, and others take their places. */
+/** Kills random processes one after another, and replaces them. */
 async function dieInTurn(
   t: Test,
   one: EvidenceDatabase,
@@ -188,16 +188,13 @@ async function dieInTurn(
   t.match(await one.verified(), { status: 'verified', pending: 0, records: rows.length });
 }
 
-t.test(
-  'processes that record and chain are killed: nothing is lost, doubled or forked',
-  async (t) => {
-    const one = openEvidence(t, await cluster.database());
-    await dieInTurn(t, one, ROUNDS, { url: one.database.url, pooled: false });
-  },
-);
+t.test('killing writers and chainers loses, duplicates and forks nothing', async (t) => {
+  const one = openEvidence(t, await cluster.database());
+  await dieInTurn(t, one, ROUNDS, { url: one.database.url, pooled: false });
+});
 
 if (hasPgbouncer()) {
-  t.test('the same behind a transaction pooler', async (t) => {
+  t.test('killing writers behind a transaction pooler loses nothing', async (t) => {
     const one = openEvidence(t, await cluster.database());
     const pooler = await startPgbouncer(cluster.server, ['halo_serving']);
     t.teardown(() => pooler.stop());

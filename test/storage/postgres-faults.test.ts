@@ -1,4 +1,4 @@
-/** The store fails closed and at once while the database is away, and recovers by itself. */
+/** The store fails closed promptly during a database outage, and recovers automatically. */
 import t, { type Test } from 'tap';
 import { CATCH_UP_MAX_MS } from '../../src/storage/postgres/journal/catch-up-reader.js';
 import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
@@ -16,11 +16,11 @@ import { body, unkeyed, View } from './contract/view.js';
 // Each test has its own server, and most of the time it waits.
 t.jobs = 3;
 
-/** What the coarse watch adds to a bound, and what a busy machine does. */
+/** Allows for the coarse timeout check and a busy machine. */
 const LEEWAY_MS = 2_000;
-/** What is done without waiting for anything. */
-const AT_ONCE_MS = 500;
-/** Whoever waits for a lock of the database gives up after so long. */
+/** The limit for operations that should not wait at all. */
+const IMMEDIATE_MS = 500;
+/** The database's lock timeout. */
 const LOCK_WAIT_MS = 3_000;
 
 interface Opened {
@@ -45,12 +45,12 @@ async function recovers(t: Test, view: View): Promise<void> {
   t.ok(view.bodies('a').includes(body('after')), 'others may have written since');
 }
 
-t.test('a server that is killed and started again is found again', async (t) => {
+t.test('the store reconnects to a server that is killed and restarted', async (t) => {
   const { cluster, view } = await open(t);
   const { store } = view;
   await cluster.server.kill();
   for (let round = 0; round < 5; round += 1) {
-    await quickEnough(t, AT_ONCE_MS, 'it fails at once', async () => {
+    await quickEnough(t, IMMEDIATE_MS, 'it fails at once', async () => {
       const { ms, code } = await timed(() => view.catchUp());
       t.equal(code, 'store_unavailable');
       return ms;
@@ -66,7 +66,7 @@ t.test('a server that is killed and started again is found again', async (t) => 
   t.same(view.bodies('a'), [body('before'), body('after')], 'what was answered was durable');
 });
 
-t.test('a server that is restarted during traffic is back without help', async (t) => {
+t.test('the store recovers automatically from a server restart under load', async (t) => {
   const { cluster, view } = await open(t);
   let running = true;
   const codes = new Set<string | undefined>();
@@ -88,7 +88,7 @@ t.test('a server that is restarted during traffic is back without help', async (
   );
 });
 
-t.test('a server that hangs fails within the bound, and goes on afterwards', async (t) => {
+t.test('calls to a hung server time out, and succeed after it resumes', async (t) => {
   const { cluster, view } = await open(t);
   cluster.server.pause();
   const [reading, writing] = await Promise.all([
@@ -138,7 +138,7 @@ t.test('a server without free connections is unavailable until there is one', as
   await until('there is room', () => openStore(t, database.url).kv.get(['k']));
 });
 
-t.test('a read-only database lets nothing through that writes', async (t) => {
+t.test('a read-only database rejects every write', async (t) => {
   const { cluster, view } = await open(t);
   await cluster.server.setting('default_transaction_read_only', 'on');
   await until('the setting is seen', async () => {
@@ -162,7 +162,7 @@ t.test('a store never holds more connections than its share', async (t) => {
   t.equal(store.facts().dbOpenConnections, 0);
 });
 
-t.test('writers that all wait for a lock leave the reader its connection', async (t) => {
+t.test('writers blocked on a lock do not take the reader’s connection', async (t) => {
   const { database } = await open(t);
   const store = openStore(t, database.url, { connectionsMax: 3 });
   const { position } = await View.replay(store, ['a']);
@@ -178,7 +178,7 @@ t.test('writers that all wait for a lock leave the reader its connection', async
   t.same(await Promise.all(units), [undefined, undefined, undefined, undefined]);
 });
 
-t.test('a store that closes rejects those who wait for a connection at once', async (t) => {
+t.test('closing a store immediately rejects calls that wait for a connection', async (t) => {
   const { database } = await open(t);
   const store = openStore(t, database.url, { connectionsMax: 2 });
   await store.kv.put('k', 'v', null);

@@ -35,7 +35,7 @@ function lives(pid: number): boolean {
   }
 }
 
-/** A folder for everything that is made once a machine, so that it is made again. */
+/** An empty cache folder, so that the once-per-machine setup runs again. */
 function freshFolder(t: Test, mode: number): string {
   const folder = mkdtempSync('/tmp/halos-fixture-');
   chmodSync(folder, mode);
@@ -51,7 +51,7 @@ t.test('a server ends with the process that started it, even by SIGKILL', async 
   await until('its data are gone', () => !existsSync(holder.dataDir));
 });
 
-t.test('processes that need the binaries at once on a new machine all get them', async (t) => {
+t.test('processes that need the binaries concurrently on a new machine all get them', async (t) => {
   const TMPDIR = freshFolder(t, 0o777);
   const holders = await Promise.all([1, 2].map(() => startHolder(t, { TMPDIR })));
   for (const { url } of holders) {
@@ -70,7 +70,7 @@ t.test('processes that need the binaries at once on a new machine all get them',
   t.match(made.join(), /^cluster-18[^,]*$/, 'no temporary copy is left over');
 });
 
-t.test('a temporary folder that only this user may enter is no hindrance', async (t) => {
+t.test('the fixture works with a temporary folder that only this user may enter', async (t) => {
   const TMPDIR = freshFolder(t, 0o700);
   const holder = await startHolder(t, { TMPDIR, HOME: TMPDIR });
   t.ok(lives(holder.pid));
@@ -78,7 +78,7 @@ t.test('a temporary folder that only this user may enter is no hindrance', async
   await until('its data are gone', () => !existsSync(holder.dataDir));
 });
 
-t.test('files that share a server have databases of their own, and leave none', async (t) => {
+t.test('test files that share a server get separate databases, and clean them up', async (t) => {
   const cluster = await startCluster();
   const before = process.env[SHARED_PORT];
   process.env[SHARED_PORT] = String(cluster.server.port);

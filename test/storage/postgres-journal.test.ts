@@ -1,4 +1,4 @@
-/** Nobody who follows a stream ever skips a record, in whatever order the writers commit. */
+/** A reader of a stream never skips a record, in whatever order the writers commit. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { seededRandom, systemRandom } from '../../src/runtime/random.js';
@@ -112,7 +112,7 @@ t.test('a key that is written over and over keeps one row, on few pages', async 
   t.ok(Number(size?.bytes) < (6_000 * 250) / 2, `6,000 versions take ${size?.bytes} bytes`);
 });
 
-t.test('a replay reads each record once, though nothing is known of the table', async (t) => {
+t.test('a replay reads each record once, even without table statistics', async (t) => {
   const ROWS = 40_000;
   for (const pooled of [false, true]) {
     const { url, sql } = await cluster.database();
@@ -133,7 +133,7 @@ t.test('a replay reads each record once, though nothing is known of the table', 
   }
 });
 
-t.test('all records of a unit carry one random batch mark, each unit another', async (t) => {
+t.test('all records of a commit share a unique random batch mark', async (t) => {
   const { url, sql } = await cluster.database();
   const view = await View.replay(openStore(t, url), ['a', 'b']);
   await view.append(unkeyed('a', 1), unkeyed('b', 2), unkeyed('a', 3));

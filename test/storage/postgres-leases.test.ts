@@ -23,12 +23,12 @@ t.jobs = 4;
 
 /** A claim may take a third of it, so a term outlasts a stall of one second. */
 const TTL_MS = 4_500;
-/** A candidate that hears hints asks for leases of 15 s each five. */
+/** A candidate that gets notifications claims its 15 s leases every 5 s. */
 const IDLE_MS = 6_000;
-/** A claim for that long waits for two seconds. */
+/** With this TTL, a claim times out after two seconds. */
 const LONG_TTL_MS = 6_000;
 
-/** The test itself is what keeps the process. */
+/** A timer that keeps the process alive. */
 function systemDelay(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -44,7 +44,7 @@ function openLeases(t: Test, url: string): PostgresLeases {
   return leases;
 }
 
-/** A session of its own, in which the test stops in the middle of a transaction. */
+/** A separate session, in which the test can pause inside a transaction. */
 async function openSession(t: Test, url: string): Promise<pg.Client> {
   const client = new pg.Client({ connectionString: url });
   client.on('error', () => undefined);
@@ -60,7 +60,7 @@ async function claimed(leases: PostgresLeases, holder: string, ttlMs: number): P
   return { lease, holder, token };
 }
 
-/** In a session that is in no transaction, where what it sees would stay the same. */
+/** Polls outside a transaction, because statistics are frozen inside one. */
 async function untilOneWaits(t: Test, url: string): Promise<void> {
   const session = await openSession(t, url);
   await until('one session waits for the row', async () => {
@@ -105,7 +105,7 @@ t.test('a fenced write that waited for a takeover fails, and writes nothing', as
   const view = await View.replay(openStore(t, url), ['s']);
   const taking = await openSession(t, url);
   await taking.query('BEGIN');
-  // The holder's name alone, which a takeover would change as well, must not be enough.
+  // Change only the token: a matching holder name must not be enough.
   await taking.query('UPDATE halo_leases SET token = token + 1');
   const writing = codeOf(() => view.commit({ fence }, () => ({ appends: [unkeyed('s', 1)] })));
   await untilOneWaits(t, url);
@@ -115,7 +115,7 @@ t.test('a fenced write that waited for a takeover fails, and writes nothing', as
   t.same(view.bodies('s'), []);
 });
 
-t.test('a long transaction cannot pass its fence on the time at which it began', async (t) => {
+t.test('a fence is checked against the current time, not the transaction start', async (t) => {
   const { url } = await cluster.database();
   const leases = openLeases(t, url);
   const view = await View.replay(openStore(t, url), ['s']);
@@ -123,7 +123,7 @@ t.test('a long transaction cannot pass its fence on the time at which it began',
   await holding.query('BEGIN');
   await holding.query(`SELECT pg_advisory_xact_lock(${lockNumber('s')})`);
   const fence = await claimed(leases, 'a', 60_000);
-  // It begins while the term lives, and waits for the stream's lock until it does not.
+  // The commit starts during the term, and waits for the stream's lock until the term expires.
   const writing = codeOf(() => view.commit({ fence }, () => ({ appends: [unkeyed('s', 1)] })));
   await untilOneWaits(t, url);
   await holding.query('UPDATE halo_leases SET expires_at = clock_timestamp(); COMMIT');
@@ -167,29 +167,26 @@ function elect(
   return { elector, board, begun, ended };
 }
 
-t.test(
-  'a failover that lost the lease’s row ends the term, and no token comes twice',
-  async (t) => {
-    const database = await cluster.database();
-    const { board, begun, ended } = elect(t, 'a', database.url);
-    await until('it leads', () => begun.length === 1);
-    await database.sql('DELETE FROM halo_leases');
-    await until('the term ended', () => ended.length === 1);
-    await until('it leads anew', () => begun.length === 2);
-    const [first, second] = begun;
-    if (first === undefined || second === undefined) throw new Error('no term');
-    t.ok(second.token > first.token);
-    t.not(second.holder, first.holder);
-    t.notOk(board.isTrusted(first));
-    // A restore that brings back an older row: its token is behind what was given out since.
-    await database.sql(`UPDATE halo_leases SET holder = 'old', token = 5,
+t.test('a failover that loses the lease row ends the term, and no token is reused', async (t) => {
+  const database = await cluster.database();
+  const { board, begun, ended } = elect(t, 'a', database.url);
+  await until('it leads', () => begun.length === 1);
+  await database.sql('DELETE FROM halo_leases');
+  await until('the term ended', () => ended.length === 1);
+  await until('it leads anew', () => begun.length === 2);
+  const [first, second] = begun;
+  if (first === undefined || second === undefined) throw new Error('no term');
+  t.ok(second.token > first.token);
+  t.not(second.holder, first.holder);
+  t.notOk(board.isTrusted(first));
+  // Simulates a restore of an older row, whose token is below those issued since.
+  await database.sql(`UPDATE halo_leases SET holder = 'old', token = 5,
     expires_at = clock_timestamp()`);
-    await until('it leads a third time', () => begun.length === 3);
-    t.ok((begun[2]?.token ?? 0) > second.token);
-  },
-);
+  await until('it leads a third time', () => begun.length === 3);
+  t.ok((begun[2]?.token ?? 0) > second.token);
+});
 
-t.test('of twenty candidates one leads, and another within a second of each end', async (t) => {
+t.test('one of twenty candidates leads, and a successor follows within a second', async (t) => {
   const database = await cluster.database();
   const candidates = Array.from({ length: 20 }, (_, i) => elect(t, `c${i}`, database.url, 15_000));
   const trusted = (): Candidate[] =>
@@ -211,7 +208,7 @@ t.test('of twenty candidates one leads, and another within a second of each end'
   t.equal(new Set(tokens).size, tokens.length, 'every term has a token of its own');
 });
 
-t.test('a database that answers no claim ends the term in time, and is asked again', async (t) => {
+t.test('an unresponsive database ends the term in time, and the claim is retried', async (t) => {
   const database = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
@@ -232,7 +229,7 @@ t.test('a database that answers no claim ends the term in time, and is asked aga
   t.ok((begun[1]?.token ?? 0) > (other.begun[0]?.token ?? 0));
 });
 
-t.test('an operator’s DELETE, UPDATE or LOCK of the row harms nobody but the leader', async (t) => {
+t.test('an operator’s DELETE, UPDATE or LOCK of the row affects only the leader', async (t) => {
   const database = await cluster.database();
   const { begun, ended } = elect(t, 'a', database.url);
   await until('it leads', () => begun.length === 1);
@@ -250,7 +247,7 @@ t.test('an operator’s DELETE, UPDATE or LOCK of the row harms nobody but the l
   t.same(view.bodies('s'), [body(1), body(2)]);
 });
 
-t.test('fifty leases are one connection, and an idle elector asks seldom', async (t) => {
+t.test('fifty leases share one connection, and an idle elector rarely polls', async (t) => {
   const database = await cluster.database();
   const names = Array.from({ length: 50 }, (_, index) => `l${index}`);
   const proxy = await TcpProxy.start(cluster.server);
@@ -274,35 +271,32 @@ t.test('fifty leases are one connection, and an idle elector asks seldom', async
   t.same(idle.begun, []);
 });
 
-t.test(
-  'riverqueue/river#695: an elector keeps its lease while every connection of the pool is held up',
-  async (t) => {
-    const database = await cluster.database();
-    const { begun, ended } = elect(t, 'a', database.url);
-    await until('it leads', () => begun.length === 1);
-    const holding = await openSession(t, database.url);
-    await holding.query('BEGIN');
-    await holding.query(`SELECT pg_advisory_xact_lock(${lockNumber('s')})`);
-    const store = openStore(t, database.url);
-    const view = await View.replay(store, ['s']);
-    let isHeld = true;
-    let committed = 0;
-    // A write gives up on the lock after a few seconds, so each is repeated to keep the pool full.
-    const writes = Array.from({ length: 40 }, async (_, index) => {
-      while (isHeld) {
-        const unit = { streams: ['s'], position: view.position };
-        const code = await codeOf(() =>
-          store.commit(unit, () => ({ appends: [unkeyed('s', index)] })),
-        );
-        if (code === undefined) committed += 1;
-      }
-    });
-    await systemDelay(3 * TTL_MS);
-    isHeld = false;
-    t.equal(committed, 0, 'every write was blocked');
-    t.same(ended, [], 'three TTLs later');
-    t.equal(begun.length, 1);
-    await holding.query('COMMIT');
-    await Promise.all(writes);
-  },
-);
+t.test('riverqueue/river#695: an elector keeps its lease while the pool is blocked', async (t) => {
+  const database = await cluster.database();
+  const { begun, ended } = elect(t, 'a', database.url);
+  await until('it leads', () => begun.length === 1);
+  const holding = await openSession(t, database.url);
+  await holding.query('BEGIN');
+  await holding.query(`SELECT pg_advisory_xact_lock(${lockNumber('s')})`);
+  const store = openStore(t, database.url);
+  const view = await View.replay(store, ['s']);
+  let isHeld = true;
+  let committed = 0;
+  // A write gives up on the lock after a few seconds, so each is repeated to keep the pool full.
+  const writes = Array.from({ length: 40 }, async (_, index) => {
+    while (isHeld) {
+      const unit = { streams: ['s'], position: view.position };
+      const code = await codeOf(() =>
+        store.commit(unit, () => ({ appends: [unkeyed('s', index)] })),
+      );
+      if (code === undefined) committed += 1;
+    }
+  });
+  await systemDelay(3 * TTL_MS);
+  isHeld = false;
+  t.equal(committed, 0, 'every write was blocked');
+  t.same(ended, [], 'three TTLs later');
+  t.equal(begun.length, 1);
+  await holding.query('COMMIT');
+  await Promise.all(writes);
+});

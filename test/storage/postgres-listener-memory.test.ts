@@ -1,4 +1,4 @@
-/** A listener beats on one connection for months. */
+/** A listener sends heartbeats on one connection for months, so they must not leak memory. */
 import t from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { systemRandom } from '../../src/runtime/random.js';
@@ -13,15 +13,15 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const BEATS = 5_000;
-/** One promise that is kept for each beat, with what waits for it, is more. */
+/** Less than the cost of one leaked promise and its handlers. */
 const BYTES_OF_A_BEAT_MAX = 150;
 
-t.test('beats leave nothing behind', async (t) => {
+t.test('listener heartbeats leak no memory', async (t) => {
   const databases = await openDatabases();
   t.teardown(() => databases.stop());
   const { url } = await databases.database();
   let beats = 0;
-  // The pause between beats is over at once, and no other time ever.
+  // The heartbeat interval elapses immediately, and other timers never fire.
   const schedule: Clock['schedule'] = (callback, delayMs) => {
     if (delayMs === BEAT_PERIOD_MS) {
       beats += 1;

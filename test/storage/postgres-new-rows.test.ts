@@ -1,4 +1,4 @@
-/** Rows that a unit takes to be new and does not lock, where others want them at that moment. */
+/** Contention on rows that a unit of work assumes to be new and does not lock. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { documentName, newRow } from '../../src/storage/store.js';
@@ -20,7 +20,7 @@ async function open(t: Test) {
   t.teardown(() => other.end());
   await other.query("INSERT INTO halo_documents VALUES ('use', 'u', 1, '', NULL)");
   const unit = { streams: [], position: await store.position(), rows: [newRow(HOLD), USE] };
-  /** What each decision found. */
+  /** The row that each decision saw. */
   const seen: (string | undefined)[] = [];
   const add = (text: string) =>
     store.commit(unit, ({ documents }) => {
@@ -35,7 +35,7 @@ async function open(t: Test) {
   return { store, other, unit, seen, add, stored };
 }
 
-t.test('one that is not written leaves nothing, and one that is there is read', async (t) => {
+t.test('an unwritten new row leaves nothing, and an existing one is read', async (t) => {
   const { store, other, unit, seen, add, stored } = await open(t);
   await store.commit(unit, () => ({}));
   t.same(await stored(), []);
@@ -47,12 +47,12 @@ t.test('one that is not written leaves nothing, and one that is there is read', 
   t.same(await stored(), [{ body: 'c' }]);
 });
 
-t.test('a unit gives way to one that has locked the row, and wants another of its', async (t) => {
+t.test('a unit of work yields to a transaction that would deadlock with it', async (t) => {
   const { other, seen, add, stored } = await open(t);
   await other.query("BEGIN; INSERT INTO halo_documents VALUES ('hold', 'h', 1, 'a', NULL)");
   const adding = add('b');
   await eventually(() => seen.length > 0, 10_000);
-  // Less than PostgreSQL waits before it looks for a deadlock.
+  // Shorter than PostgreSQL's deadlock timeout.
   await other.query("SET LOCAL lock_timeout = '800ms'");
   await other.query("SELECT FROM halo_documents WHERE kind = 'use' FOR UPDATE; COMMIT");
   await adding;
@@ -60,7 +60,7 @@ t.test('a unit gives way to one that has locked the row, and wants another of it
   t.same(await stored(), [{ body: 'ab' }]);
 });
 
-t.test('a unit starts over after a deadlock that it meets while it locks', async (t) => {
+t.test('a unit of work retries after a deadlock while locking', async (t) => {
   const { other, seen, add, stored } = await open(t);
   // Which side of a real deadlock PostgreSQL ends depends on timing.
   await other.query(`

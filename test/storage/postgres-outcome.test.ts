@@ -1,4 +1,4 @@
-/** What a lost connection means for a commit: refused for sure, or unknown until the next look. */
+/** After a lost connection, a commit has definitely failed, or is unknown until the next read. */
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { outcomeUnknown, provesRollback } from '../../src/storage/postgres/database-error.js';
@@ -20,7 +20,7 @@ async function throughProxy(t: Test): Promise<{ proxy: TcpProxy; view: View; oth
   return { proxy, view, other };
 }
 
-t.test('a commit that never reached the server is unknown, and was not done', async (t) => {
+t.test('a commit that never reached the server is unknown, and has no effect', async (t) => {
   const { proxy, view, other } = await throughProxy(t);
   proxy.watch((chunk) => (chunk.includes('COMMIT\0') ? 'cut' : 'pass'));
   t.equal(await codeOf(() => view.append(unkeyed('a', 'lost'))), 'outcome_unknown');
@@ -32,7 +32,7 @@ t.test('a commit that never reached the server is unknown, and was not done', as
   t.same(view.bodies('a'), [body('before'), body('after')]);
 });
 
-t.test('a commit whose answer was lost is unknown, and was done', async (t) => {
+t.test('a commit whose response was lost is unknown, and takes effect', async (t) => {
   const { proxy, view } = await throughProxy(t);
   proxy.watchAnswers((chunk) => (chunk.includes('COMMIT\0') ? 'cut' : 'pass'));
   const before = view.position;
@@ -73,43 +73,41 @@ t.test('only an error of the statement itself proves that nothing was done', asy
   t.match(unknown, { code: 'outcome_unknown', message: /its disk is full/ }, 'the cause is told');
 });
 
-t.test('a unit that writes nothing is never of unknown outcome', async (t) => {
+t.test('a unit of work that writes nothing never has an unknown outcome', async (t) => {
   const { proxy, view } = await throughProxy(t);
   proxy.watch((chunk) => (chunk.includes('COMMIT\0') ? 'cut' : 'pass'));
   t.equal(await codeOf(() => view.commit({}, () => ({}))), 'store_unavailable');
 });
 
-t.test('a value whose write was cut is unknown, a read that was cut is not', async (t) => {
-  const { url } = await cluster.database();
-  const proxy = await TcpProxy.start(cluster.server);
-  t.teardown(() => proxy.stop());
-  const { kv } = openStore(t, proxy.urlOf(url));
-  proxy.watch((chunk) => (chunk.includes('halo_kv') ? 'cut' : 'pass'));
-  t.equal(await codeOf(() => kv.put('k', 'v', null)), 'outcome_unknown');
-  t.equal(await codeOf(() => kv.take('k')), 'outcome_unknown');
-  t.equal(await codeOf(() => kv.get(['k'])), 'store_unavailable');
-  proxy.heal();
-  await kv.put('k', 'v', null);
-  t.equal(await kv.take('k'), 'v');
-});
-
 t.test(
-  'a refused write is refused, whatever else the unit holds, and nothing of it stays',
+  'an interrupted write has an unknown outcome, but an interrupted read does not',
   async (t) => {
-    const { view, other } = await throughProxy(t);
-    const long = randomBytes(8_000).toString('base64');
-    for (const key of ['zero \0 byte', long]) {
-      const kv = [{ op: 'put' as const, key, value: 'v', expiresAtMs: null }];
-      const code = await codeOf(() =>
-        view.commit({}, () => ({ appends: [unkeyed('a', 'x')], kv })),
-      );
-      t.equal(code, 'write_refused', key.slice(0, 20));
-    }
-    await other.catchUp();
-    t.same(other.bodies('a'), [body('before')]);
-    await view.append(unkeyed('a', 'after'));
+    const { url } = await cluster.database();
+    const proxy = await TcpProxy.start(cluster.server);
+    t.teardown(() => proxy.stop());
+    const { kv } = openStore(t, proxy.urlOf(url));
+    proxy.watch((chunk) => (chunk.includes('halo_kv') ? 'cut' : 'pass'));
+    t.equal(await codeOf(() => kv.put('k', 'v', null)), 'outcome_unknown');
+    t.equal(await codeOf(() => kv.take('k')), 'outcome_unknown');
+    t.equal(await codeOf(() => kv.get(['k'])), 'store_unavailable');
+    proxy.heal();
+    await kv.put('k', 'v', null);
+    t.equal(await kv.take('k'), 'v');
   },
 );
+
+t.test('a rejected write fails its whole unit of work and leaves nothing', async (t) => {
+  const { view, other } = await throughProxy(t);
+  const long = randomBytes(8_000).toString('base64');
+  for (const key of ['zero \0 byte', long]) {
+    const kv = [{ op: 'put' as const, key, value: 'v', expiresAtMs: null }];
+    const code = await codeOf(() => view.commit({}, () => ({ appends: [unkeyed('a', 'x')], kv })));
+    t.equal(code, 'write_refused', key.slice(0, 20));
+  }
+  await other.catchUp();
+  t.same(other.bodies('a'), [body('before')]);
+  await view.append(unkeyed('a', 'after'));
+});
 
 t.test('the same commit takes as many messages for one record as for five hundred', async (t) => {
   const { proxy, view } = await throughProxy(t);

@@ -1,4 +1,4 @@
-/** What a pooler in transaction mode could break: state of a session, and half a transaction. */
+/** Risks of a pooler in transaction mode: leaked session state and partial transactions. */
 import pg from 'pg';
 import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
@@ -14,7 +14,7 @@ import { body, unkeyed, View } from './contract/view.js';
 
 if (hasPgbouncer()) {
   const cluster = await startCluster();
-  // One server connection: everything that one client leaves behind is found by the next.
+  // With one server connection, each client sees any state that the previous one left.
   const pooler = await startPgbouncer(cluster.server, ['halo_serving', 'halo_owner'], 1);
   t.teardown(async () => {
     await pooler.stop();
@@ -39,7 +39,7 @@ if (hasPgbouncer()) {
     t.same(left, []);
   });
 
-  t.test('a server connection that dies in a unit leaves none of its writes behind', async (t) => {
+  t.test('a server connection that dies during a commit leaves no partial writes', async (t) => {
     const database = await cluster.database();
     const url = pooler.urlOf(database.url);
     const view = await View.replay(openStore(t, url, { pooled: true }), ['a']);
@@ -63,7 +63,7 @@ if (hasPgbouncer()) {
     }
   });
 
-  t.test('a pooler that the store was not told of is named', async (t) => {
+  t.test('an undeclared pooler is reported', async (t) => {
     const { url } = await cluster.database();
     const store = openStore(t, pooler.urlOf(url));
     const hint = { code: 'store_unavailable', message: /requires --database-pooled/ };
@@ -91,13 +91,13 @@ if (hasPgbouncer()) {
     );
   });
 
-  t.test('a commit whose answer the pooler has lost is unknown, whatever it says', async (t) => {
+  t.test('a commit whose response the pooler lost is unknown, despite its error', async (t) => {
     const one = openEvidence(t, await cluster.database());
     const way = await TcpProxy.start(cluster.server);
     const losing = await startPgbouncer(way, ['halo_serving']);
     t.teardown(() => Promise.all([losing.stop(), way.stop()]));
     const store = one.another({ url: losing.urlOf(one.database.url), pooled: true });
-    /** No answer comes back from that statement on, and the connection ends once it is done. */
+    /** Drops all responses from that statement on, and closes the connection once it completes. */
     const unanswered = async (table: string, write: () => Promise<unknown>) => {
       const writing = new WeakSet<object>();
       way.watch((chunk, link) => {
@@ -119,7 +119,7 @@ if (hasPgbouncer()) {
     t.equal(await store.kv.take('k'), 'v');
   });
 
-  t.test('migrations and the probe pass a pooler, too', async (t) => {
+  t.test('migrations and the probe work through a pooler', async (t) => {
     const { ownerUrl, url } = await cluster.emptyDatabase();
     const owner = { url: pooler.urlOf(ownerUrl) };
     await migrate(owner);
@@ -130,33 +130,30 @@ if (hasPgbouncer()) {
     await new PostgresProbe(options).ping();
   });
 
-  t.test(
-    'a replica can start while a pooler has sessions from when it led elsewhere',
-    async (t) => {
-      const [home, elsewhere] = await Promise.all([startCluster(), startCluster()]);
-      const way = await TcpProxy.start(elsewhere.server);
-      const kept = await startPgbouncer(way, ['halo_serving']);
-      t.teardown(() => Promise.all([kept.stop(), way.stop(), home.stop(), elsewhere.stop()]));
-      const { url: directUrl, name } = await home.database();
-      t.equal((await elsewhere.database()).name, name, 'its sessions are found under this name');
-      const url = kept.urlOf(directUrl);
-      const options = { url, directUrl, pooled: true, replica: 'one', clock: systemClock };
-      const differ = { code: 'database_unsuitable', message: /point to different databases/ };
-      await t.rejects(new PostgresProbe(options).compare(), differ);
+  t.test('a replica can start while a pooler still has sessions on another server', async (t) => {
+    const [home, elsewhere] = await Promise.all([startCluster(), startCluster()]);
+    const way = await TcpProxy.start(elsewhere.server);
+    const kept = await startPgbouncer(way, ['halo_serving']);
+    t.teardown(() => Promise.all([kept.stop(), way.stop(), home.stop(), elsewhere.stop()]));
+    const { url: directUrl, name } = await home.database();
+    t.equal((await elsewhere.database()).name, name, 'its sessions are found under this name');
+    const url = kept.urlOf(directUrl);
+    const options = { url, directUrl, pooled: true, replica: 'one', clock: systemClock };
+    const differ = { code: 'database_unsuitable', message: /point to different databases/ };
+    await t.rejects(new PostgresProbe(options).compare(), differ);
 
-      const clients = Array.from({ length: 3 }, () => new pg.Client({ connectionString: url }));
-      for (const client of clients) {
-        await client.connect();
-        await client.query('BEGIN');
-      }
-      for (const client of clients) {
-        await client.query('COMMIT');
-        await client.end();
-      }
-      way.leadTo(home.server);
-      await new PostgresProbe(options).compare();
-    },
-  );
+    const clients = Array.from({ length: 3 }, () => new pg.Client({ connectionString: url }));
+    for (const client of clients) {
+      await client.connect();
+      await client.query('BEGIN');
+    }
+    for (const client of clients) {
+      await client.query('COMMIT');
+      await client.end();
+    }
+    way.leadTo(home.server);
+    await new PostgresProbe(options).compare();
+  });
 } else {
   reportMissing(t, 'pgbouncer');
 }

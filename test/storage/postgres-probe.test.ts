@@ -1,4 +1,4 @@
-/** The probe says within two seconds that the store cannot be written, whatever is wrong. */
+/** The probe reports within two seconds that storage is not writable, whatever the cause. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
@@ -19,7 +19,7 @@ import { quickEnough } from '../fixtures/quick-enough.js';
 // Each test has its own server, and most of the time it waits.
 t.jobs = 4;
 
-/** What a busy machine adds. */
+/** Allows for a busy machine. */
 const LEEWAY_MS = 700;
 
 interface Opened {
@@ -37,7 +37,7 @@ async function open(t: Test, options = {}): Promise<Opened> {
   return { cluster, database, probe };
 }
 
-/** One that shows at once what a new connection meets. */
+/** A probe that reconnects for every ping. */
 function probeOf(url: string): PostgresProbe {
   return new PostgresProbe({ url, replica: 'one', clock: systemClock, keptForMs: 0 });
 }
@@ -65,7 +65,7 @@ async function recovers(probe: PostgresProbe): Promise<void> {
   await until('the probe succeeds', () => probe.ping().then(() => true));
 }
 
-t.test('each ping renews the row of the replica, on the clock of the database', async (t) => {
+t.test('each ping renews the replica’s row, using the database clock', async (t) => {
   const { database, probe } = await open(t);
   const row = `SELECT replica, reads_format,
     (expires_at - clock_timestamp())::text > '00:00:10' AS alive FROM halo_replicas`;
@@ -83,7 +83,7 @@ t.test('each ping renews the row of the replica, on the clock of the database', 
   await probe.remove();
 });
 
-t.test('a connection is used for some pings, and none is left behind', async (t) => {
+t.test('the probe reuses a connection for several pings, and leaks none', async (t) => {
   const { database, probe: other } = await open(t);
   await other.remove();
   const own = async (): Promise<string[]> => {
@@ -107,7 +107,7 @@ t.test('a connection is used for some pings, and none is left behind', async (t)
   await until('all are closed', async () => (await own()).length === 0);
 });
 
-t.test('a database that cannot be written fails it', async (t) => {
+t.test('the probe fails on a database that is not writable', async (t) => {
   const { cluster, database, probe } = await open(t);
   await cluster.server.setting('default_transaction_read_only', 'on');
   await fails(t, probe, 'read-only');
@@ -131,9 +131,9 @@ t.test('a database that cannot be written fails it', async (t) => {
   await recovers(probe);
 });
 
-t.test('a server that can keep no more than it has fails it', async (t) => {
+t.test('the probe fails on a server that cannot store more data', async (t) => {
   const { cluster, probe } = await open(t);
-  // As on a full disk: what there is can be changed in its place, and nothing can be added.
+  // Simulates a full disk: existing data can be updated in place, but nothing can be added.
   const folder = join(cluster.server.dataDir, 'base', 'pgsql_tmp');
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { mode: 0o500 });
@@ -142,7 +142,7 @@ t.test('a server that can keep no more than it has fails it', async (t) => {
   await recovers(probe);
 });
 
-t.test('a server that hangs or is gone fails it', async (t) => {
+t.test('the probe fails on a server that hangs or is down', async (t) => {
   const { cluster, probe } = await open(t);
   cluster.server.pause();
   await fails(t, probe, 'paused');
@@ -154,7 +154,7 @@ t.test('a server that hangs or is gone fails it', async (t) => {
   await recovers(probe);
 });
 
-t.test('a network that drops packets fails it', async (t) => {
+t.test('the probe fails on a network that drops packets', async (t) => {
   const { cluster, database } = await open(t);
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
@@ -169,7 +169,7 @@ t.test('a network that drops packets fails it', async (t) => {
   await fails(t, probe, 'refused');
 });
 
-t.test('a full server fails it for as long as it is full', async (t) => {
+t.test('the probe fails for as long as the server is full', async (t) => {
   const { cluster, database, probe: other } = await open(t, { maxConnections: 12 });
   await other.remove();
   const keptForMs = 50;
@@ -186,7 +186,7 @@ t.test('a full server fails it for as long as it is full', async (t) => {
   await probe.remove();
 });
 
-t.test('a server without free connections fails it', async (t) => {
+t.test('the probe fails on a server without free connections', async (t) => {
   const { cluster, probe } = await open(t, { maxConnections: 12 });
   const release = await takeAllConnections(cluster);
   await until('it is full', async () => (await codeOf(() => probe.ping())) !== undefined);
@@ -195,7 +195,7 @@ t.test('a server without free connections fails it', async (t) => {
   await recovers(probe);
 });
 
-t.test('a password that was changed fails it, until it is told the new one', async (t) => {
+t.test('the probe fails after a password change until it gets the new one', async (t) => {
   const { cluster, database, probe } = await open(t, { auth: 'scram' });
   await cluster.server.setPassword('halo_serving', 'changed');
   await fails(t, probe, 'with the old password');
@@ -203,7 +203,7 @@ t.test('a password that was changed fails it, until it is told the new one', asy
   await probeOf(url).ping();
 });
 
-t.test('a standby fails it', async (t) => {
+t.test('the probe fails on a standby', async (t) => {
   const { cluster, probe } = await open(t);
   await cluster.server.halt();
   writeFileSync(join(cluster.server.dataDir, 'standby.signal'), '');
@@ -213,7 +213,7 @@ t.test('a standby fails it', async (t) => {
   await recovers(probe);
 });
 
-t.test('a ping ends with its time, also when that falls between two connections', async (t) => {
+t.test('a ping times out even between two connections', async (t) => {
   const { cluster, database } = await open(t);
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
@@ -226,7 +226,7 @@ t.test('a ping ends with its time, also when that falls between two connections'
   const probe = new PostgresProbe({ url: proxy.urlOf(database.url), replica: 'two', clock });
   await probe.ping();
   const pinged = probe.ping();
-  // As in a process that was stopped. No timer is left to end a wait on another connection.
+  // As in a paused process: no timer remains to end a wait on another connection.
   for (const due of timers) due();
   await t.rejects(pinged, { code: 'store_unavailable', message: /did not respond within/ });
   await recovers(probe);

@@ -21,7 +21,7 @@ t.test('streams of any name are followed side by side', async (t) => {
   for (let round = 0; round < 3; round += 1) t.same(await reader.catchUp(), []);
 });
 
-t.test('a position that does not move is the same object, and the clock goes on', async (t) => {
+t.test('an unchanged position is the same object, and the clock still advances', async (t) => {
   const { url, sql } = await cluster.database();
   const view = await View.replay(openStore(t, url), ['a', 'b', 'c']);
   await view.append(unkeyed('a', 1), unkeyed('b', 2));
@@ -42,7 +42,7 @@ t.test('a position that does not move is the same object, and the clock goes on'
   t.equal(await codeOf(() => store.catchUp(position)), 'history_changed');
 });
 
-t.test('many positions are asked for at once, and each gets its own answer', async (t) => {
+t.test('concurrent catch-up reads each get their own response', async (t) => {
   const { url } = await cluster.database();
   const store = openStore(t, url);
   const view = await View.replay(store, ['a']);
@@ -60,7 +60,7 @@ t.test('many positions are asked for at once, and each gets its own answer', asy
   }
 });
 
-t.test('answers that arrive in pieces are put together', async (t) => {
+t.test('fragmented responses are reassembled', async (t) => {
   const { url } = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
@@ -82,22 +82,19 @@ t.test('answers that arrive in pieces are put together', async (t) => {
   );
 });
 
-t.test(
-  'a table that is not there is another schema, and no answer is mixed up after it',
-  async (t) => {
-    const { url, sql } = await cluster.database();
-    const view = await View.replay(openStore(t, url), ['a']);
-    await view.catchUp();
-    await sql('ALTER TABLE halo_journal RENAME TO elsewhere');
-    const codes = await Promise.all([1, 2, 3].map(() => codeOf(() => view.catchUp())));
-    t.equal(codes[0], 'incompatible');
-    await sql('ALTER TABLE elsewhere RENAME TO halo_journal');
-    await until('the reader is back', () => view.catchUp().then(() => true));
-    await view.append(unkeyed('a', 1));
-  },
-);
+t.test('a missing table is a schema error, and later responses stay in order', async (t) => {
+  const { url, sql } = await cluster.database();
+  const view = await View.replay(openStore(t, url), ['a']);
+  await view.catchUp();
+  await sql('ALTER TABLE halo_journal RENAME TO elsewhere');
+  const codes = await Promise.all([1, 2, 3].map(() => codeOf(() => view.catchUp())));
+  t.equal(codes[0], 'incompatible');
+  await sql('ALTER TABLE elsewhere RENAME TO halo_journal');
+  await until('the reader is back', () => view.catchUp().then(() => true));
+  await view.append(unkeyed('a', 1));
+});
 
-t.test('a reader whose server process is ended says so at once and connects anew', async (t) => {
+t.test('a reader whose backend is terminated fails immediately and reconnects', async (t) => {
   const { url, sql, name } = await cluster.database();
   const view = await View.replay(openStore(t, url), ['a']);
   await view.catchUp();

@@ -39,7 +39,7 @@ async function isHistoryChanged(t: Test, view: View, position: Position, why: st
   t.same([code, decided], ['history_changed', false], `${why}: nothing is decided on it`);
 }
 
-t.test('each trace of another history is enough', async (t) => {
+t.test('any single sign of a changed history is detected', async (t) => {
   const { database, view } = await open(t);
   const { position } = view;
   const traces: Record<string, string> = {
@@ -63,7 +63,7 @@ t.test('each trace of another history is enough', async (t) => {
   }
 });
 
-t.test('a journal that is empty all at once is not served as a new history', async (t) => {
+t.test('a journal that is suddenly empty is not served as a new history', async (t) => {
   const { database, view } = await open(t);
   const { epoch } = view.position;
   await database.sql('CREATE TABLE journal AS TABLE halo_journal');
@@ -141,7 +141,7 @@ t.test('a server that only restarted is the same history', async (t) => {
 });
 
 t.test(
-  'a record at the cursor that its key replaced is no trace, but after a restart it is',
+  'a replaced record at the cursor signals a changed history only after a restart',
   async (t) => {
     const { server, database, view } = await open(t);
     const other = await View.replay(openStore(t, database.url), ['a', 'b']);
@@ -153,12 +153,12 @@ t.test(
       'back',
       async () => (await codeOf(() => view.store.catchUp(position))) !== 'store_unavailable',
     );
-    // Replaced or lost: the row cannot tell, so the view starts over, which is always right.
+    // It may have been replaced or lost, so the view replays, which is always safe.
     await isHistoryChanged(t, view, position, 'after a restart');
   },
 );
 
-t.test('a standby and a server in recovery are no store, and a promoted one is', async (t) => {
+t.test('a standby or recovering server is rejected, and a promoted one accepted', async (t) => {
   const { server, database, view } = await open(t);
   const backup = await takeBackup(server);
   await until('back after the backup', () => view.catchUp().then(() => true));
@@ -181,7 +181,7 @@ t.test('a standby and a server in recovery are no store, and a promoted one is',
   await promoted.append(unkeyed('a', 'after'));
 });
 
-t.test('a format that this binary does not know stops it, in reads and in writes', async (t) => {
+t.test('an unknown format makes reads and writes fail', async (t) => {
   const { database, view } = await open(t);
   await database.sql(`UPDATE halo_store SET write_format = ${FORMAT_NEWEST + 1}`);
   t.equal(await codeOf(() => view.catchUp()), 'incompatible');

@@ -46,9 +46,9 @@ async function setUp(t: Test, pooled = false) {
 }
 
 for (const pooled of [false, true]) {
-  t.test(`a unit that only records commits in one round trip (pooled: ${pooled})`, async (t) => {
+  t.test(`an audit-only commit takes one round trip (pooled: ${pooled})`, async (t) => {
     const { site, record, chained } = await setUp(t, pooled);
-    // A stall of this process rightly sends a unit the usual way, so take the best of many.
+    // A stall of this process correctly forces the normal path, so take the best of many.
     const trips: number[] = [];
     for (let unit = 0; unit < 50; unit += 1) {
       await record('one');
@@ -78,7 +78,7 @@ for (const pooled of [false, true]) {
   });
 }
 
-t.test('a unit that was decided on an outdated view is decided again', async (t) => {
+t.test('a commit that was decided on an outdated view is decided again', async (t) => {
   const { record, kill, chained } = await setUp(t);
   await kill();
   await record('decision');
@@ -86,19 +86,16 @@ t.test('a unit that was decided on an outdated view is decided again', async (t)
 });
 
 for (const skewMs of [60_000, -60_000]) {
-  t.test(
-    `a unit that was decided ${skewMs} ms off the store's clock is decided again`,
-    async (t) => {
-      const { site, record, chained } = await setUp(t);
-      site.skewMs = skewMs;
-      await record('decision');
-      t.equal(site.seen.length, 2);
-      t.equal((await chained()).length, 1);
-    },
-  );
+  t.test(`a commit decided ${skewMs} ms off the storage clock is decided again`, async (t) => {
+    const { site, record, chained } = await setUp(t);
+    site.skewMs = skewMs;
+    await record('decision');
+    t.equal(site.seen.length, 2);
+    t.equal((await chained()).length, 1);
+  });
 }
 
-t.test('an optimistic unit from another history writes nothing', async (t) => {
+t.test('an optimistic commit from another history writes nothing', async (t) => {
   const { site, record, chained } = await setUp(t);
   await site.evidence.database.sql("UPDATE halo_store SET epoch = '0123456789abcdef'");
   t.equal(await codeOf(() => record('decision')), 'history_changed');

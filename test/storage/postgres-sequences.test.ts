@@ -1,4 +1,4 @@
-/** Ids rest on no sequence: rows are copied without them, and they are tuned, reset and lost. */
+/** IDs do not depend on sequences, which may be tuned, reset, or omitted when rows are copied. */
 import t, { type Test } from 'tap';
 import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
@@ -9,7 +9,7 @@ import { unkeyed, View } from './contract/view.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** As versions before migration 4 append: the server finds the ids. */
+/** The append of versions before migration 4, in which the server assigns the IDs. */
 const APPEND_OF_BEFORE = `
   INSERT INTO halo_journal (stream, key, batch, body)
   SELECT stream, key, 'before', body
@@ -41,7 +41,7 @@ t.test('older replicas append to the same streams during an upgrade', async (t) 
   t.same(one.contents(), other.contents());
 });
 
-t.test('a journal that was copied by hand is gone on with', async (t) => {
+t.test('appends continue on a journal that was copied manually', async (t) => {
   const database = await cluster.database();
   const [one, other] = await twoViews(t, database);
   for (let count = 0; count < 5; count += 1) await one.append(keyed('a', 'k'), unkeyed('a', 1));
@@ -60,7 +60,7 @@ const numbering = 'ALTER TABLE halo_evidence_outbox ALTER COLUMN id';
 const names = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, number) => `${prefix}${number}`);
 
-t.test('evidence is chained in its order, whatever becomes of the ids that wait', async (t) => {
+t.test('audit events are chained in order, even if outbox IDs are reset', async (t) => {
   const one = openEvidence(t, await cluster.database());
   const before = names('before', 40);
   await one.record(...before);
@@ -82,7 +82,7 @@ t.test('evidence is chained in its order, whatever becomes of the ids that wait'
   t.match(await one.verified(), { status: 'verified', pending: 0 });
 });
 
-t.test('a number that waits already is not given twice, and migrate mends that', async (t) => {
+t.test('a pending outbox ID is never reused, and migrate repairs the sequence', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('one', 'two', 'three');
   await one.database.sql(`${numbering} RESTART WITH 1`);

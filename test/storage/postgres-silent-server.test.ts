@@ -1,4 +1,4 @@
-/** A database that takes what is sent and says nothing holds up neither a start nor a stop. */
+/** A database that accepts data but never responds blocks neither startup nor shutdown. */
 import t from 'tap';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
 import { GuardedClient } from '../../src/storage/postgres/connection/guarded-client.js';
@@ -12,7 +12,7 @@ const cluster = await startCluster();
 t.teardown(() => cluster.stop());
 const database = await cluster.database();
 
-t.test('a look at the schema gives up', async (t) => {
+t.test('a schema check on a silent server times out', async (t) => {
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
   proxy.watch((chunk) => (chunk.includes('halo_schema_migrations') ? 'drop' : 'pass'));

@@ -1,4 +1,4 @@
-/** A client that stops while it holds a lock does not stop the others. */
+/** A client that is paused while it holds a lock does not block the others. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -22,12 +22,12 @@ t.teardown(() => cluster.stop());
 t.jobs = 3;
 
 /**
- * The server frees the lock after two seconds. A waiter gives up after three, on the server's own
- * clock: who gets the lock waited for less, and what is beyond that is the machine.
+ * The server releases the lock after two seconds. A waiter times out after three, on the server's
+ * clock, so any additional time is due to the machine.
  */
 const FREE_WITHIN_MS = 4_500;
 
-t.test('a process that is stopped in its unit loses the lock, and writes nothing', async (t) => {
+t.test('a process paused during a commit loses the lock and writes nothing', async (t) => {
   const { url } = await cluster.database();
   const view = await View.replay(openStore(t, url), ['a']);
   const program = fileURLToPath(new URL('./fixtures/stopped-writer.js', import.meta.url));
@@ -46,7 +46,7 @@ t.test('a process that is stopped in its unit loses the lock, and writes nothing
   t.same(view.bodies('a'), [body('mine')]);
 });
 
-t.test('a unit whose network went silent loses the lock', async (t) => {
+t.test('a commit whose network goes silent loses the lock', async (t) => {
   const { url } = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
@@ -68,7 +68,7 @@ t.test('a unit whose network went silent loses the lock', async (t) => {
 
 for (const pooled of hasPgbouncer() ? [false, true] : [false]) {
   const way = pooled ? 'behind a pooler' : 'directly';
-  t.test(`a unit lost in the middle of a message loses the lock, reached ${way}`, async (t) => {
+  t.test(`a commit lost in the middle of a message loses the lock, reached ${way}`, async (t) => {
     const database = await cluster.database();
     const { url } = database;
     const pooler = pooled ? await startPgbouncer(cluster.server, ['halo_serving']) : undefined;
@@ -78,7 +78,7 @@ for (const pooled of hasPgbouncer() ? [false, true] : [false]) {
     const view = await View.replay(openStore(t, url), ['a']);
     const lost = codeOf(() =>
       cutOff.commit({}, () => {
-        // One segment arrives, so that the server waits for the rest, which no bound of it ends.
+        // Only one TCP segment arrives, and no server timeout covers the wait for the rest.
         proxy.breakWithin({ afterBytes: () => 1_448, towards: 'server', how: 'lose' });
         return { appends: [unkeyed('a', 'lost'.repeat(1_000))] };
       }),
@@ -96,7 +96,7 @@ for (const pooled of hasPgbouncer() ? [false, true] : [false]) {
   });
 }
 
-t.test('whoever waits for a lock longer than its bound is told to come back', async (t) => {
+t.test('a lock wait that times out returns a retryable error', async (t) => {
   const database = await cluster.database();
   const view = await View.replay(openStore(t, database.url), ['a', 'b']);
   const lock = `SELECT pg_advisory_xact_lock(${lockNumber('a')})`;

@@ -12,9 +12,9 @@ import { unkeyed, View } from './contract/view.js';
 
 const BURST = 20_000;
 const BURST_UNIT = 500;
-/** Drains at the end of a burst may take so much longer than those at its beginning. */
+/** The allowed ratio of drain times at the end of a burst to those at its start. */
 const SLOWER_MAX = 4;
-/** What is lost in the noise of a busy machine. */
+/** Differences below this are noise on a busy machine. */
 const NOISE_MS = 25;
 
 const cluster = await startCluster();

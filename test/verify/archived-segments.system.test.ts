@@ -1,4 +1,4 @@
-/** Segments of the chain that were moved away from a data directory, as operators may. */
+/** Audit log segments that an operator has moved out of a data directory. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -13,10 +13,10 @@ import { keepAlive } from '../fixtures/keep-alive.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { ADMIN_TOKEN, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
-// Threads that end by themselves hold no process up, and are waited for at the end of each test.
+// Unreferenced threads do not keep the process alive, but each test waits for them.
 keepAlive(t);
 
-/** Nearly as much as a record may hold, so that few fill a segment of 16 MiB. */
+/** Near the record size limit, so that few records fill a 16 MiB segment. */
 const LARGE = 'y'.repeat(200_000);
 const LARGE_TO_FILL = 85;
 
@@ -24,7 +24,7 @@ function segmentsOf(dataDir: string): string[] {
   return readdirSync(join(dataDir, 'chain')).sort();
 }
 
-/** Moves the oldest segment away; returns how many records it has. */
+/** Archives the oldest segment, and returns its number of records. */
 function archive(dataDir: string, folder: string): number {
   const [oldest = ''] = segmentsOf(dataDir);
   mkdirSync(folder, { recursive: true });
@@ -32,7 +32,7 @@ function archive(dataDir: string, folder: string): number {
   return readFileSync(join(folder, oldest), 'utf8').trimEnd().split('\n').length;
 }
 
-t.test('a server fills a segment, goes on without it, and both prove the chain', async (t) => {
+t.test('a server continues without an archived segment, and the chain verifies', async (t) => {
   const installation = newInstallation();
   const path = (name: string): string => join(installation.directory, name);
   const dataDir = path('data');
@@ -77,7 +77,7 @@ t.test('a server fills a segment, goes on without it, and both prove the chain',
   t.match(await verdict(path('archive')), { status: 'verified' }, 'all in one directory again');
 });
 
-/** A chain whose records are those of `chain.records` at each reading. */
+/** An audit log that returns the current `chain.records` on each read. */
 function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
   const chain = { records };
   const page = async (afterSeq: number, limit: number): Promise<ChainedRecord[]> =>
@@ -95,7 +95,7 @@ function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
   return { chain, pool, told, prefix: new VerifiedPrefix(store, pool, keyring, log) };
 }
 
-t.test('what a server has verified is signed, also without the beginning', async (t) => {
+t.test('a server signs its verification even if the first segments are archived', async (t) => {
   const { records } = new ChainBuilder().addSome(30);
   const verifiedUpTo = (rest: readonly ChainedRecord[], key: SigningKey): Promise<number> =>
     watched(t, key, rest).prefix.look();
@@ -109,7 +109,7 @@ t.test('what a server has verified is signed, also without the beginning', async
   t.equal(await verifiedUpTo(left, TEST_KEYS[1]), -1, 'nobody here can say who signed it');
 });
 
-t.test('an alarm is raised of a change, and of nothing else', async (t) => {
+t.test('only a modified record raises an alarm', async (t) => {
   const { records } = new ChainBuilder().addSome(650);
   const { chain, pool, told, prefix } = watched(t, TEST_KEYS[0], records.slice(0, 1));
   t.comment('it grows while three look at it, and the pool refuses now and then');

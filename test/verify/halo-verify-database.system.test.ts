@@ -1,4 +1,4 @@
-/** `halo-verify` on a database: whatever is done to a table shows; a clean one is not accused. */
+/** `halo-verify` on a database detects any tampering, and never reports a clean one. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,7 +76,7 @@ async function chained(t: Test, events = 6): Promise<Chained> {
   return { database, urlFile, pem, replica, store };
 }
 
-/** An event that nobody chains: put there as a writer does, without a drain behind it. */
+/** Adds events to the outbox without draining it. */
 async function enqueue(t: Test, { database, pem }: Chained, count: number): Promise<void> {
   const parts = evidenceParts(pem, systemClock, random);
   const store = openStore(t, database.url, { evidence: parts.store });
@@ -115,7 +115,7 @@ t.test('a chain in a database is verified, also against its key and a checkpoint
   t.equal(accused.firstBad.check, 'pinned_checkpoint');
 });
 
-t.test('what waits for its place is counted and not accused', async (t) => {
+t.test('pending events are counted and not reported as errors', async (t) => {
   const one = await chained(t);
   await one.replica.host.close();
   await enqueue(t, one, 5);
@@ -124,7 +124,7 @@ t.test('what waits for its place is counted and not accused', async (t) => {
   t.match(result, { ok: true, pending: 5 });
 });
 
-t.test('a chain is not accused while it is being written', async (t) => {
+t.test('an audit log verifies while it is being written', async (t) => {
   const one = await chained(t);
   let writing = true;
   const writers = [1, 2].map(async () => {
@@ -142,7 +142,7 @@ t.test('a chain is not accused while it is being written', async (t) => {
   t.ok(records > 50, `${records} records`);
 });
 
-t.test('what cannot be read says nothing about the chain, nor where it is', async (t) => {
+t.test('a read error gives no verdict and does not reveal the database URL', async (t) => {
   const dir = t.testdir({
     wrong: 'postgres://x:secret-word@127.0.0.1:1/none',
     remote: 'postgres://x:secret-word@db.example/none',
@@ -159,7 +159,7 @@ t.test('what cannot be read says nothing about the chain, nor where it is', asyn
   t.equal(two.exitCode, 2);
 });
 
-/** What somebody did to the tables, and how it is called. `at` is a record in the middle. */
+/** A named modification of the tables. `at` is a record in the middle. */
 interface Tampering {
   readonly name: string;
   readonly sql: (records: readonly string[]) => string;
@@ -299,12 +299,12 @@ const TAMPERINGS: readonly Tampering[] = [
 
 const TABLES = ['halo_audit', 'halo_audit_head', 'halo_evidence_outbox', 'halo_evidence_writers'];
 
-t.test('whatever is done to the tables shows, and is named', async (t) => {
+t.test('any tampering with the tables is detected and identified', async (t) => {
   const one = await chained(t);
   await one.replica.host.close();
   await enqueue(t, one, 3);
   const { database, urlFile } = one;
-  // Who may change a table may also drop what would stand in the way.
+  // An attacker who can modify a table can also drop its constraints.
   await database.sql(`
     ALTER TABLE halo_audit DROP CONSTRAINT halo_audit_pkey,
       DROP CONSTRAINT halo_audit_ref_key, DROP CONSTRAINT halo_audit_prev_hash_key;
@@ -347,7 +347,7 @@ t.test('a duplicate between two pages is not skipped', async (t) => {
   t.equal((await verify(['--database-url-file', one.urlFile])).exitCode, 0);
 });
 
-t.test('head and outbox are of one moment, however long the outbox', async (t) => {
+t.test('the head and the outbox are read from one snapshot, however long the outbox', async (t) => {
   const one = await chained(t);
   await one.replica.host.close();
   await enqueue(t, one, 600);
@@ -358,7 +358,7 @@ t.test('head and outbox are of one moment, however long the outbox', async (t) =
   await reader.table(async (rows) => {
     for (const row of rows) outbox.accept(row);
     pages += 1;
-    // What a drain and a writer do meanwhile.
+    // Simulates a concurrent drain.
     await one.database.sql('DELETE FROM halo_evidence_outbox WHERE writer_count < 400');
   });
   t.equal(pages, 3);
@@ -366,7 +366,7 @@ t.test('head and outbox are of one moment, however long the outbox', async (t) =
   t.equal(outbox.finding(0), undefined);
 });
 
-/** With HALO_TEST_EVIDENCE_RECORDS=1000000 the figures of the page on performance. */
+/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to reproduce the performance page's figures. */
 const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 

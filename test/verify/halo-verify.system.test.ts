@@ -1,4 +1,4 @@
-/** `halo-verify` as a program: what it prints, how it ends, what it costs. */
+/** The `halo-verify` program: its output, exit codes and resource use. */
 import { once } from 'node:events';
 import { createWriteStream, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -57,7 +57,7 @@ t.test('a pinned chain is verified against the key, as PEM too', async (t) => {
   t.match(out, 'pinned    yes');
 });
 
-t.test('what a good result leaves open is said in words', async (t) => {
+t.test('a successful result explains what it does not prove', async (t) => {
   const { lines } = goodChain();
   const lost = { fromSeq: 1, toSeq: 9, toHash: 'a'.repeat(64) };
   const dir = t.testdir({
@@ -78,7 +78,7 @@ t.test('what a good result leaves open is said in words', async (t) => {
   t.match(restored.out, 'restores  1: published records were lost');
 });
 
-t.test('what is wrong is said with its place, what was expected and what was found', async (t) => {
+t.test('a failure reports its location and the expected and actual values', async (t) => {
   const dir = t.testdir({ 'chain.jsonl': good.replace('"seq":5', '"seq":50') });
   const path = join(dir, 'chain.jsonl');
   const { exitCode, out } = await run([path]);
@@ -90,7 +90,7 @@ t.test('what is wrong is said with its place, what was expected and what was fou
   t.match(json, { ok: false, pinned: false, records: 5, status: 'tampered' });
 });
 
-/** What is noted, on one line, when something is pinned that does not fit. */
+/** Returns the note, on one line, for a pin that does not match. */
 async function noteOn(chain: readonly string[], option: string, pin: string): Promise<string> {
   const dir = t.testdir({ chain: exportOf(chain), pin });
   const { out } = await run([join(dir, 'chain'), option, join(dir, 'pin')]);
@@ -108,7 +108,7 @@ t.test('a pinned key that is not in the chain may have innocent causes', async (
   t.equal(await noteOn(lines, '--key', publicHexOf(TEST_KEYS[0])), '');
 });
 
-t.test('of a pinned checkpoint that does not fit is said whose it is', async (t) => {
+t.test('a mismatched pinned checkpoint is reported with its origin', async (t) => {
   const [keyOne, keyTwo] = TEST_KEYS;
   const { lines } = new ChainBuilder().addSome(4).checkpoint();
   const pin = lines[5]!;
@@ -162,7 +162,7 @@ t.test('the accepted restore that lost a pinned checkpoint is named', async (t) 
   t.notMatch(await noteOn(good.slice(4), '--checkpoint', older), note, 'it is older');
 });
 
-t.test('of a file that was opened as text is said what that did to it', async (t) => {
+t.test('damage from opening a file as text is explained', async (t) => {
   const notes = /^note {6}A text-mode transfer, an editor/m;
   const forms: readonly (readonly [Buffer | string, RegExp])[] = [
     [good.replaceAll('\n', '\r\n'), /^NOT VERIFIED: .+ has Windows line endings/],
@@ -184,7 +184,7 @@ t.test('of a file that was opened as text is said what that did to it', async (t
   t.match((await run([join(dir, 'more')])).out, 'found     an empty line');
 });
 
-t.test('a changed record stays one, whatever else is in its line', async (t) => {
+t.test('a modified record is reported as such, whatever else its line contains', async (t) => {
   const [first = '', ...others] = good.split('\n');
   const dir = t.testdir({
     later: [first, ...others].join('\n').replace(/\n(?=\{[^\n]+\n$)/, '\r\n'),
@@ -195,7 +195,7 @@ t.test('a changed record stays one, whatever else is in its line', async (t) => 
   }
 });
 
-t.test('a file that is no chain is called that, by its name', async (t) => {
+t.test('a file that is not an audit log is reported by name', async (t) => {
   const dir = t.testdir({ notes: 'Dear auditor,\n', list: '{"agents":[]}\n', word: 'x' });
   for (const name of ['notes', 'list', 'word']) {
     const path = join(dir, name);
@@ -204,19 +204,19 @@ t.test('a file that is no chain is called that, by its name', async (t) => {
   }
 });
 
-t.test('a key is taken in capitals too', async (t) => {
+t.test('an uppercase key is accepted', async (t) => {
   const key = publicHexOf(TEST_KEYS[0]).toUpperCase();
   const dir = t.testdir({ chain: good, key });
   t.match((await run([join(dir, 'chain'), '--key', join(dir, 'key')])).out, 'pinned    yes');
 });
 
-t.test('what stands in a chain cannot steer a terminal', async (t) => {
+t.test('audit log contents cannot control the terminal', async (t) => {
   const dir = t.testdir({ 'chain.jsonl': `\u001b[2J\u009b2J\n${good}` });
   const { out } = await run([join(dir, 'chain.jsonl')]);
   t.notMatch(out, /[^\P{C}\n]/u);
 });
 
-t.test('what cannot be read says nothing about the chain', async (t) => {
+t.test('a read error gives no verdict on the audit log', async (t) => {
   const dir = t.testdir({ empty: {}, file: 'x' });
   for (const path of [join(dir, 'missing'), join(dir, 'empty'), join(dir, 'file', 'x')]) {
     const { exitCode, out, err } = await run([path]);
@@ -226,7 +226,7 @@ t.test('what cannot be read says nothing about the chain', async (t) => {
   }
 });
 
-t.test('a wrong command line is told apart from a wrong chain', async (t) => {
+t.test('a usage error is distinguished from a verification failure', async (t) => {
   const privatePem = TEST_PUBLIC_PEM.replaceAll('PUBLIC', 'PRIVATE');
   const replaced = forge(goodChain().lines[8]!, TEST_KEYS[1], (fields) => {
     fields['by'] = { id: '\ufffd', type: 'admin' };
@@ -273,21 +273,21 @@ t.test('progress is shown on a terminal only, and is gone at the end', async (t)
   t.equal((await run([join(dir, 'chain'), '--json'], true)).err, '');
 });
 
-t.test('lines that lie across pieces of the file are read as they are', async (t) => {
+t.test('lines that span read chunks are reassembled', async (t) => {
   const chain = new ChainBuilder();
   for (let index = 0; index < 20; index += 1) chain.add('x.y', { note: '€'.repeat(40_000) });
   const dir = t.testdir({ chain: exportOf(chain.checkpoint().lines) });
   t.match(JSON.parse((await run([join(dir, 'chain'), '--json'])).out), { ok: true, records: 22 });
 });
 
-t.test('a file without line ends is not read to its end', async (t) => {
+t.test('a file without line breaks is not read to its end', async (t) => {
   const dir = t.testdir({ chain: 'x'.repeat(5_000_000) });
   const { exitCode, out } = await run([join(dir, 'chain'), '--json']);
   t.equal(exitCode, 10);
   t.match(JSON.parse(out).firstBad, { seq: 0, check: 'line' });
 });
 
-t.test('a line that nests as deep as it can be long is judged like any other', async (t) => {
+t.test('a maximally nested line is validated like any other', async (t) => {
   const nest = `${'['.repeat(100_000)}${']'.repeat(100_000)}`;
   const dir = t.testdir({ chain: good.replace('"masked":[]', `"masked":[${nest}]`) });
   const { exitCode, out } = await run([join(dir, 'chain'), '--json']);
@@ -327,7 +327,7 @@ t.test('a data directory is verified while a server writes into it', async (t) =
   t.match(JSON.parse(gap.out).firstBad, { seq: 4, check: 'seq' });
 });
 
-t.test('whatever is done to a data directory shows as it does in an export', async (t) => {
+t.test('tampering with a data directory is reported as in an export', async (t) => {
   const vectors = fileURLToPath(new URL('../../../test/vectors/', import.meta.url));
   let tried = 0;
   for (const line of readFileSync(join(vectors, 'cases.jsonl'), 'utf8').trim().split('\n')) {
@@ -345,7 +345,7 @@ t.test('whatever is done to a data directory shows as it does in an export', asy
   t.ok(tried > 40, `${tried} of them`);
 });
 
-t.test('what is to be verified is named once; the environment only fills in', async (t) => {
+t.test('only one source may be given, and the environment is only a default', async (t) => {
   const dir = t.testdir({ good, data: { chain: { '0000000000000000.jsonl': good } } });
   const environment = { HALO_DATA_DIR: join(dir, 'data') };
   t.equal((await run([], false, environment)).exitCode, 0);
@@ -356,11 +356,11 @@ t.test('what is to be verified is named once; the environment only fills in', as
   t.equal((await run([join(dir, 'good'), '--data-dir', dir])).exitCode, 2);
 });
 
-t.test('the names of checks are those of the result', async (t) => {
+t.test('the check names match those in the result', async (t) => {
   t.equal(new Set(CHECKS).size, CHECKS.length);
 });
 
-/** With HALO_TEST_EVIDENCE_RECORDS=1000000 the figures of the page on performance. */
+/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to reproduce the performance page's figures. */
 const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 
@@ -381,7 +381,7 @@ t.test('a long chain is verified in bounded memory', async (t) => {
     if (written + chain.records.length >= records) chain.checkpoint();
     const text = exportOf(chain.lines);
     written += chain.records.length;
-    // Only the head is needed to go on.
+    // Only the head is needed to continue.
     chain.forget();
     if (!file.write(text)) await once(file, 'drain');
   }

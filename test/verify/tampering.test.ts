@@ -1,4 +1,4 @@
-/** Whatever is done to a chain shows; a chain to which nothing was done is never accused. */
+/** Any tampering with an audit log is detected, and an untouched one always verifies. */
 import fc from 'fast-check';
 import t from 'tap';
 import { ChainVerifier, type Pins } from '../../src/verify/chain-verifier.js';
@@ -11,7 +11,7 @@ import { ChainBuilder, exportOf, TEST_KEYS } from '../fixtures/audit/chains.js';
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
 
-/** The bytes of an export as they would be read, in pieces of so many lines. */
+/** Splits an export into chunks of `linesPerChunk` lines, as the reader would. */
 async function* chunksOf(bytes: Buffer, linesPerChunk: number): AsyncGenerator<LineChunk> {
   const parts = bytes.toString('latin1').split('\n');
   const rest = parts.pop();
@@ -52,8 +52,8 @@ t.test('no single byte of an export can change without being noticed', async (t)
         const changed = Buffer.from(bytes);
         changed[at] = (changed[at] ?? 0) ^ xor;
         const { status, finding } = await verify(changed);
-        // A changed line end joins two lines or cuts the last one; all else names its own record,
-        // by the number that the first line claims, since that may be any.
+        // A changed line break joins two lines or truncates the last. Any other change is reported
+        // at its own record, numbered from the first line's claimed `seq`, which can be anything.
         const line = starts.findLastIndex((start) => start <= at);
         const first = changed.toString('latin1', 0, starts[1]);
         const claimed = Number(/"seq":(\d+),/.exec(first)?.[1] ?? 0);
@@ -67,7 +67,7 @@ t.test('no single byte of an export can change without being noticed', async (t)
   t.equal((await verify(bytes)).status, 'verified');
 });
 
-t.test('any cut, doubling, swap or removal of lines is named where it shows', async (t) => {
+t.test('any truncated, duplicated, swapped or removed line is located', async (t) => {
   const lines = goodChain().lines;
   await fc.assert(
     fc.asyncProperty(
@@ -96,7 +96,7 @@ t.test('any cut, doubling, swap or removal of lines is named where it shows', as
   t.pass('each was noticed');
 });
 
-t.test('a clean chain is never accused, whatever is in it', async (t) => {
+t.test('an untouched chain always verifies, whatever it contains', async (t) => {
   const step = fc.oneof(
     fc.record({ add: fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 })) }),
     fc.constant('checkpoint' as const),
@@ -135,7 +135,7 @@ t.test('a clean chain is never accused, whatever is in it', async (t) => {
   t.pass('none was accused');
 });
 
-t.test('of several faults the first in the chain is named, however late it is found', async (t) => {
+t.test('the earliest of several faults is reported, even if it is found last', async (t) => {
   const lines = goodChain().lines;
   const unsigned = JSON.parse(lines[2]!);
   const changed = lines.with(2, lines[2]!.replace(unsigned.sig, JSON.parse(lines[1]!).sig));
@@ -194,7 +194,7 @@ t.test('no more batches are in flight than allowed', async (t) => {
   t.equal(most, 2);
 });
 
-t.test('the verifier hands out one claim for each record it accepts', async (t) => {
+t.test('the verifier emits one claim for each record that it accepts', async (t) => {
   const chain = goodChain();
   const verifier = new ChainVerifier({});
   for (const [seq, line] of chain.lines.entries()) {

@@ -1,4 +1,4 @@
-/** Replays of calls at moments at which their first answer would be a lie. */
+/** Idempotent replays at times when the original response is no longer true. */
 import t from 'tap';
 import { digestOf } from '../../src/credentials/secrets.js';
 import { adminParty } from '../../src/writes/audit-event-kinds.js';
@@ -11,7 +11,7 @@ keepAlive(t);
 const idempotency: Idempotency = { principal: 'admin:root', call: 'mint', bodyHmac: 'h' };
 const MINT = { user: 'ann', ttlSeconds: 60, by: adminParty('root') };
 
-t.test('a token that was voided since is not handed out again', async (t) => {
+t.test('a replay does not return a token that was voided since', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
@@ -25,7 +25,7 @@ t.test('a token that was voided since is not handed out again', async (t) => {
   t.equal(await codeOf(b.devices.enroll(enrolment)), 'resolved', 'a new one is good');
 });
 
-t.test('a token ends at its very millisecond, for an enrolment and for a replay', async (t) => {
+t.test('a token expires at the exact millisecond, for enrollment and replay', async (t) => {
   const { clock, replicas, close } = await openReplicas();
   t.teardown(close);
   const [a] = replicas as [(typeof replicas)[0]];
@@ -37,7 +37,7 @@ t.test('a token ends at its very millisecond, for an enrolment and for a replay'
   t.equal(await codeOf(a.devices.mintToken({ ...MINT, idempotency })), 'replay_superseded');
 });
 
-t.test('a call that both replicas get at the same moment mints one token that works', async (t) => {
+t.test('a call sent to both replicas concurrently issues one working token', async (t) => {
   const { replicas, close } = await openReplicas();
   t.teardown(close);
   const minted = await Promise.all(

@@ -1,4 +1,4 @@
-/** What is not done leaves no evidence, and what cannot be recorded is not done. */
+/** An action that does not happen leaves no audit event, and one that cannot be recorded fails. */
 import t, { type Test } from 'tap';
 import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { CodedError } from '../../src/runtime/failure.js';
@@ -32,7 +32,7 @@ const BACKENDS: ReadonlyArray<readonly [name: string, open: Open]> = [
 const SHAPE = { name: 'laptop', platform: 'linux' };
 const HOUR_MS = 3_600_000;
 
-/** What each call is answered, and how many events it leaves. */
+/** Returns the call's result and the number of events that it recorded. */
 async function leaves(
   replica: RecordingReplica,
   call: () => Promise<unknown>,
@@ -125,13 +125,15 @@ async function checkFirstUse(t: Test, replica: RecordingReplica): Promise<void> 
   t.equal((await replica.recorded()).length, before);
 }
 
-/** A recorder that refuses what `refuses` says, as the real one does for its reasons. */
-function refusing(refuses: (text: string) => Error | undefined): RecordingOptions {
+/**
+ * A recorder that throws the error that `errorFor` returns, as the real one does for bad events.
+ */
+function failingRecorder(errorFor: (text: string) => Error | undefined): RecordingOptions {
   return {
     recorder: (own): EvidenceRecorder => ({
       ...own,
       event: (act) => {
-        const error = refuses(JSON.stringify(act));
+        const error = errorFor(JSON.stringify(act));
         if (error) throw error;
         return own.event(act);
       },
@@ -143,7 +145,7 @@ async function checkTooLarge(t: Test, replica: RecordingReplica): Promise<void> 
   const { kills } = replica;
   const kill = (id: string, reason: string): Promise<string> =>
     codeOf(kills.kill({ kind: 'agent', id, reason, by: adminParty('root') }));
-  // In one batch, since they wait together.
+  // They are queued together, so they share a batch.
   const codes = await Promise.all([
     kill('a', 'no'),
     kill('b', 'x'.repeat(262_144)),
@@ -203,27 +205,27 @@ async function checkSecrets(t: Test, replica: RecordingReplica): Promise<void> {
 }
 
 for (const [name, open] of BACKENDS) {
-  t.test(`what is refused leaves no evidence: ${name}`, async (t) => {
+  t.test(`a rejected action leaves no audit event: ${name}`, async (t) => {
     await checkRefused(t, await open(t));
   });
-  t.test(`what changes nothing leaves no evidence, nor does a replay: ${name}`, async (t) => {
+  t.test(`no-ops and replays leave no audit event: ${name}`, async (t) => {
     await checkUnchanged(t, await open(t));
   });
-  t.test(`the first authentication leaves none, as no other does: ${name}`, async (t) => {
+  t.test(`authentication leaves no audit event, even the first: ${name}`, async (t) => {
     await checkFirstUse(t, await open(t));
   });
-  t.test(`an act whose evidence would be too large fails alone: ${name}`, async (t) => {
+  t.test(`an oversized audit event fails only its own action: ${name}`, async (t) => {
     await checkTooLarge(t, await open(t));
   });
-  t.test(`a secret in a free text is stored nowhere: ${name}`, async (t) => {
+  t.test(`a secret in free text is never stored: ${name}`, async (t) => {
     await checkSecrets(t, await open(t));
   });
-  t.test(`what cannot be recorded is not done: ${name}`, async (t) => {
+  t.test(`an action that cannot be recorded has no effect: ${name}`, async (t) => {
     const unready = new StoreError('store_unavailable', 'Not now.');
     let isReady = true;
     const replica = await open(
       t,
-      refusing(() => (isReady ? undefined : unready)),
+      failingRecorder(() => (isReady ? undefined : unready)),
     );
     const { id, credential } = await enrolled(replica);
     isReady = false;
@@ -236,12 +238,12 @@ for (const [name, open] of BACKENDS) {
   });
 }
 
-t.test('of kills that end together all are lifted with their evidence, or none is', async (t) => {
+t.test('kills that expire together are lifted and audited atomically', async (t) => {
   let refused = 1;
   const isLast = (text: string): boolean => /kill-list\.expired.*"id":"c"/.test(text);
   const replica = await openOnModel(
     t,
-    refusing((text) => {
+    failingRecorder((text) => {
       if (!isLast(text) || refused === 0) return undefined;
       refused -= 1;
       return new CodedError('evidence_invalid', 'Not that one.');
@@ -276,7 +278,7 @@ for (const [when, kept] of [
   ['before', 0],
   ['after', 1],
 ] as const) {
-  t.test(`an outcome that is unknown: lost ${when} the commit, ${kept} events`, async (t) => {
+  t.test(`unknown outcome: connection lost ${when} the commit, ${kept} events`, async (t) => {
     let isLost = false;
     const lose = (operation: string): void => {
       if (!isLost || operation !== 'commit') return;
@@ -297,7 +299,7 @@ for (const [when, kept] of [
   });
 }
 
-t.test('on PostgreSQL, what the database refuses takes its evidence back with it', async (t) => {
+t.test('on PostgreSQL, a rejected write also rolls back its audit event', async (t) => {
   const database = await cluster.database();
   const replica = await openOnPostgres(t, database);
   const { id } = await enrolled(replica);
@@ -316,7 +318,7 @@ t.test('on PostgreSQL, what the database refuses takes its evidence back with it
   t.strictSame(await leaves(replica, revoke), ['resolved', 1]);
 });
 
-t.test('on PostgreSQL, what cannot leave its evidence is not done either', async (t) => {
+t.test('on PostgreSQL, a failed audit insert also rolls back the write', async (t) => {
   const database = await cluster.database();
   const replica = await openOnPostgres(t, database);
   const { id, credential } = await enrolled(replica);

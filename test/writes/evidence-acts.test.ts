@@ -1,4 +1,4 @@
-/** Each administrative act is recorded with its change, on every backend. */
+/** Each administrative action is recorded with its change, on every backend. */
 import t, { type Test } from 'tap';
 import type { AuditEventKindName } from '../../src/writes/audit-event-kinds.js';
 import { AUDIT_EVENT_KINDS } from '../fixtures/audit/event-kinds.js';
@@ -17,7 +17,7 @@ keepAlive(t);
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** Whoever sees one of these in an event sees a secret, or what a secret is recognised by. */
+/** Matches a secret or its digest, neither of which may appear in an event. */
 const SECRET = /halo_[a-z]+_|[0-9A-Za-z_-]{43}/;
 
 async function check(test: Test, replica: RecordingReplica, act: ActCase): Promise<void> {
@@ -44,13 +44,13 @@ function checkForm(test: Test, { kind, by, data, masked, ref }: RecordedEvent): 
 }
 
 for (const act of ACT_CASES) {
-  t.test(`${act.name}: evidence on the model`, async (t) => {
+  t.test(`${act.name}: audit event on the model`, async (t) => {
     await check(t, await openOnModel(t), act);
   });
-  t.test(`${act.name}: evidence on files`, async (t) => {
+  t.test(`${act.name}: audit event with the file backend`, async (t) => {
     await check(t, await openOnFiles(t), act);
   });
-  t.test(`${act.name}: evidence on PostgreSQL`, async (t) => {
+  t.test(`${act.name}: audit event on PostgreSQL`, async (t) => {
     await check(t, await openOnPostgres(t, await cluster.database()), act);
   });
 }

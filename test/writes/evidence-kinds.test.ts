@@ -1,4 +1,4 @@
-/** Every write of every actor has evidence, or a reason to have none; the page has it all. */
+/** Every actor write has an audit event or a reason for none, and the docs list every kind. */
 
 import { readFileSync } from 'node:fs';
 import t from 'tap';
@@ -126,7 +126,7 @@ const BUDGETS: Readonly<Record<KindsOf<typeof budgets, 'write'>, Evidence>> = {
   removeLimit: ['budget.limit-removed'],
   adjust: ['budget.adjusted'],
 };
-/** Their own tests see their kinds. */
+/** These actors' own tests cover their event kinds. */
 const PLAYED_ELSEWHERE = new Set([
   'agents',
   'releases',
@@ -138,7 +138,7 @@ const PLAYED_ELSEWHERE = new Set([
   'sessions',
   'requests',
 ]);
-/** Of every actor there is; a write that is missing does not compile, an actor fails below. */
+/** Covers every actor. A missing write is a compile error, and a missing actor fails a test. */
 const WRITES: Readonly<Record<string, Readonly<Record<string, Evidence>>>> = {
   devices: DEVICES,
   directory: DIRECTORY,
@@ -165,14 +165,14 @@ const WRITES: Readonly<Record<string, Readonly<Record<string, Evidence>>>> = {
   },
   limiter: { count: 'A failed attempt is no act: it is counted, and is in the metrics.' },
 };
-/** Recorded by no write: the chainer's own. */
+/** Kinds that the chainer records itself, not as part of a write. */
 const OF_REPLICAS: readonly AuditEventKindName[] = [
   'server.started',
   'store.restored',
   'server.stopped',
 ];
 
-t.test('every actor is in the table, and what it names are writes', (t) => {
+t.test('every actor is in the table, and every entry is a write', (t) => {
   for (const actor of ACTOR_NAMES) t.ok(actor in WRITES, `${actor} has a row for each write`);
   for (const actor of ACTOR_NAMES) {
     for (const kind of Object.keys(WRITES[actor] ?? {})) {
@@ -182,7 +182,7 @@ t.test('every actor is in the table, and what it names are writes', (t) => {
   t.end();
 });
 
-t.test('every write that should leaves just the kinds that the table says', async (t) => {
+t.test('every audited write records exactly the kinds in the table', async (t) => {
   const found = new Map<string, Set<string>>();
   for (const act of ACT_CASES) {
     const replica = await openOnModel(t);
@@ -205,7 +205,7 @@ t.test('every write that should leaves just the kinds that the table says', asyn
   }
 });
 
-t.test('every kind is of some write or of a replica, and is a kind', (t) => {
+t.test('every audit kind is valid and belongs to a write or a replica', (t) => {
   const named = Object.values(WRITES).flatMap((writes) => Object.values(writes));
   const kinds = new Set([...named.filter((one) => typeof one !== 'string').flat(), ...OF_REPLICAS]);
   t.strictSame([...kinds].sort(), Object.keys(AUDIT_EVENT_KINDS).sort());
@@ -218,7 +218,7 @@ t.test('every kind is of some write or of a replica, and is a kind', (t) => {
   t.end();
 });
 
-t.test('no field of a kind has a name by which its value is masked', (t) => {
+t.test('no audit field has a name that would get its value masked', (t) => {
   for (const [kind, { data }] of Object.entries(AUDIT_EVENT_KINDS)) {
     const numbers = Object.fromEntries(Object.keys(data).map((field) => [field, 7]));
     t.strictSame(TEST_MASKING.mask(numbers, 'data'), { value: numbers, pointers: [] }, kind);
@@ -226,38 +226,35 @@ t.test('no field of a kind has a name by which its value is masked', (t) => {
   t.end();
 });
 
-t.test(
-  'a replica says that it starts, finds a restore and stops, as the table has it',
-  async (t) => {
-    const clock = manualClock();
-    const random = seededRandom(1);
-    const database = new ModelDatabase(clock, random);
-    const { recorder } = evidenceParts(newSigningKeyPem(), clock, random);
-    const deeds = new ReplicaAuditor(new ModelStore(database), recorder, {
-      id: 'one',
-      version: '1',
-    });
-    await deeds.started();
-    t.notOk(await deeds.noticeRestore());
-    database.restore({ ...database.remember(), epoch: 'another' });
-    t.ok(await deeds.noticeRestore());
-    t.notOk(await deeds.noticeRestore(), 'once');
-    await deeds.started();
-    await deeds.stopped();
-    const own = database.evidence.oldest(100).map(({ text }) => JSON.parse(text) as RecordedEvent);
-    t.strictSame(
-      own.map(({ kind }) => kind),
-      OF_REPLICAS,
-    );
-    for (const { kind, by, data } of own) {
-      t.strictSame(by, { type: 'replica', id: 'one' });
-      const fields = AUDIT_EVENT_KINDS[kind as AuditEventKindName].data;
-      t.strictSame(Object.keys(data).sort(), Object.keys(fields).sort(), `data of ${kind}`);
-    }
-  },
-);
+t.test('a replica records its start, a restore and its stop as the table specifies', async (t) => {
+  const clock = manualClock();
+  const random = seededRandom(1);
+  const database = new ModelDatabase(clock, random);
+  const { recorder } = evidenceParts(newSigningKeyPem(), clock, random);
+  const deeds = new ReplicaAuditor(new ModelStore(database), recorder, {
+    id: 'one',
+    version: '1',
+  });
+  await deeds.started();
+  t.notOk(await deeds.noticeRestore());
+  database.restore({ ...database.remember(), epoch: 'another' });
+  t.ok(await deeds.noticeRestore());
+  t.notOk(await deeds.noticeRestore(), 'once');
+  await deeds.started();
+  await deeds.stopped();
+  const own = database.evidence.oldest(100).map(({ text }) => JSON.parse(text) as RecordedEvent);
+  t.strictSame(
+    own.map(({ kind }) => kind),
+    OF_REPLICAS,
+  );
+  for (const { kind, by, data } of own) {
+    t.strictSame(by, { type: 'replica', id: 'one' });
+    const fields = AUDIT_EVENT_KINDS[kind as AuditEventKindName].data;
+    t.strictSame(Object.keys(data).sort(), Object.keys(fields).sort(), `data of ${kind}`);
+  }
+});
 
-t.test('the page has the kinds of the code, in its words', (t) => {
+t.test('the docs page lists the audit kinds with the descriptions from the code', (t) => {
   const page = readFileSync('docs/reference/audit-events.md', 'utf8');
   const rows = page.split('\n').filter((line) => /^\| `[a-z-]+\.[a-z-]+` \|/.test(line));
   const expected = Object.entries(AUDIT_EVENT_KINDS).map(([kind, { when, by, data }]) => {

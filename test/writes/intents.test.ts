@@ -1,4 +1,4 @@
-/** Effects of leaders that are stopped in their middle: what may come twice, and what never. */
+/** Leaders are paused during side effects: which effects may be duplicated, and which must not. */
 import t from 'tap';
 import { type Effect, EffectRegistry } from '../../src/effects/effect.js';
 import type { ActiveTerm } from '../../src/runtime/leases/thread-terms.js';
@@ -48,7 +48,7 @@ async function play(seed: number): Promise<Played> {
   return { world, intents };
 }
 
-/** What went wrong, a line each. */
+/** One line per violation. */
 function faultsOf({ world, intents }: Played): string[] {
   const faults: string[] = [];
   const arrived = new Map<string, number>();
@@ -80,7 +80,7 @@ function faultsOf({ world, intents }: Played): string[] {
   return faults;
 }
 
-t.test('leaders that are stopped in the middle of effects, in seeded rounds', async (t) => {
+t.test('leaders paused during effects keep the guarantees, in seeded rounds', async (t) => {
   let effects = 0;
   let repeats = 0;
   let terms = 0;
@@ -99,7 +99,7 @@ t.test('leaders that are stopped in the middle of effects, in seeded rounds', as
   t.ok(terms > ROUNDS * 2, `${terms} terms`);
 });
 
-/** One store, one term, and effects that the test decides on. */
+/** One store, one term, and effects that the test controls. */
 async function oneTerm(): Promise<{
   store: ModelStore;
   leases: ModelLeases;
@@ -129,7 +129,7 @@ function noted(done: string[], lookUp: Effect['lookUp'] = async () => 'unknown')
 
 const INTENT = { key: 'k', kind: 'noted', payload: 'p' };
 
-t.test('an intent that the fence refuses begins no effect', async (t) => {
+t.test('a fenced intent starts no effect', async (t) => {
   const { store, leases, term } = await oneTerm();
   await leases.release([term.fence]);
   const done: string[] = [];
@@ -137,7 +137,7 @@ t.test('an intent that the fence refuses begins no effect', async (t) => {
   t.same(done, []);
 });
 
-t.test('a term that is over between the intent and the effect begins none', async (t) => {
+t.test('no effect starts if the term ends between the intent and the effect', async (t) => {
   const { store, term } = await oneTerm();
   term.isOver = true;
   const done: string[] = [];
@@ -146,7 +146,7 @@ t.test('a term that is over between the intent and the effect begins none', asyn
   t.same(done, []);
 });
 
-t.test('what is known to be done is not done again; what cannot be known is', async (t) => {
+t.test('a completed effect is not repeated, but one with an unknown outcome is', async (t) => {
   const { store, term } = await oneTerm();
   const done: string[] = [];
   t.equal(await performFenced({ store, effects: noted(done) }, term, INTENT), 'performed');

@@ -1,7 +1,7 @@
 /**
- * The storage seam as a model: the data of one store in memory, deterministic, with every
- * operation one indivisible step. It is what the other backends are compared with, and what the
- * simulation runs on; `ModelStore` is a replica's or a thread's handle on it.
+ * A deterministic in-memory model of the storage interface, in which every operation is atomic. It
+ * is the reference for the other backends, and the simulation's storage. `ModelStore` is a
+ * replica's or thread's handle on it.
  */
 
 import type { Random } from '../../../src/runtime/random.js';
@@ -32,11 +32,11 @@ import { ModelTables } from './model-tables.js';
 interface Stream {
   /** Live records in id order. */
   readonly records: StoredRecord[];
-  /** The batch of every id that this history ever had, replaced records included. */
+  /** The batch mark of every ID in this history, including replaced records. */
   readonly marks: Map<number, string>;
 }
 
-/** What `remember` returns: the data as it was, for `restore`. */
+/** A snapshot that `remember` takes and `restore` applies. */
 export interface ModelBackup {
   readonly epoch: string;
   readonly writeFormat: Format;
@@ -48,7 +48,7 @@ export interface ModelBackup {
 
 /** One store's data; deterministic on an injected clock and seeded randomness. */
 export class ModelDatabase {
-  /** The envelope format that records must be written in; a test of an upgrade sets it. */
+  /** The envelope format for new records. Upgrade tests set it. */
   writeFormat: Format = FORMAT_NEWEST;
   tables = new ModelTables();
   evidence = new ModelEvidence();
@@ -72,7 +72,7 @@ export class ModelDatabase {
     return this.clock.wallMs();
   }
 
-  /** The server restarts: nothing is lost, but it says that it started later. */
+  /** Simulates a restart: no data is lost, but the server's start time changes. */
   restart(): void {
     this.serverStart += 1;
   }
@@ -89,7 +89,7 @@ export class ModelDatabase {
     };
   }
 
-  /** The data goes back to what it was, as a restored backup does: ids may be given out again. */
+  /** Restores a backup. IDs may then be reused. */
   restore(backup: ModelBackup): void {
     this.epoch = backup.epoch;
     this.writeFormat = backup.writeFormat;
@@ -175,7 +175,7 @@ export class ModelDatabase {
     return { records, position, kv, documents, storeTimeMs, writeFormat: this.writeFormat };
   }
 
-  /** All of the changes, or nothing and undefined when an `add` met a live row. */
+  /** Applies all changes, or none and returns undefined if an `add` hits a live row. */
   private write(before: Position, changes: Changes): Committed | undefined {
     const nowMs = this.nowMs();
     const draft = this.tables.copy();
@@ -211,7 +211,7 @@ export class ModelDatabase {
     return written;
   }
 
-  /** Throws `history_changed` unless every record at a cursor was of this very history. */
+  /** Throws `history_changed` unless the record at every cursor belongs to this history. */
   private checkHistory(position: Position): void {
     if (position.epoch !== this.epoch) {
       throw new StoreError('history_changed', 'The position belongs to a different epoch.');

@@ -1,4 +1,4 @@
-/** Outbox and chain of the model store: deferred, as on PostgreSQL, and one step each. */
+/** The model's outbox and audit log. Appends are deferred, as on PostgreSQL, and atomic. */
 import { isWanted } from '../../../src/audit-format/lookup.js';
 import {
   type ChainedRecord,
@@ -14,9 +14,9 @@ import {
 
 const BEFORE_THE_FIRST: StoredHead = { seq: -1, hash: '' };
 
-/** Rows are never changed in place, so that copies of the lists are copies of the whole. */
+/** Rows are immutable, so a shallow copy of the lists is a full snapshot. */
 export class ModelEvidence {
-  /** An append or a drain is under way: nobody else may begin one. */
+  /** Set during an append or a drain, to exclude others. */
   locked = false;
 
   constructor(
@@ -29,7 +29,7 @@ export class ModelEvidence {
     return new ModelEvidence(this.queued, this.records, this.newestId);
   }
 
-  /** All events of the model have one writer: it is never interrupted. */
+  /** The model has a single writer, because it is never interrupted. */
   enqueue(events: readonly EvidenceEvent[]): void {
     const rows = events.map((event, index) => {
       const id = this.newestId + index + 1;
@@ -60,7 +60,7 @@ export class ModelEvidence {
     return this.queued.length;
   }
 
-  /** Appends the records, which take so many events off the outbox. */
+  /** Appends the records, and removes `events` entries from the outbox. */
   append(records: readonly ChainedRecord[], events: number): void {
     checkFollows(this.head(), records, this.queued.slice(0, events));
     this.records = [...this.records, ...records];

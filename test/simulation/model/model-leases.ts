@@ -9,7 +9,7 @@ import { STEP_DOWN_PREFIX, stepDownToken } from '../../../src/storage/lease-tabl
 import type { ModelDatabase } from './model-database.js';
 import type { ModelHooks } from './model-store.js';
 
-/** Hooks as a `ModelStore` has them: what delays, refuses or loses a claim. */
+/** Takes the same hooks as a `ModelStore`, to delay, fail or lose a claim. */
 export class ModelLeases implements LeaseStore {
   readonly isHinted = false;
 
@@ -38,10 +38,10 @@ export class ModelLeases implements LeaseStore {
   }
 
   onHint(): void {
-    // Nobody tells: a simulated candidate asks, which is the slower of the two ways.
+    // No notifications: simulated candidates poll, which is the slower path.
   }
 
   async close(): Promise<void> {
-    // The database stays, for the others.
+    // Other processes still use the database.
   }
 }

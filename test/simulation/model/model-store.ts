@@ -1,6 +1,6 @@
 /**
  * One replica's or thread's handle on a `ModelDatabase`, with hooks through which a simulation
- * delays, refuses or loses operations. Without hooks a catch-up is synchronous.
+ * delays, fails or loses operations. Without hooks, a catch-up read is synchronous.
  */
 import type { LeaseRow } from '../../../src/runtime/leases/lease.js';
 import type {
@@ -47,17 +47,16 @@ export type ModelOperation =
   | 'replaceEpoch';
 
 /**
- * Called around each operation, which itself is one indivisible step between the two. A promise
- * delays, a throw is what the caller gets: thrown by `before`, nothing was done
- * (`store_unavailable`); thrown by `after`, all was done and the answer is lost
- * (`outcome_unknown`).
+ * Called around each atomic operation. A returned promise delays it, and an exception reaches the
+ * caller. If `before` throws, nothing was done (`store_unavailable`). If `after` throws, the
+ * operation succeeded and its response is lost (`outcome_unknown`).
  */
 export interface ModelHooks {
   before?(operation: ModelOperation): void | Promise<void>;
   after?(operation: ModelOperation): void | Promise<void>;
 }
 
-/** As many as there are replicas or threads; closing one leaves the data to the others. */
+/** One per replica or thread. Closing it does not affect the shared data. */
 export class ModelStore implements Store {
   readonly backend = 'model';
   readonly isShared = true;
@@ -199,7 +198,7 @@ export class ModelStore implements Store {
     };
   }
 
-  /** The lock is held over what `link` waits for, as that of a transaction is. */
+  /** Holds the lock while awaiting `link`, as a transaction would. */
   private async drain(limit: number): Promise<DrainResult> {
     const { evidence } = this.database;
     if (evidence.locked) return { kind: 'busy' };
@@ -288,7 +287,7 @@ export class ModelStore implements Store {
     };
   }
 
-  /** The hook before, the step, the hook after: in one turn when no hook returns a promise. */
+  /** Runs the step between its hooks, synchronously unless a hook returns a promise. */
   private run<T>(operation: ModelOperation, step: () => T): T | Promise<T> {
     const before = this.hooks.before?.(operation);
     const act = (): T | Promise<T> => {

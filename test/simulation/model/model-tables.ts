@@ -1,6 +1,6 @@
 /**
- * The tables of the model store as plain maps, one method per rule of the seam. `ModelDatabase`
- * works on a copy and keeps it only when the whole unit succeeded.
+ * The model's tables as plain maps, with one method per rule of the storage interface.
+ * `ModelDatabase` works on a copy, and keeps it only if the whole unit of work succeeds.
  */
 import {
   type CounterChange,
@@ -12,7 +12,7 @@ import {
   type StoredDocument,
 } from '../../../src/storage/store.js';
 
-/** A row of the counters; `expiresAtMs` as in `KvEntry`. */
+/** `expiresAtMs` has the same meaning as in `KvEntry`. */
 export interface Counter {
   readonly value: number;
   readonly expiresAtMs: number | null;
@@ -22,7 +22,7 @@ interface Expiring {
   readonly expiresAtMs: number | null;
 }
 
-/** False from the very millisecond at which it expires. */
+/** A row is already expired at exactly `expiresAtMs`. */
 export function isLive(row: Expiring, nowMs: number): boolean {
   return row.expiresAtMs === null || row.expiresAtMs > nowMs;
 }
@@ -40,7 +40,7 @@ function later(one: number | null, other: number | null): number | null {
   return one === null || other === null ? null : Math.max(one, other);
 }
 
-/** Values, documents, counters and sightings, each a map by its name. */
+/** Values, documents, counters and last-seen times, each in a map. */
 export class ModelTables {
   constructor(
     private readonly kv: Map<string, KvEntry> = new Map(),
@@ -49,7 +49,7 @@ export class ModelTables {
     private readonly sightings: Map<string, number> = new Map(),
   ) {}
 
-  /** Rows are never changed in place, so a copy of the maps is a copy of the tables. */
+  /** Rows are immutable, so a shallow copy of the maps is a full snapshot. */
   copy(): ModelTables {
     return new ModelTables(
       new Map(this.kv),
@@ -82,7 +82,7 @@ export class ModelTables {
       .slice(0, limit);
   }
 
-  /** False when an `add` met a live row. */
+  /** Returns false if an `add` hits a live row. */
   changeValue(change: KvChange, nowMs: number): boolean {
     const { key } = change;
     const before = this.value(key, nowMs);
@@ -125,7 +125,7 @@ export class ModelTables {
     this.documents.set(name, { kind, id, version, body, expiresAtMs });
   }
 
-  /** What the counter then is. */
+  /** Returns the updated counter. */
   count(change: CounterChange, nowMs: number): Counter {
     const before = this.counter(change.key, nowMs);
     const counter =

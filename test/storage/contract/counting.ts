@@ -1,4 +1,4 @@
-/** Contract: counting outside a unit of work, which the failed-authentication limiter rests on. */
+/** Contract: counters outside a unit of work, which the failed-authentication limiter uses. */
 import t from 'tap';
 import type { Counted, Store } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
@@ -18,7 +18,7 @@ export function registerCounting(backend: ContractBackend): void {
 function registerCounts(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a count says what the counter came to and until when`, async (t) => {
+  t.test(`${name}: a count returns the new value and its expiry`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;
@@ -56,7 +56,7 @@ function registerCounts(backend: ContractBackend): void {
     );
   });
 
-  t.test(`${name}: counts of one key are added up, and the first gives the end`, async (t) => {
+  t.test(`${name}: counts of one key add up, and the first sets the expiry`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;
@@ -74,7 +74,7 @@ function registerCounts(backend: ContractBackend): void {
     );
   });
 
-  t.test(`${name}: a count after the end starts anew, with a new end`, async (t) => {
+  t.test(`${name}: a count after expiry restarts with a new expiry`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;
@@ -88,7 +88,7 @@ function registerCounts(backend: ContractBackend): void {
     t.equal((await countOne(store, 'k', 1)).value, 2);
   });
 
-  t.test(`${name}: counts in and outside a unit of work meet in one counter`, async (t) => {
+  t.test(`${name}: counts in and outside a unit of work share one counter`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;
@@ -102,7 +102,7 @@ function registerCounts(backend: ContractBackend): void {
 function registerConcurrentCounts(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: of 20 who count at once each gets a number of its own`, async (t) => {
+  t.test(`${name}: 20 concurrent counts each get a distinct value`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -121,7 +121,7 @@ function registerConcurrentCounts(backend: ContractBackend): void {
     t.equal(new Set(all.map((counted) => counted.get('k0')!.expiresAtMs)).size, 1, 'one end');
   });
 
-  t.test(`${name}: counts that meet at the end of a counter are never lost`, async (t) => {
+  t.test(`${name}: concurrent counts at the moment of expiry are never lost`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];

@@ -1,7 +1,4 @@
-/**
- * Contract: records are found by what they say, with and without an index, as whoever reads the
- * whole chain would find them.
- */
+/** Contract: searching audit records, with or without an index, matches a full scan. */
 import t from 'tap';
 import type { EvidenceFilter } from '../../../src/audit-format/lookup.js';
 import { seededRandom } from '../../../src/runtime/random.js';
@@ -14,16 +11,16 @@ const RECORDS = 2_300;
 const FILTERS = 25;
 const BEGINS_MS = Date.parse('2026-03-01T00:00:00Z');
 
-interface Said {
+interface ParsedRecord {
   readonly seq: number;
   readonly at: string;
   readonly kind: string;
   readonly data: { readonly principal?: unknown; readonly decision?: unknown };
 }
 
-/** As a reader of the record sees it. */
+/** Reference implementation of the filter. */
 function fits(
-  record: Said,
+  record: ParsedRecord,
   { kind, principal, decision, fromMs, untilMs }: EvidenceFilter,
 ): boolean {
   const atMs = Date.parse(record.at);
@@ -39,7 +36,7 @@ function fits(
   );
 }
 
-/** All that is found, page by page. */
+/** Collects the results of all pages. */
 async function found(
   evidence: EvidenceStore,
   filter: EvidenceFilter,
@@ -57,7 +54,7 @@ async function found(
 }
 
 export function registerEvidenceSearch(backend: ContractBackend): void {
-  t.test(`${backend.name}: records are found by what they say`, async (t) => {
+  t.test(`${backend.name}: audit records can be searched by content`, async (t) => {
     const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
     t.comment(`seed ${seed}`);
     const random = seededRandom(seed);
@@ -68,7 +65,7 @@ export function registerEvidenceSearch(backend: ContractBackend): void {
     const position = await store.position();
     const event = (n: number) => {
       const decision = one(['allow', 'allow', 'allow', 'deny']);
-      // What a caller says is no decision, however much it looks like one.
+      // Caller-supplied context must not match as a decision, even if it looks like one.
       const context = {
         principal: { id: 'a', type: 'Agent' },
         decision: 'deny',
@@ -85,9 +82,9 @@ export function registerEvidenceSearch(backend: ContractBackend): void {
       await store.commit({ streams: [], position }, () => ({ evidence }));
     }
     while ((await store.evidence.pending()) > 0) await store.evidence.drain(DRAIN_BATCH_MAX);
-    const chain: Said[] = [];
+    const chain: ParsedRecord[] = [];
     for (let page = await store.evidence.page(-1, 500); page.length > 0; ) {
-      chain.push(...page.map(({ text }) => JSON.parse(text) as Said));
+      chain.push(...page.map(({ text }) => JSON.parse(text) as ParsedRecord));
       page = await store.evidence.page(page.at(-1)?.seq ?? 0, 500);
     }
     t.equal(chain.length, RECORDS + 1);

@@ -1,6 +1,6 @@
 /**
- * Contract: evidence. It is durable with its unit or not at all, waits in order where the backend
- * chains later (`deferred`), and becomes one chain whoever appends to it.
+ * Contract: audit events. They commit atomically with their unit of work, wait in order on backends
+ * that append later (`deferred`), and form one chain regardless of which process appends.
  */
 import t, { type Test } from 'tap';
 import { KIND_CHECKPOINT, KIND_GENESIS } from '../../../src/audit-format/format.js';
@@ -39,7 +39,7 @@ async function commit(store: Store, changes: Changes): Promise<void> {
   await store.commit({ streams: ['a'], position }, () => changes);
 }
 
-/** In one unit; their refs. */
+/** Records the events in one unit of work, and returns their refs. */
 async function record(store: Store, ...names: readonly string[]): Promise<string[]> {
   const evidence = names.map(happened);
   await commit(store, { evidence });
@@ -50,7 +50,7 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, n) => String(n));
 }
 
-/** Until nothing waits. */
+/** Drains until the outbox is empty. */
 async function settle({ evidence }: Store): Promise<void> {
   for (;;) {
     const result = await evidence.drain(DRAIN_BATCH_MAX);
@@ -67,7 +67,7 @@ async function chain({ evidence }: Store): Promise<ChainedRecord[]> {
   }
 }
 
-/** What was recorded by `happened`, in the order of the chain. */
+/** The names given to `happened`, in chain order. */
 function names(records: readonly ChainedRecord[]): string[] {
   return records
     .map(({ text }) => JSON.parse(text) as { kind: string; data: { what: string } })
@@ -79,7 +79,7 @@ function kinds(records: readonly ChainedRecord[]): string[] {
   return records.map(({ text }) => (JSON.parse(text) as { kind: string }).kind);
 }
 
-/** As an auditor would: by code that shares nothing with what wrote it. */
+/** Verifies as an auditor would, with code that is independent of the writer. */
 function verified(records: readonly ChainedRecord[]): string {
   const verifier = new ChainVerifier({});
   for (const { text } of records) {
@@ -99,7 +99,7 @@ async function isNowhere(t: Test, store: Store, events: readonly EvidenceEvent[]
 function registerUnits(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: evidence is there as soon as its unit is, and its unit with it`, async (t) => {
+  t.test(`${name}: audit events commit atomically with their unit of work`, async (t) => {
     const { store, another } = await open(t, backend);
     const other = await another();
     const evidence = [happened('one'), happened('two')];
@@ -115,7 +115,7 @@ function registerUnits(backend: ContractBackend): void {
     t.equal(await other.evidence.find(happened('never').ref), undefined);
   });
 
-  t.test(`${name}: a decision that throws leaves no evidence`, async (t) => {
+  t.test(`${name}: a decision that throws leaves no audit event`, async (t) => {
     const { store } = await open(t, backend);
     const evidence = [happened('lost')];
     const position = await store.replay(['a'], () => undefined);
@@ -128,7 +128,7 @@ function registerUnits(backend: ContractBackend): void {
     await isNowhere(t, store, evidence);
   });
 
-  t.test(`${name}: a unit that adds what is there leaves no evidence`, async (t) => {
+  t.test(`${name}: a conflicting add leaves no audit event`, async (t) => {
     const { store } = await open(t, backend);
     await store.kv.put('taken', 'v', null);
     const made: EvidenceEvent[] = [];
@@ -148,7 +148,7 @@ function registerUnits(backend: ContractBackend): void {
     await isNowhere(t, store, made);
   });
 
-  t.test(`${name}: a unit that starts over leaves the evidence of its last attempt`, async (t) => {
+  t.test(`${name}: a retried unit of work records only its last attempt`, async (t) => {
     const { store } = await open(t, backend);
     await store.kv.put('taken', 'v', null);
     const position = await store.replay(['a'], () => undefined);
@@ -164,7 +164,7 @@ function registerUnits(backend: ContractBackend): void {
     t.equal(await store.evidence.find(made[0]!.ref), undefined);
   });
 
-  t.test(`${name}: units at the same time are each whole and in their order`, async (t) => {
+  t.test(`${name}: concurrent commits keep their events together and in order`, async (t) => {
     const { store, another } = await open(t, backend);
     const stores = [store, await another()];
     const units = Array.from({ length: 24 }, (_, unit) => ['x', 'y', 'z'].map((n) => unit + n));
@@ -180,11 +180,11 @@ function registerUnits(backend: ContractBackend): void {
   });
 }
 
-/** Only where events wait: elsewhere they are chained, and `pending` is 0 for ever. */
+/** Only for backends with an outbox. Others append immediately, and `pending` is always 0. */
 function registerOutbox(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: what waits is counted, found with its text, and found chained`, async (t) => {
+  t.test(`${name}: pending events are counted, and found before and after chaining`, async (t) => {
     const { store } = await open(t, backend);
     const isDeferred = store.evidence.mode === 'deferred';
     t.equal(await store.evidence.pending(), 0);
@@ -202,7 +202,7 @@ function registerOutbox(backend: ContractBackend): void {
     t.equal((await store.evidence.find(second))?.pending, isDeferred);
   });
 
-  t.test(`${name}: what cannot be chained stays, and so does all behind it`, async (t) => {
+  t.test(`${name}: an event that cannot be chained blocks those behind it`, async (t) => {
     const { store } = await open(t, backend);
     await record(store, 'good');
     await settle(store);
@@ -228,7 +228,7 @@ function registerOutbox(backend: ContractBackend): void {
 function registerDrains(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: drains chain as many as told, in order and without a gap`, async (t) => {
+  t.test(`${name}: drains respect their limit, in order and without gaps`, async (t) => {
     const { store } = await open(t, backend);
     const { evidence } = store;
     t.same(await evidence.drain(5), {
@@ -258,7 +258,7 @@ function registerDrains(backend: ContractBackend): void {
 function registerStatements(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a statement follows on the head, past what waits`, async (t) => {
+  t.test(`${name}: a statement is appended at the head, ahead of pending events`, async (t) => {
     const { store } = await open(t, backend);
     const { evidence } = store;
     const first = await evidence.append({ kind: 'checkpoint' });
@@ -275,7 +275,7 @@ function registerStatements(backend: ContractBackend): void {
     t.equal(kinds(records).filter((kind) => kind === KIND_GENESIS).length, 1);
   });
 
-  t.test(`${name}: a statement that cannot be made changes nothing`, async (t) => {
+  t.test(`${name}: a failed statement changes nothing`, async (t) => {
     const { store } = await open(t, backend);
     await record(store, 'one');
     await settle(store);
@@ -287,8 +287,8 @@ function registerStatements(backend: ContractBackend): void {
   });
 }
 
-/** An append that found the head locked for too long is tried again by whoever asked. */
-async function insisting<T>(attempt: () => Promise<T>, done: (result: T) => boolean): Promise<T> {
+/** Retries, as a caller must when an append times out on the head lock. */
+async function withRetries<T>(attempt: () => Promise<T>, done: (result: T) => boolean): Promise<T> {
   for (;;) {
     try {
       const result = await attempt();
@@ -303,7 +303,7 @@ async function insisting<T>(attempt: () => Promise<T>, done: (result: T) => bool
 function registerRaces(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: racing for the first record makes one genesis`, async (t) => {
+  t.test(`${name}: a race for the first record creates one genesis`, async (t) => {
     for (let round = 0; round < 3; round += 1) {
       const opened = await backend.open();
       try {
@@ -312,7 +312,7 @@ function registerRaces(backend: ContractBackend): void {
         await Promise.all([
           ...stores.map((store) => store.evidence.drain(10)),
           ...stores.map((store) =>
-            insisting(
+            withRetries(
               () => store.evidence.append({ kind: 'checkpoint' }),
               () => true,
             ),
@@ -329,7 +329,7 @@ function registerRaces(backend: ContractBackend): void {
     }
   });
 
-  t.test(`${name}: drains, statements and writers at once make one chain`, async (t) => {
+  t.test(`${name}: concurrent drains, statements and writers form one chain`, async (t) => {
     const { store, another } = await open(t, backend);
     const stores = [store, await another(), await another()];
     const refs: string[] = [];
@@ -343,7 +343,7 @@ function registerRaces(backend: ContractBackend): void {
     });
     const speakers = stores.map(async ({ evidence }) => {
       for (let round = 0; round < RACING_ROUNDS; round += 1) {
-        await insisting(
+        await withRetries(
           () => evidence.append({ kind: 'checkpoint' }),
           () => true,
         );
@@ -401,7 +401,7 @@ function registerReading(backend: ContractBackend): void {
     }
   });
 
-  t.test(`${name}: an event is found at every moment of its way into the chain`, async (t) => {
+  t.test(`${name}: an event can be found at every stage of being chained`, async (t) => {
     const { store, another } = await open(t, backend);
     const { evidence } = await another();
     const refs = await record(store, ...numbered(60));
@@ -420,7 +420,7 @@ function registerReading(backend: ContractBackend): void {
     t.equal(missed, 0);
   });
 
-  t.test(`${name}: a store that is closed answers nothing about evidence`, async (t) => {
+  t.test(`${name}: a closed store rejects audit log calls`, async (t) => {
     const { another } = await open(t, backend);
     const closed = await another();
     await closed.close();
@@ -436,7 +436,7 @@ function registerRestored(backend: ContractBackend): void {
   const { name } = backend;
   if (backend.isRestorable !== true) return;
 
-  t.test(`${name}: a restore takes evidence back with everything else`, async (t) => {
+  t.test(`${name}: a restore also rolls back the audit log`, async (t) => {
     const opened = await open(t, backend);
     const { store } = opened;
     await record(store, 'chained');
@@ -448,8 +448,8 @@ function registerRestored(backend: ContractBackend): void {
     const [lost = ''] = await record(store, 'lost');
     await settle(store);
     await restore();
-    // Connections that the restore cut are found out by whoever asks first.
-    await insisting(
+    // The first call on each connection that the restore closed will fail.
+    await withRetries(
       () => store.evidence.head(),
       () => true,
     );

@@ -1,4 +1,4 @@
-/** Contract: what replicas tell each other about the gateways that are connected to them. */
+/** Contract: the gateway acknowledgments that replicas share with each other. */
 import t from 'tap';
 import type { ContractBackend } from '../contract.js';
 import { LIFE_MS, pass, storeTimeMs } from './view.js';
@@ -6,7 +6,7 @@ import { LIFE_MS, pass, storeTimeMs } from './view.js';
 export function registerGatewayAcks(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: what a replica writes of its gateways replaces what it wrote`, async (t) => {
+  t.test(`${name}: a replica’s gateway rows replace its previous ones`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const other = await opened.another();
@@ -46,25 +46,22 @@ export function registerGatewayAcks(backend: ContractBackend): void {
     t.equal((await facts()).length, 1, 'the other replica’s row stays');
   });
 
-  t.test(
-    `${name}: the rows of a replica that is silent expire, those renewed do not`,
-    async (t) => {
-      const opened = await backend.open();
-      t.teardown(() => opened.close());
-      const { store } = opened;
-      const acks = [{ gateway: 'g', connections: 1, ackVersion: 1 }];
-      await store.recordGatewayAcks('dead', acks, LIFE_MS);
-      await store.recordGatewayAcks('alive', acks, LIFE_MS);
-      t.equal((await store.gatewayAcks()).length, 2);
-      await pass(opened, LIFE_MS / 2);
-      await store.recordGatewayAcks('alive', acks, 60_000);
-      await pass(opened, LIFE_MS / 2 + 100);
-      t.same(
-        (await store.gatewayAcks()).map(({ replicaStart }) => replicaStart),
-        ['alive'],
-      );
-      await store.sweep(100);
-      t.equal((await store.gatewayAcks()).length, 1, 'a sweep takes nothing that lives');
-    },
-  );
+  t.test(`${name}: a replica’s gateway rows expire unless they are renewed`, async (t) => {
+    const opened = await backend.open();
+    t.teardown(() => opened.close());
+    const { store } = opened;
+    const acks = [{ gateway: 'g', connections: 1, ackVersion: 1 }];
+    await store.recordGatewayAcks('dead', acks, LIFE_MS);
+    await store.recordGatewayAcks('alive', acks, LIFE_MS);
+    t.equal((await store.gatewayAcks()).length, 2);
+    await pass(opened, LIFE_MS / 2);
+    await store.recordGatewayAcks('alive', acks, 60_000);
+    await pass(opened, LIFE_MS / 2 + 100);
+    t.same(
+      (await store.gatewayAcks()).map(({ replicaStart }) => replicaStart),
+      ['alive'],
+    );
+    await store.sweep(100);
+    t.equal((await store.gatewayAcks()).length, 1, 'a sweep takes nothing that lives');
+  });
 }

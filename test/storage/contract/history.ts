@@ -1,10 +1,10 @@
-/** Contract: the epoch, a history that changed, and the end of a store. */
+/** Contract: the epoch, changed histories, and closing a store. */
 import t from 'tap';
 import type { Position } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { body, codeOf, unkeyed, View } from './view.js';
 
-/** The position as one of a longer history, which the store has lost. */
+/** Moves the position past the end, as if the store had lost records. */
 function ahead(position: Position, stream: string): Position {
   const id = (position.cursors[stream]?.id ?? 0) + 1_000_000;
   return { ...position, cursors: { ...position.cursors, [stream]: { id, batch: 'f'.repeat(16) } } };
@@ -86,7 +86,7 @@ function registerPositions(backend: ContractBackend): void {
     );
   });
 
-  t.test(`${name}: the epoch is replaced once, by whoever comes first`, async (t) => {
+  t.test(`${name}: the epoch is replaced once, by the first caller`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()] as const;
@@ -159,7 +159,7 @@ function registerClose(backend: ContractBackend): void {
     t.same((await View.replay(opened.store, ['a'])).bodies('a'), [body(1)]);
   });
 
-  t.test(`${name}: a closed store answers store_unavailable, pending calls too`, async (t) => {
+  t.test(`${name}: a closed store fails with store_unavailable, pending calls too`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const store = await opened.another();

@@ -1,4 +1,4 @@
-/** Contract: whatever way units of several stores interleave, their views end equal. */
+/** Contract: views converge under any interleaving of commits from several stores. */
 import t from 'tap';
 import { type Random, seededRandom } from '../../../src/runtime/random.js';
 import {
@@ -24,8 +24,8 @@ function numberIn(record: StoredRecord | undefined): number {
 }
 
 /**
- * One actor: commits that count up a shared total per stream, next to random keyed and unkeyed
- * appends, with catch-ups between. A lost or half-seen record makes the total come out too small.
+ * One actor: its commits increment a shared total per stream, mixed with random keyed and unkeyed
+ * appends and catch-up reads. A lost or partially seen record makes the total too small.
  */
 async function act(view: View, random: Random, mark: string): Promise<Map<string, number>> {
   const committed = new Map<string, number>();
@@ -93,7 +93,7 @@ export function registerInterleavings(backend: ContractBackend): void {
     }
   });
 
-  t.test(`${name}: of rows that many units change at once no change is lost`, async (t) => {
+  t.test(`${name}: concurrent updates of the same rows are never lost`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -109,20 +109,20 @@ export function registerInterleavings(backend: ContractBackend): void {
     const units = Array.from({ length: 40 }, (_, i) =>
       i % 4 === 0 ? rows.toReversed() : rows.slice(i % 3),
     );
-    // None of them is there at first.
+    // None of the rows exists yet.
     await Promise.all(units.map((some, i) => add(stores[i % 2]!, some)));
     const found = await opened.store.listDocuments('sum', '', 10);
     t.same(
       found.map(({ id, body: sum }) => [id, Number(sum)]),
       ['a', 'b', 'c'].map((id) => [id, units.flat().filter((key) => key.id === id).length]),
     );
-    // A unit that read a row and wrote nothing leaves none.
+    // A unit of work that only reads a missing row does not create it.
     const unread = { kind: 'sum', id: 'd' };
     await opened.store.commit({ streams: [], position, rows: [unread] }, () => ({}));
     t.same(await opened.store.documents([unread]), []);
   });
 
-  t.test(`${name}: units over the same streams in any order do not deadlock`, async (t) => {
+  t.test(`${name}: commits that lock streams in any order do not deadlock`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const other = await opened.another();
@@ -145,7 +145,7 @@ export function registerInterleavings(backend: ContractBackend): void {
 }
 
 function registerNewRows(backend: ContractBackend): void {
-  t.test(`${backend.name}: no change is lost of a row that many take to be new`, async (t) => {
+  t.test(`${backend.name}: no update is lost when many writers assume a row is new`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];

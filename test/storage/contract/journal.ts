@@ -4,7 +4,7 @@ import { CATCH_UP_PAGE_MAX, type StoredRecord } from '../../../src/storage/store
 import type { ContractBackend } from '../contract.js';
 import { body, keyed, storeTimeMs, unkeyed, View } from './view.js';
 
-/** In several commits, so that a page also ends inside one. */
+/** Written in several commits, so that a page boundary falls inside one. */
 const RECORDS_OVER_A_PAGE = CATCH_UP_PAGE_MAX + 2_500;
 const COMMIT_RECORDS = 2_500;
 
@@ -90,7 +90,7 @@ export function registerJournal(backend: ContractBackend): void {
     );
   });
 
-  t.test(`${name}: of one key in a unit only the last append remains`, async (t) => {
+  t.test(`${name}: only the last append of a key in a commit remains`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
@@ -122,7 +122,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.same((await View.replay(opened.store, ['b'])).bodies('b'), [body(2)]);
   });
 
-  t.test(`${name}: a catch-up from an older position brings what came after it`, async (t) => {
+  t.test(`${name}: a catch-up from an older position returns the later records`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
@@ -156,7 +156,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.same(fresh.contents(), view.contents());
   });
 
-  t.test(`${name}: catch-up pages, replay pages, and a unit lets everything through`, async (t) => {
+  t.test(`${name}: catch-up and replay are paged, and a commit sees all records`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const writer = await View.replay(opened.store, ['a', 'b']);
@@ -201,7 +201,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.same((await other.catchUp(committed.position)).records, []);
   });
 
-  t.test(`${name}: the store's clock moves on and travels with a catch-up`, async (t) => {
+  t.test(`${name}: the storage clock advances and is returned with a catch-up`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const firstMs = await storeTimeMs(opened.store);

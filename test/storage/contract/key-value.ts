@@ -43,7 +43,7 @@ function registerValues(backend: ContractBackend): void {
     t.equal(await read(other, 'a'), undefined);
   });
 
-  t.test(`${name}: add refuses a live row and says so`, async (t) => {
+  t.test(`${name}: add reports a conflict with a live row`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { kv } = opened.store;
@@ -54,7 +54,7 @@ function registerValues(backend: ContractBackend): void {
     t.equal(await kv.add('k', '3', forever), true);
   });
 
-  t.test(`${name}: of concurrent adders exactly one adds`, async (t) => {
+  t.test(`${name}: exactly one of several concurrent adds succeeds`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -67,7 +67,7 @@ function registerValues(backend: ContractBackend): void {
     t.equal(await read(opened.store, 'k'), String(added.indexOf(true)));
   });
 
-  t.test(`${name}: of concurrent takers exactly one gets the value`, async (t) => {
+  t.test(`${name}: exactly one of several concurrent takes gets the value`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -115,7 +115,7 @@ function registerExpiry(backend: ContractBackend): void {
     t.equal(await read(opened.store, 'lasting'), 'l');
   });
 
-  t.test(`${name}: a put gives a value a new life`, async (t) => {
+  t.test(`${name}: a put resets the expiry of a value`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { kv } = opened.store;
@@ -132,7 +132,7 @@ function registerExpiry(backend: ContractBackend): void {
 function registerLocks(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a lock has one owner, who may renew it and alone may free it`, async (t) => {
+  t.test(`${name}: only the owner of a lock can renew or release it`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { kv } = opened.store;
@@ -147,7 +147,7 @@ function registerLocks(backend: ContractBackend): void {
     t.equal(await other.tryLock('lock', 'two', 60_000), true);
   });
 
-  t.test(`${name}: of concurrent lockers exactly one gets the lock`, async (t) => {
+  t.test(`${name}: exactly one of several concurrent callers gets the lock`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -198,7 +198,7 @@ function registerRaise(backend: ContractBackend): void {
     t.equal(await read(opened.store, 'm'), String(CONCURRENT_CALLERS - 1));
   });
 
-  t.test(`${name}: a raise never shortens a life, in a unit neither`, async (t) => {
+  t.test(`${name}: a raise never shortens the TTL, even in a unit of work`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { kv } = opened.store;

@@ -1,4 +1,4 @@
-/** Contract: leases, and units of work that are done only under a term. */
+/** Contract: leases, and units of work that are fenced by a term. */
 import t from 'tap';
 import type { ClaimedLease, Fence, LeaseStore } from '../../../src/runtime/leases/lease.js';
 import { seededRandom } from '../../../src/runtime/random.js';
@@ -9,7 +9,7 @@ import { BRIEF_MS, body, codeOf, LIFE_MS, pass, unkeyed, View } from './view.js'
 const LONG_MS = 60_000;
 const ATTEMPTS_MAX = 20;
 
-/** Asks again when no answer comes in time, as an elector does: a busy machine is no fault. */
+/** Retries after a timeout, as an elector does, so that a busy machine does not fail the test. */
 async function claim(
   leases: LeaseStore,
   holder: string,
@@ -38,7 +38,7 @@ export function registerLeases(backend: ContractBackend): void {
 function registerClaims(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a live lease is its holder’s alone, and keeps its token`, async (t) => {
+  t.test(`${name}: a live lease is exclusive and keeps its token`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const [one, other] = [opened.leases(), opened.leases()];
@@ -55,7 +55,7 @@ function registerClaims(backend: ContractBackend): void {
     t.ok((row?.remainingMs ?? 0) > LONG_MS, 'a renewal lengthens it');
   });
 
-  t.test(`${name}: many leases are claimed at once and answered in their order`, async (t) => {
+  t.test(`${name}: a claim for many leases returns its results in order`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const leases = opened.leases();
@@ -78,7 +78,7 @@ function registerClaims(backend: ContractBackend): void {
     t.same(await leases.claim([], LONG_MS), []);
   });
 
-  t.test(`${name}: of twenty candidates at once exactly one is granted a lease`, async (t) => {
+  t.test(`${name}: exactly one of twenty concurrent candidates gets a lease`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const candidates = Array.from({ length: 20 }, (_, i) => `c${i}`);
@@ -87,7 +87,7 @@ function registerClaims(backend: ContractBackend): void {
     t.equal(answers.filter(({ granted }) => granted).length, 1);
   });
 
-  t.test(`${name}: a step-down that is asked for is told with the next claim`, async (t) => {
+  t.test(`${name}: a step-down request is returned with the next claim`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const leases = opened.leases();
@@ -103,7 +103,7 @@ function registerClaims(backend: ContractBackend): void {
 function registerTakeovers(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: an expired lease is taken under a greater token, and is gone`, async (t) => {
+  t.test(`${name}: an expired lease is taken over with a greater token`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const leases = opened.leases();
@@ -121,7 +121,7 @@ function registerTakeovers(backend: ContractBackend): void {
   });
 
   t.test(
-    `${name}: a lease that is given back is free at once; an old term frees nothing`,
+    `${name}: a released lease is free immediately; an old term releases nothing`,
     async (t) => {
       const opened = await backend.open();
       t.teardown(() => opened.close());
@@ -143,7 +143,7 @@ function registerTakeovers(backend: ContractBackend): void {
 function registerFences(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a unit under a fence is done in its term and at no other time`, async (t) => {
+  t.test(`${name}: a fenced commit succeeds only during its term`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const leases = opened.leases();
@@ -174,13 +174,13 @@ function registerFences(backend: ContractBackend): void {
   });
 }
 
-/** How long the terms of the random schedule are: about as long as a few of its commits. */
+/** The TTL in the random schedule: about as long as a few commits. */
 const SHORT_TTL_MS = 40;
 const STEPS = 60;
 
 function registerFencedInterleavings(backend: ContractBackend): void {
   t.test(
-    `${backend.name}: the tokens of fenced writes never go back, whatever meets`,
+    `${backend.name}: tokens of fenced writes never decrease in any interleaving`,
     async (t) => {
       const opened = await backend.open();
       t.teardown(() => opened.close());
@@ -195,7 +195,7 @@ function registerFencedInterleavings(backend: ContractBackend): void {
         for (let step = 0; step < STEPS; step += 1) {
           if (term === undefined || random.fraction() < 0.3) {
             const answer = await claim(leases, who, SHORT_TTL_MS);
-            // A claim that is refused leaves the old term in use: that is what the fence is for.
+            // After a denied claim, keep using the old term: the fence must stop those writes.
             if (answer.granted) term = answer;
           }
           if (random.fraction() < 0.3) await pass(opened, random.fraction() * SHORT_TTL_MS);

@@ -1,4 +1,4 @@
-/** Contract: documents, counters, sightings, sweeping. */
+/** Contract: documents, counters, last-seen times and sweeping. */
 import t from 'tap';
 import type { DocumentChange, Store } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
@@ -52,7 +52,7 @@ function registerDocuments(backend: ContractBackend): void {
     t.equal((await other.documents([{ kind: 'other', id: '1' }])).length, 1);
   });
 
-  t.test(`${name}: documents list by kind in the order of their bytes, page by page`, async (t) => {
+  t.test(`${name}: documents are listed by kind in byte order, page by page`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const ids = ['B', '_', 'a', 'a b', 'a-b', 'a/b', 'aB', 'ab', 'b', '~', '10', '9', 'é'];
@@ -78,7 +78,7 @@ function registerDocuments(backend: ContractBackend): void {
     );
   });
 
-  t.test(`${name}: an expired document is never seen again, and a put starts anew`, async (t) => {
+  t.test(`${name}: an expired document is invisible, and a put recreates it`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;
@@ -156,7 +156,7 @@ function registerCounters(backend: ContractBackend): void {
 function registerSightings(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: a sighting is never moved backwards`, async (t) => {
+  t.test(`${name}: a last-seen time never moves backward`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const other = await opened.another();
@@ -185,7 +185,7 @@ function registerSightings(backend: ContractBackend): void {
     t.equal((await opened.store.sightings([])).size, 0);
   });
 
-  t.test(`${name}: concurrent sightings of the same devices neither fail nor lose`, async (t) => {
+  t.test(`${name}: concurrent last-seen updates neither fail nor get lost`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -204,7 +204,7 @@ function registerSightings(backend: ContractBackend): void {
 function registerSweep(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: sweeping removes what expired, at most so much at a time`, async (t) => {
+  t.test(`${name}: sweeping removes expired rows in bounded batches`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const { store } = opened;

@@ -1,4 +1,4 @@
-/** Contract: the unit of work: lock, let through, decide, write all or nothing. */
+/** Contract: a unit of work locks, catches up, decides, and writes all or nothing. */
 import t from 'tap';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
 import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
@@ -10,7 +10,7 @@ const forever = null;
 export function registerUnitOfWork(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: foreign records are let through before the decision`, async (t) => {
+  t.test(`${name}: other writers’ records are delivered before the decision`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const one = await View.replay(opened.store, ['a', 'b']);
@@ -60,7 +60,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.same(view.bodies('a'), [body(1)], 'and the lock is free again');
   });
 
-  t.test(`${name}: an empty decision is valid and moves past the foreign records`, async (t) => {
+  t.test(`${name}: an empty decision is valid and advances past others’ records`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const one = await View.replay(opened.store, ['a']);
@@ -101,50 +101,53 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.equal((await other.counters(['count'])).get('count'), 3);
   });
 
-  t.test(`${name}: an add on a live row starts the unit over, nothing half written`, async (t) => {
-    const opened = await backend.open();
-    t.teardown(() => opened.close());
-    const one = await View.replay(opened.store, ['a']);
-    const two = await View.replay(await opened.another(), ['a']);
-    await one.append(unkeyed('a', 'foreign'));
-    await opened.store.kv.put('taken', 'by another', forever);
-    let calls = 0;
-    const committed = await two.commit({}, (locked) => {
-      calls += 1;
+  t.test(
+    `${name}: an add on a live row retries the unit of work, with no partial write`,
+    async (t) => {
+      const opened = await backend.open();
+      t.teardown(() => opened.close());
+      const one = await View.replay(opened.store, ['a']);
+      const two = await View.replay(await opened.another(), ['a']);
+      await one.append(unkeyed('a', 'foreign'));
+      await opened.store.kv.put('taken', 'by another', forever);
+      let calls = 0;
+      const committed = await two.commit({}, (locked) => {
+        calls += 1;
+        t.same(
+          locked.records.map((r) => r.body),
+          [body('foreign')],
+          'again from the start',
+        );
+        const key = calls === 1 ? 'taken' : 'free';
+        return {
+          appends: [unkeyed('a', `try ${calls}`)],
+          kv: [
+            { op: 'put', key: `side ${calls}`, value: '', expiresAtMs: forever },
+            { op: 'add', key, value: 'mine', expiresAtMs: forever },
+          ],
+          documents: [{ op: 'put', kind: 'd', id: `${calls}`, body: '', expiresAtMs: forever }],
+          counters: [{ key: 'tries', delta: 1, expiresAtMs: forever }],
+        };
+      });
+      t.equal(calls, 2);
       t.same(
-        locked.records.map((r) => r.body),
-        [body('foreign')],
-        'again from the start',
+        committed.records.map((record) => record.body),
+        [body('try 2')],
       );
-      const key = calls === 1 ? 'taken' : 'free';
-      return {
-        appends: [unkeyed('a', `try ${calls}`)],
-        kv: [
-          { op: 'put', key: `side ${calls}`, value: '', expiresAtMs: forever },
-          { op: 'add', key, value: 'mine', expiresAtMs: forever },
-        ],
-        documents: [{ op: 'put', kind: 'd', id: `${calls}`, body: '', expiresAtMs: forever }],
-        counters: [{ key: 'tries', delta: 1, expiresAtMs: forever }],
-      };
-    });
-    t.equal(calls, 2);
-    t.same(
-      committed.records.map((record) => record.body),
-      [body('try 2')],
-    );
-    await one.catchUp();
-    t.same(one.contents(), two.contents());
-    const values = await opened.store.kv.get(['taken', 'free', 'side 1', 'side 2']);
-    t.same([...values.keys()].sort(), ['free', 'side 2', 'taken']);
-    t.equal(values.get('taken')?.value, 'by another');
-    t.same(
-      (await opened.store.listDocuments('d', '', 9)).map((found) => found.id),
-      ['2'],
-    );
-    t.equal((await opened.store.counters(['tries'])).get('tries'), 1);
-  });
+      await one.catchUp();
+      t.same(one.contents(), two.contents());
+      const values = await opened.store.kv.get(['taken', 'free', 'side 1', 'side 2']);
+      t.same([...values.keys()].sort(), ['free', 'side 2', 'taken']);
+      t.equal(values.get('taken')?.value, 'by another');
+      t.same(
+        (await opened.store.listDocuments('d', '', 9)).map((found) => found.id),
+        ['2'],
+      );
+      t.equal((await opened.store.counters(['tries'])).get('tries'), 1);
+    },
+  );
 
-  t.test(`${name}: an add that keeps meeting a live row is write_refused`, async (t) => {
+  t.test(`${name}: an add that keeps conflicting fails with write_refused`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
@@ -166,7 +169,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     await view.append(unkeyed('a', 2));
   });
 
-  t.test(`${name}: a unit reads the values and documents it asks for, live ones`, async (t) => {
+  t.test(`${name}: a unit of work reads the live values and documents it requests`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
@@ -225,7 +228,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.equal((await opened.store.counters(['c'])).get('c'), 6);
   });
 
-  t.test(`${name}: a unit needs no stream`, async (t) => {
+  t.test(`${name}: a unit of work needs no stream`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, []);
@@ -235,7 +238,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.equal((await opened.store.kv.get(['k'])).get('k')?.value, '1');
   });
 
-  t.test(`${name}: units that read one existing row go one after the other`, async (t) => {
+  t.test(`${name}: units of work that read the same row are serialized`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
@@ -267,7 +270,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.same([found?.body, found?.version], ['20', 21]);
   });
 
-  t.test(`${name}: a second unit waits for the first and sees what it wrote`, async (t) => {
+  t.test(`${name}: a second unit of work waits for the first and sees its writes`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const other = await opened.another();

@@ -1,4 +1,4 @@
-/** What the contract's tests share: a view kept as an actor keeps it, and waiting for expiry. */
+/** Helpers for the contract tests: a view like an actor's, and waiting for expiry. */
 import type {
   Append,
   Changes,
@@ -13,15 +13,15 @@ import type { ContractStore } from '../contract.js';
 
 /** Bound on any wait in the suite; a store that needs longer fails the test. */
 export const WAIT_MAX_MS = 20_000;
-/** The life of what a test lets expire: long enough to be seen alive on a busy machine. */
+/** A TTL long enough for a test to see the row before it expires, even on a busy machine. */
 export const LIFE_MS = 2_000;
-/** The life of what a test only needs to see expired. */
+/** A TTL for rows that a test only needs to see expired. */
 export const BRIEF_MS = 200;
 
-/** One actor's view of some streams on one store, with the position that belongs to it. */
+/** One actor's view of some streams, with its position. */
 export class View {
   readonly rows = new Map<string, StoredRecord>();
-  /** Every record that was ever applied, in the order of applying. */
+  /** Every record that was ever applied, in order. */
   readonly applied: StoredRecord[] = [];
 
   private constructor(
@@ -56,7 +56,7 @@ export class View {
     return seen;
   }
 
-  /** Commits on this view's position, and applies the foreign and the own records after it. */
+  /** Commits at this view's position, then applies others' records and its own. */
   async commit(unit: Partial<UnitOfWork>, decide: (locked: Locked) => Changes): Promise<Committed> {
     let foreign: readonly StoredRecord[] = [];
     const committed = await this.store.commit(
@@ -84,7 +84,7 @@ export class View {
       .map((record) => record.body);
   }
 
-  /** Everything a view holds, in an order that two equal views share. */
+  /** The view's contents in a canonical order, for comparison. */
   contents(): string[] {
     return [...this.rows.values()]
       .map(({ stream, id, batch, key, body }) => JSON.stringify([stream, id, batch, key, body]))
@@ -104,13 +104,13 @@ export function unkeyed(stream: string, value: string | number): Append {
   return { stream, key: null, body: body(value) };
 }
 
-/** The store's clock, read through a catch-up of nothing. */
+/** Reads the storage clock through an empty catch-up read. */
 export async function storeTimeMs(store: Store): Promise<number> {
   const position = await store.position();
   return (await store.catchUp(position)).storeTimeMs;
 }
 
-/** Returns once the store's clock is at least `ms` further. */
+/** Resolves when the storage clock has advanced by at least `ms`. */
 export async function pass(opened: ContractStore, ms: number): Promise<void> {
   if (opened.advance !== undefined) return opened.advance(ms);
   const untilMs = (await storeTimeMs(opened.store)) + ms;
@@ -121,7 +121,7 @@ export async function pass(opened: ContractStore, ms: number): Promise<void> {
   }
 }
 
-/** The code of what a call throws or rejects with; undefined when it does neither. */
+/** The error code that a call throws or rejects with, or undefined if it succeeds. */
 export async function codeOf(call: () => unknown): Promise<string | undefined> {
   try {
     await call();

@@ -1,6 +1,6 @@
 /**
- * What is promised of single answers, looked at as each one leaves. The search for an order
- * (`life-check.ts`) finds more, but only at the end and in more words.
+ * Invariants of individual responses, checked as each is sent. The linearizability check
+ * (`life-check.ts`) finds more, but only at the end and with longer reports.
  */
 import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
@@ -9,7 +9,7 @@ import type { Asked } from './forward-auth.js';
 import { type Call, saidBy } from './history.js';
 import { UNSTORABLE } from './simulated-store.js';
 
-/** Beyond a deadline: the channel's grace, two periods of its search, and a turn. */
+/** Slack after a deadline: the channel's grace, two of its timeout scans, and one iteration. */
 const ANSWER_GRACE_MS = 1_050;
 
 const READS: readonly Asked['kind'][] = [
@@ -20,21 +20,21 @@ const READS: readonly Asked['kind'][] = [
   'fail',
   'useToken',
 ];
-/** Writes that a read lets go on first: two asks, each with a deadline. */
-const ASKED_FIRST: readonly Asked['kind'][] = ['enroll', 'rotate'];
-/** Who stops something is never refused for want of room. */
+/** Writes that are preceded by a read: two actor calls, each with its own deadline. */
+const READ_THEN_WRITE: readonly Asked['kind'][] = ['enroll', 'rotate'];
+/** Calls that use the operator reserve, and must never be rejected as overloaded. */
 const OPERATORS: readonly Asked['kind'][] = ['revoke', 'void', 'kill', 'lift', 'revokeToken'];
 
 export class Promises {
-  /** When the revocation of a device was answered, for those that no restore can have undone. */
+  /** When each revocation was acknowledged, for those that no restore can have undone. */
   private readonly revokedMs = new Map<string, number>();
   private readonly deviceOfToken = new Map<string, string>();
   private readonly killLists = new Map<string, string>();
-  /** Failures that one actor thread let an address have. */
+  /** Failed attempts that one actor thread has allowed an address. */
   private readonly granted = new Map<string, number>();
   private restoredMs = 0;
 
-  /** What a restore took back is no promise any more. */
+  /** Forgets the writes that a restore may have undone. */
   restored(nowMs: number): void {
     this.restoredMs = nowMs;
     this.revokedMs.clear();
@@ -42,10 +42,13 @@ export class Promises {
     this.killLists.clear();
   }
 
-  /** What is wrong with an answer that has just left, if anything is. */
+  /** Describes the invariant that a response violates, if any. */
   broken(call: Call, heldMs: number): string | undefined {
     return (
-      this.forbidden(call) ?? this.late(call, heldMs) ?? this.admitted(call) ?? this.noted(call)
+      this.forbidden(call) ??
+      this.late(call, heldMs) ??
+      this.allowedAfterRevocation(call) ??
+      this.noted(call)
     );
   }
 
@@ -66,15 +69,15 @@ export class Promises {
   private late({ asked, beganMs, endedMs }: Call, heldMs: number): string | undefined {
     const deadlineMs =
       (READS.includes(asked.kind) ? 0 : WRITE_DEADLINE_MS) +
-      (READS.includes(asked.kind) || ASKED_FIRST.includes(asked.kind) ? READ_DEADLINE_MS : 0) +
-      // Whoever was remembered, and is not any more, is asked about again while that is fresh.
+      (READS.includes(asked.kind) || READ_THEN_WRITE.includes(asked.kind) ? READ_DEADLINE_MS : 0) +
+      // An invalidated cache entry may cause another actor call within the freshness limit.
       (asked.kind === 'authenticate' || asked.kind === 'useToken' ? FRESHNESS_MAX_MS : 0);
     const tookMs = (endedMs ?? 0) - beganMs - heldMs;
     if (tookMs <= deadlineMs + ANSWER_GRACE_MS) return undefined;
     return `an answer took ${tookMs.toFixed(0)} ms of its process's time`;
   }
 
-  private admitted({ answer, beganMs, endedMs = 0 }: Call): string | undefined {
+  private allowedAfterRevocation({ answer, beganMs, endedMs = 0 }: Call): string | undefined {
     const allowed = answer && 'value' in answer ? answer.value.allowed : undefined;
     const revokedMs = allowed && this.revokedMs.get(allowed.id);
     if (revokedMs === undefined) return undefined;
@@ -84,7 +87,7 @@ export class Promises {
       : undefined;
   }
 
-  /** Takes note of what binds later answers. */
+  /** Records the facts that constrain later responses. */
   private noted(call: Call): string | undefined {
     const { asked, answer, beganMs, endedMs = 0 } = call;
     if (!answer || !('value' in answer) || beganMs <= this.restoredMs) return undefined;
@@ -101,7 +104,7 @@ export class Promises {
       const name = `${call.replica} ${call.actorThread} ${asked.address}`;
       const granted = (this.granted.get(name) ?? 0) + 1;
       this.granted.set(name, granted);
-      // A run is shorter than the window, so that nothing is given twice.
+      // A run is shorter than the limiter's window, so the allowance is never refilled.
       if (granted > FAILURE_BURST) return `one replica let an address fail ${granted} times`;
     }
     if (asked.kind === 'killList') {
