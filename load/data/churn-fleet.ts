@@ -46,7 +46,7 @@ export class ChurnFleet {
   }
 
   /** The oldest pending check. */
-  nextOwed(): PendingCheck | undefined {
+  nextPendingCheck(): PendingCheck | undefined {
     return this.pendingChecks.shift();
   }
 

@@ -75,7 +75,7 @@ export function checkedResponses(
   });
 }
 
-export interface Refusal {
+export interface InvalidCredential {
   readonly what: string;
   /** Omit to send no Authorization header. */
   readonly credential?: string;
@@ -86,7 +86,7 @@ export interface Refusal {
 }
 
 /** Credentials that must be rejected, derived from a valid one and a revoked one. */
-export function refusals(valid: LoadDevice, revoked: LoadDevice): Refusal[] {
+export function invalidCredentials(valid: LoadDevice, revoked: LoadDevice): InvalidCredential[] {
   const unknown = { status: 401, code: 'device_unknown', isGuess: true };
   return [
     { what: 'no credential', status: 401, code: 'credential_missing', isGuess: false },
@@ -108,7 +108,10 @@ export function refusals(valid: LoadDevice, revoked: LoadDevice): Refusal[] {
 }
 
 /** Throws if a credential is accepted, or rejected with an unexpected error. */
-export async function checkRefusals(url: string, expected: readonly Refusal[]): Promise<void> {
+export async function checkRejected(
+  url: string,
+  expected: readonly InvalidCredential[],
+): Promise<void> {
   await mapConcurrently(expected, async ({ what, credential, status, code }) => {
     const answer = await authenticate(url, credential);
     const body = parsed(answer.text) as { code?: string } | undefined;

@@ -88,7 +88,7 @@ class Churn {
   }
 
   private authenticateAny(replica: number, dueMs: number): void {
-    const pending = this.fleet.nextOwed();
+    const pending = this.fleet.nextPendingCheck();
     if (pending !== undefined) {
       const isRevoked = pending.known.standing === 'revoked';
       const kind = isRevoked ? 'authenticate, just revoked' : 'authenticate, just enrolled';

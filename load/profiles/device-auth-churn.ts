@@ -6,7 +6,7 @@
 import { randomInt } from 'node:crypto';
 import {
   checkedResponses,
-  checkRefusals,
+  checkRejected,
   enrollDevices,
   type LoadDevice,
 } from '../data/devices.js';
@@ -82,7 +82,7 @@ export async function runDeviceAuthChurn(
 /** Throws if the replica accepts a revoked device or rejects an active one. */
 async function checkAll(url: string, { live, revoked }: ChurnResult): Promise<void> {
   await checkedResponses(url, live);
-  await checkRefusals(
+  await checkRejected(
     url,
     revoked.map(({ credential }: LoadDevice) => ({
       what: 'revoked during the run',

@@ -9,11 +9,11 @@ import { digestOf } from '../../src/credentials/secrets.js';
 import {
   answerHeaders,
   checkedResponses,
-  checkRefusals,
+  checkRejected,
   DEVICE_AUTH_PATH,
   enrollDevices,
+  invalidCredentials,
   type LoadDevice,
-  refusals,
   revokeDevice,
 } from '../data/devices.js';
 import type { ExpectedResponse } from '../generators/generator.js';
@@ -115,7 +115,7 @@ async function checkHalo(
   { valid, revoked }: EnrolledDevices,
   guessAt: ServerProcess,
 ): Promise<ExpectedResponse[]> {
-  const bad = refusals(firstOf(valid), revoked);
+  const bad = invalidCredentials(firstOf(valid), revoked);
   let answers: ExpectedResponse[] = [];
   for (const server of halo.servers) {
     const own = await checkedResponses(server.url, valid);
@@ -124,7 +124,7 @@ async function checkHalo(
     }
     answers = own;
     const cases = bad.filter(({ isGuess }) => server === guessAt || !isGuess);
-    await checkRefusals(server.url, cases);
+    await checkRejected(server.url, cases);
   }
   return answers;
 }

@@ -12,7 +12,7 @@ import type { RunContext } from '../harness/run-context.js';
 import { type LoadReport, reportOf, verdict } from '../report/report.js';
 import { median } from '../report/statistics.js';
 import { chainVerdicts, fillOutbox, startEvidence } from '../servers/evidence-on-postgres.js';
-import { openRecordingLane } from '../servers/recording-lane.js';
+import { openRecordingActor } from '../servers/recording-lane.js';
 
 export async function runEnqueue(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const { connections: clients, rounds } = options;
@@ -22,7 +22,7 @@ export async function runEnqueue(options: LoadOptions, context: RunContext): Pro
   await fillOutbox(halos, 1, 1);
   await halos.store.evidence.drain(1);
   const queues = await Promise.all(
-    Array.from({ length: WRITE_QUEUES }, () => openRecordingLane(halos.store)),
+    Array.from({ length: WRITE_QUEUES }, () => openRecordingActor(halos.store)),
   );
   context.onEnd(async () => void (await Promise.all(queues.map((lane) => lane.close()))));
   const key = parseKeyring(pem).current;

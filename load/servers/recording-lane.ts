@@ -11,13 +11,13 @@ import { environment } from './evidence-on-postgres.js';
 
 const ACTOR = 'recording';
 
-export interface RecordingLane {
+export interface RecordingActor {
   /** Resolves with the ref once the event is durable. */
   record(event: EvidenceEvent): Promise<string>;
   close(): Promise<void>;
 }
 
-export async function openRecordingLane(store: Store): Promise<RecordingLane> {
+export async function openRecordingActor(store: Store): Promise<RecordingActor> {
   let position: Position = { epoch: '', serverStart: '', cursors: {} };
   const commit = async (batch: readonly WriteAsk[]): Promise<string[]> => {
     const evidence = batch.map(({ payload }) => payload as EvidenceEvent);

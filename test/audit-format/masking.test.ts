@@ -271,7 +271,7 @@ t.test('a value is still masked when its key is masked too', async (t) => {
   t.same(JSON.parse(eventOf({ password: 'hunter2' }, mask)).data, { '[masked]word': '[masked]' });
 });
 
-t.test('equal values get equal markers across fields, but not across keys', async (t) => {
+t.test('equal values get equal markers across fields, but not across secrets', async (t) => {
   const profile: MaskingProfile = {
     name: 'p',
     fields: [{ field: 'email', treatment: 'recognise' }],

@@ -80,7 +80,7 @@ async function run({ seed, rounds, replicas, scenarios }: RunOptions): Promise<n
     `seed ${seed}, ${replicas} replicas, running each scenario ${times}: ${scenarios.join(', ')}`,
   );
   const beganMs = performance.now();
-  const judged = await playChaos({ seed, rounds, replicas, scenarios, log: log });
+  const judged = await playChaos({ seed, rounds, replicas, scenarios, log });
   const exitCode = exitCodeOf(judged);
   const verdict = exitCode === 0 ? 'Every guarantee held' : 'Not every guarantee held';
   const tookSeconds = Math.round((performance.now() - beganMs) / 1_000);

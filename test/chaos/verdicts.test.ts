@@ -25,14 +25,14 @@ t.test('the exit code is 0 only if every guarantee was tested and held', async (
   t.ok(untested.every(({ verdict }) => verdict === 'inconclusive'));
   const broken = allHeld();
   broken.broken('fencing tokens increase', 'round 1', 'token 1 after 2');
-  const judged = broken.results();
-  t.equal(exitCodeOf(judged), 1);
+  const verdicts = broken.results();
+  t.equal(exitCodeOf(verdicts), 1);
   t.same(
-    judged.filter(({ verdict }) => verdict !== 'held').map(({ guarantee }) => guarantee),
+    verdicts.filter(({ verdict }) => verdict !== 'held').map(({ guarantee }) => guarantee),
     ['fencing tokens increase'],
   );
   t.match(
-    verdictText(judged),
+    verdictText(verdicts),
     /fencing tokens increase +broken +2 tests\n {2}round 1: token 1 after 2\n/,
   );
 });
@@ -41,9 +41,9 @@ t.test('a fault that was not injected makes unbroken guarantees inconclusive', a
   const findings = allHeld();
   findings.broken('fencing tokens increase', 'round 1', 'token 1 after 2');
   findings.faultNotInjected('round 2, leader-killed', 'it ended with 0');
-  const judged = findings.results();
-  t.equal(exitCodeOf(judged), 1);
-  for (const { guarantee, verdict, reasons } of judged) {
+  const verdicts = findings.results();
+  t.equal(exitCodeOf(verdicts), 1);
+  for (const { guarantee, verdict, reasons } of verdicts) {
     t.equal(
       verdict,
       guarantee === 'fencing tokens increase' ? 'broken' : 'inconclusive',
@@ -58,8 +58,8 @@ t.test('a time limit missed during a machine stall is inconclusive', async (t) =
     const findings = new Findings();
     const timed = { what: 'a record', withinMs: 3_000, tookMs, stalledMs };
     findings.timed('audit appends resume', 'x', timed);
-    const [judged] = findings.results(['audit appends resume']);
-    return [judged?.verdict, ...(judged?.reasons ?? []), findings.doubt !== undefined];
+    const [verdicts] = findings.results(['audit appends resume']);
+    return [verdicts?.verdict, ...(verdicts?.reasons ?? []), findings.doubt !== undefined];
   };
   t.same(evaluate(2_999, 0), ['held', false]);
   t.same(evaluate(3_500, 400), ['broken', 'x: a record: 3500 ms', false]);

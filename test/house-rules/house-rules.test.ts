@@ -81,10 +81,10 @@ t.test('the repository follows every house rule', async (t) => {
 t.test('the architecture page lists the allowed imports of each folder', async (t) => {
   const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
   const rows = [...page.matchAll(/^\| `src\/([\w-]+)` \|.*\| ([^|]+) \|$/gm)];
-  const said = rows.map(
+  const documented = rows.map(
     ([, folder, last = '']) => [folder, last.match(/[\w-]+(?=`)/g) ?? []] as const,
   );
   const sorted = (entries: ReadonlyArray<readonly [string | undefined, readonly string[]]>) =>
     Object.fromEntries(entries.map(([folder, names]) => [folder, [...names].sort()]));
-  t.same(sorted(said), sorted(Object.entries(MAY_IMPORT)));
+  t.same(sorted(documented), sorted(Object.entries(MAY_IMPORT)));
 });

@@ -79,7 +79,7 @@ const lineLength: UnitRule = {
 
 const KEBAB_CASE = /^[a-z0-9]+(-[a-z0-9]+)*((\.system|\.long)?\.test|\.d)?\.tsx?$/;
 const KEBAB_FOLDER = /^[a-z0-9]+(-[a-z0-9]+)*$/;
-const NOTHING_SAID = new Set(['util', 'utils', 'common', 'helper', 'helpers', 'manager', 'misc']);
+const VAGUE_NAMES = new Set(['util', 'utils', 'common', 'helper', 'helpers', 'manager', 'misc']);
 
 const fileNames: UnitRule = {
   name: 'file-names',
@@ -93,7 +93,7 @@ const fileNames: UnitRule = {
     if (!KEBAB_CASE.test(file)) say('a file name is in kebab-case');
     if (!parts.every((part) => KEBAB_FOLDER.test(part))) say('a folder name is in kebab-case');
     for (const word of unit.path.split(/[/.-]/)) {
-      if (NOTHING_SAID.has(word)) say(`“${word}” says nothing: name what the file is about`);
+      if (VAGUE_NAMES.has(word)) say(`“${word}” says nothing: name what the file is about`);
     }
     return found;
   },
@@ -107,7 +107,7 @@ const declaredNames: UnitRule = {
       if (!isNamedDeclaration(node) || node.name === undefined || !ts.isIdentifier(node.name))
         return;
       const words = node.name.text.split(/(?=[A-Z])|_/).map((word) => word.toLowerCase());
-      const empty = words.find((word) => NOTHING_SAID.has(word));
+      const empty = words.find((word) => VAGUE_NAMES.has(word));
       if (empty === undefined) return;
       const message = `“${empty}” in ${node.name.text} says nothing`;
       found.push({ path: unit.path, line: lineOf(unit, node), message });

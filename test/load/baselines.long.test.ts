@@ -5,9 +5,9 @@ import t from 'tap';
 import {
   answerHeaders,
   checkedResponses,
-  checkRefusals,
+  checkRejected,
   DEVICE_AUTH_PATH,
-  refusals,
+  invalidCredentials,
 } from '../../load/data/devices.js';
 import { LoadDatabases } from '../../load/servers/databases.js';
 import { ServerProcess } from '../../load/servers/server-process.js';
@@ -138,13 +138,13 @@ t.test('an incorrect response or a false accept stops a run before it measures',
     readyWithinMs: 15_000,
   });
   await t.rejects(checkedResponses(server.url, [one!, other!]), /Expected .* returned 200/);
-  const all = refusals(one!, other!);
+  const all = invalidCredentials(one!, other!);
   t.same(
     all.map(({ what }) => what),
     ['no credential', 'unknown', 'truncated', 'wrong kind', 'revoked'],
   );
-  for (const refusal of all) {
-    await t.rejects(checkRefusals(server.url, [refusal]), /must get 40[13] .* returned 200/);
+  for (const invalid of all) {
+    await t.rejects(checkRejected(server.url, [invalid]), /must get 40[13] .* returned 200/);
   }
   await server.stop();
 });

@@ -40,16 +40,16 @@ t.test('an acknowledged change applies to all later requests', async (t) => {
 
 t.test('every replica is checked for changes that another has acknowledged', async (t) => {
   const fleet = new ChurnFleet(devices.slice(0, 2), 2);
-  t.equal(fleet.nextOwed(), undefined);
+  t.equal(fleet.nextPendingCheck(), undefined);
   const known = fleet.pick(0.99)!;
   fleet.revoking(known);
   t.same(fleet.liveDevices, [devices[0]], 'nobody else is revoked');
   fleet.wasRevoked(known);
-  t.match(fleet.nextOwed(), { known, replica: 0 });
-  t.match(fleet.nextOwed(), { known, replica: 1 });
+  t.match(fleet.nextPendingCheck(), { known, replica: 0 });
+  t.match(fleet.nextPendingCheck(), { known, replica: 1 });
   fleet.wasEnrolled(devices[7]!, 1);
-  t.match(fleet.nextOwed(), { known: { device: devices[7] }, replica: 0 });
-  t.equal(fleet.nextOwed(), undefined);
+  t.match(fleet.nextPendingCheck(), { known: { device: devices[7] }, replica: 0 });
+  t.equal(fleet.nextPendingCheck(), undefined);
   t.same(fleet.liveDevices, [devices[0], devices[7]]);
   t.same(fleet.revoked, [known.device]);
 });

@@ -1,7 +1,11 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { checkedResponses, checkRefusals, type Refusal } from '../../load/data/devices.js';
+import {
+  checkedResponses,
+  checkRejected,
+  type InvalidCredential,
+} from '../../load/data/devices.js';
 
 const device = { id: 'dev_1', user: 'ann', credential: 'credential-1' };
 
@@ -51,7 +55,7 @@ t.test('a response must match in status, both headers and the whole body', async
 });
 
 t.test('a rejection must match in status and code', async (t) => {
-  const refusal: Refusal = {
+  const invalid: InvalidCredential = {
     what: 'unknown',
     credential: 'x',
     status: 401,
@@ -59,9 +63,9 @@ t.test('a rejection must match in status and code', async (t) => {
     isGuess: true,
   };
   const answer = { ...right, status: 401, body: { code: 'device_unknown' } };
-  await checkRefusals(await serve(t, answer), [refusal]);
+  await checkRejected(await serve(t, answer), [invalid]);
   for (const fault of [{ status: 403 }, { body: { code: 'device_revoked' } }, { body: '' }]) {
     const faulty = await serve(t, { ...answer, ...fault });
-    await t.rejects(checkRefusals(faulty, [refusal]), /must get 401 device_unknown/);
+    await t.rejects(checkRejected(faulty, [invalid]), /must get 401 device_unknown/);
   }
 });

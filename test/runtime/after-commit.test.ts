@@ -25,13 +25,13 @@ const words: Behavior = {
   read: (state) => state.join(' '),
   needs: () => ({}),
   overlay: () => {
-    const said: string[] = [];
+    const written: string[] = [];
     return {
       decide: (_, payload) => {
         if (payload === 'refused') throw new CodedError('said', 'refused');
-        return said.push(String(payload));
+        return written.push(String(payload));
       },
-      changes: () => ({ appends: said.map((body) => ({ stream: 'words', key: null, body })) }),
+      changes: () => ({ appends: written.map((body) => ({ stream: 'words', key: null, body })) }),
     };
   },
   inspect: () => ({}),

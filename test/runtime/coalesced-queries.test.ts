@@ -22,7 +22,7 @@ t.test('only one query per name is in flight at a time', async (t: Test) => {
 });
 
 t.test(
-  'a shared query is sent at most once per millisecond, after its response',
+  'a shared query is resent only after a millisecond and its last response',
   async (t: Test) => {
     const { clock, questions, freed } = paced();
     t.ok(questions.trySend('a', 100));

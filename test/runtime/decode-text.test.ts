@@ -28,8 +28,8 @@ t.test('ambiguous text is rejected with its line number', async (t) => {
     [Buffer.from(`a\n\uFFFD${secret}`), 'line 2 is not valid UTF-8'],
     ...['\v', '\f', '\u0085', '\u2028', '\u2029', '\u001a', '\u200B', '\u202E'].map((end) => {
       const code = end.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-      const said = `line 2 has the invisible character U+${code}: remove it`;
-      return [Buffer.from(`\n// a${end}${secret}`), said] as const;
+      const expectedMessage = `line 2 has the invisible character U+${code}: remove it`;
+      return [Buffer.from(`\n// a${end}${secret}`), expectedMessage] as const;
     }),
   ];
   for (const [bytes, message] of refused) {

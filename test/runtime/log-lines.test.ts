@@ -94,13 +94,13 @@ t.test('a process with an unread pipe runs to the end with its first lines intac
   const program = fileURLToPath(new URL('./fixtures/log-writer.js', import.meta.url));
   const child = spawn(process.execPath, [program], { stdio: ['ignore', pipe, 'pipe'] });
   t.teardown(() => child.kill('SIGKILL'));
-  let said = '';
+  let childOutput = '';
   child.stderr?.on('data', (chunk: Buffer) => {
-    said += chunk.toString();
+    childOutput += chunk.toString();
   });
   const [code] = await once(child, 'close');
   t.equal(code, 5);
-  const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(said)?.[1]);
+  const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(childOutput)?.[1]);
   t.ok(dropped > 5_000 && dropped < 8_000, `${dropped} of two threads, counted together`);
   const bytes = Buffer.alloc(4_096);
   const first = bytes.subarray(0, readSync(pipe, bytes)).toString();

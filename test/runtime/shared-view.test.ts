@@ -71,11 +71,11 @@ const usersView: SharedStreams<Set<string>, string, Entry> = {
 };
 
 async function openActor(journal: Journal) {
-  const heard: string[] = [];
+  const notified: string[] = [];
   const context = { clock: systemClock, publish: () => undefined } as unknown as ActorContext;
   const behavior: any = {
     ...{ follows: [], writes: [], shares: [usersView], inspect: () => ({}) },
-    emptyState: (views: any) => views.use(usersView, (key: string) => heard.push(key)),
+    emptyState: (views: any) => views.use(usersView, (key: string) => notified.push(key)),
     read: (users: Set<string>) => users,
     needs: () => ({}),
     overlay: () => ({ changes: () => ({}) }),
@@ -86,7 +86,7 @@ async function openActor(journal: Journal) {
     await actor.refresh();
     return [...(actor.read('users', undefined) as Set<string>)].sort();
   };
-  return { actor, heard, read };
+  return { actor, heard: notified, read };
 }
 
 t.test('a shared view is replayed once, and each record is fetched and applied once', async (t) => {

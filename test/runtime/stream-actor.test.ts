@@ -30,18 +30,18 @@ const words: StreamBehavior<string[], StorageTypes> = {
   needs: () => ({}),
   revokes: (kind) => kind === 'forbid',
   overlay: (state) => {
-    const said: string[] = [];
+    const written: string[] = [];
     return {
       decide: (_, payload) => {
         const word = payload as string;
         if (word === 'bug') throw new TypeError('a bug');
-        if (state.includes(word) || said.includes(word)) throw new CodedError('said', 'said');
-        said.push(word);
-        return state.length + said.length;
+        if (state.includes(word) || written.includes(word)) throw new CodedError('said', 'said');
+        written.push(word);
+        return state.length + written.length;
       },
       changes: () => ({
-        appends: said.map((body) => ({ stream: 'words', key: null, body })),
-        ...(said.includes('refused') ? { kv: [put('taken')] } : {}),
+        appends: written.map((body) => ({ stream: 'words', key: null, body })),
+        ...(written.includes('refused') ? { kv: [put('taken')] } : {}),
       }),
     };
   },
@@ -61,7 +61,7 @@ async function open(hooks: ModelHooks = {}) {
   for (const actor of actors) await actor.open();
   return { database, actor: actors[0]!, other: actors[1]! };
 }
-const say = (...said: string[]) => said.map((payload) => ({ kind: 'say', payload }));
+const say = (...written: string[]) => written.map((payload) => ({ kind: 'say', payload }));
 
 t.test('a batch is decided in order on top of others’ commits, and applied once', async (t) => {
   const { actor, other } = await open();

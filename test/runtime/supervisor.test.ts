@@ -100,16 +100,16 @@ t.test('shared state reaches all threads, including those that start later', asy
   const { supervisor, ask } = await start(t);
   await ask('share', 'a new word');
   const all = { 'actors-0': 'word', 'front-0': 'word' };
-  const heardByAll = async () => {
-    let heard = {};
-    while (Object.keys(heard).length < 2) ({ heard } = await supervisor.inspect());
-    return heard;
+  const receivedByAll = async () => {
+    let received = {};
+    while (Object.keys(received).length < 2) ({ heard: received } = await supervisor.inspect());
+    return received;
   };
-  t.same(await heardByAll(), all);
+  t.same(await receivedByAll(), all);
   t.equal(await ask('heard'), 'a new word');
   await ask('exit');
   await untilAnswered(ask);
-  t.same(await heardByAll(), all);
+  t.same(await receivedByAll(), all);
   t.equal(await ask('heard'), 'a new word', 'its successor was told');
 });
 
@@ -162,8 +162,8 @@ t.test('an actor thread that hangs fails pending requests and is replaced', asyn
 t.test('a hung HTTP thread is fatal, and does not block a broadcast to all threads', async (t) => {
   const { supervisor, fatal } = await start(t, IMPATIENT);
   const beganMs = systemClock.monotonicMs();
-  const told = await supervisor.eachFront(async (control) => control.hang(HUNG_FOR_MS), 200);
-  t.same(told, [], 'who does not answer in time is left out');
+  const outcomes = await supervisor.eachFront(async (control) => control.hang(HUNG_FOR_MS), 200);
+  t.same(outcomes, [], 'who does not answer in time is left out');
   t.ok(systemClock.monotonicMs() - beganMs < 0.8 * HUNG_FOR_MS);
   await until(() => fatal.length > 0);
   t.same(fatal, ['The thread front-0 is not responding.']);

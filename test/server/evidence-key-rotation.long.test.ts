@@ -30,11 +30,11 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
     replicas[at] = await halo.add();
   };
 
-  let isOver = false;
+  let isDone = false;
   let turn = 0;
   const asking = Array.from({ length: CLIENTS }, () =>
     answered.ask(
-      () => isOver,
+      () => isDone,
       () => ({ server: replicas[turn++ % 2 === 0 ? 0 : 1], amount: 5 }),
     ),
   );
@@ -53,7 +53,7 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
   ]);
   t.equal(rotated.code, 0, rotated.err);
   await more();
-  isOver = true;
+  isDone = true;
   await Promise.all(asking);
   await answered.check();
 

@@ -10,21 +10,21 @@ t.test('the depth of the queue is in the status and in the metrics', async (t) =
   const halo = await startHaloCluster(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
-  const told = async (): Promise<[status: number, metric: number]> => {
+  const reported = async (): Promise<[status: number, metric: number]> => {
     const { json } = await server.admin('GET', '/v1/status');
     const metrics = await (await fetch(`${server.metricsUrl}/metrics`)).text();
     const metric = /^halo_chain_lag_records (\d+)$/m.exec(metrics)?.[1];
     return [json.chain_lag_records, Number(metric)];
   };
-  const isTold = (count: number) => async (): Promise<boolean> =>
-    (await told()).every((value) => value === count);
-  await eventually(isTold(0), REPORTED_WITHIN_MS, 'nothing waits');
+  const isReported = (count: number) => async (): Promise<boolean> =>
+    (await reported()).every((value) => value === count);
+  await eventually(isReported(0), REPORTED_WITHIN_MS, 'nothing waits');
   const release = await holdDrains(t, halo.database.url);
   for (const id of ['a', 'b', 'c']) {
     const { status } = await server.admin('PUT', `/api/v1/kill-list/agent/${id}`, { reason: 'no' });
     t.equal(status, 200);
   }
-  await eventually(isTold(3), REPORTED_WITHIN_MS, 'three wait');
+  await eventually(isReported(3), REPORTED_WITHIN_MS, 'three wait');
   await release();
-  await eventually(isTold(0), REPORTED_WITHIN_MS, 'they are chained');
+  await eventually(isReported(0), REPORTED_WITHIN_MS, 'they are chained');
 });

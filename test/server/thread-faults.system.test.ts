@@ -55,9 +55,9 @@ async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
   const results = new Set<string>();
   await eventually(
     async () => {
-      const said = await ask();
-      if (said !== 'in') results.add(said);
-      return results.size > 0 && said === 'in';
+      const outcome = await ask();
+      if (outcome !== 'in') results.add(outcome);
+      return results.size > 0 && outcome === 'in';
     },
     REPLACED_WITHIN_MS,
     'service by another thread',

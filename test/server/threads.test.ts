@@ -43,7 +43,7 @@ t.test('default thread counts respect a container’s CPU and memory limits', as
   t.equal(cores(100_000, { ...v1, '/cpu/cpu.cfs_quota_us': '-1\n' }), 64);
 });
 
-t.test('each actor has its own thread index', async (t) => {
+t.test('each actor has a fixed placement among the threads', async (t) => {
   const placed = (threads: number) => placeActors(threads).map((actors) => actors.join(' '));
   t.same(placed(1), [
     'devices directory sessions requests decisions kill-list gateways audit-chainer limiter ' +

@@ -18,9 +18,9 @@ t.test('a clock that differs from the database’s is in the log and in the metr
   t.strictSame(log.lines, []);
   nowMs += 3_600_000;
   for (let looks = 0; looks < 3; looks += 1) t.equal(compare(nowMs - 3_600_300), 3_600_000);
-  const told = () => log.lines.filter(({ level }) => level !== 'debug');
-  t.match(told(), [{ level: 'warn', aheadSeconds: 3_600 }]);
+  const logged = () => log.lines.filter(({ level }) => level !== 'debug');
+  t.match(logged(), [{ level: 'warn', aheadSeconds: 3_600 }]);
   nowMs -= 3_600_000;
   t.equal(compare(nowMs), 0);
-  t.match(told(), [{}, { level: 'info', failures: 3 }]);
+  t.match(logged(), [{}, { level: 'info', failures: 3 }]);
 });

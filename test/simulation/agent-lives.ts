@@ -3,7 +3,7 @@ import type { Claims } from '../../src/actors/identity/agents/claims.js';
 import { FRESHNESS_MAX_MS } from '../../src/runtime/streams/freshness.js';
 import { delay } from '../../src/runtime/time/clock.js';
 import { SIMULATED_AGENT } from './evidence-check.js';
-import type { Answer, Asked } from './forward-auth.js';
+import type { Answer, ClientRequest } from './forward-auth.js';
 import type { World } from './world.js';
 
 /** Longer than a run, including the jumps of the storage clock. */
@@ -18,7 +18,7 @@ async function agentLife(world: World, number: number): Promise<void> {
   const { clientDice: dice, clock, history } = world;
   await delay(clock, dice.pauseMs(100));
   const beganMs = clock.monotonicMs();
-  const ask = async (asked: Asked): Promise<Answer> =>
+  const ask = async (asked: ClientRequest): Promise<Answer> =>
     world.calm ? { code: 'over' } : await world.call(0, dice.pick(world.replicas), asked);
   const fail = (what: string): void => {
     // A restore also rolls back replay rows and revocations.
@@ -43,7 +43,7 @@ async function agentLife(world: World, number: number): Promise<void> {
     const isLate = askedMs > revokedMs || clock.monotonicMs() > revokedMs + FRESHNESS_MAX_MS;
     if ('value' in answer && isLate) fail('a token was accepted after its root was revoked');
     if ('code' in answer && answer.code === 'agent_token_revoked' && !isRevoking) {
-      fail('a token was rejected that nobody revoked');
+      fail('an unrevoked token was rejected');
     }
   };
   for (let count = 0; count < 6; count += 1) await use();

@@ -111,7 +111,7 @@ class Search<State> {
     let { state, first, nowMs } = before;
     for (let again = true; again; ) {
       again = false;
-      while (first < this.steps.length && this.isOver(first, nowMs)) first += 1;
+      while (first < this.steps.length && this.isSettled(first, nowMs)) first += 1;
       const candidates = this.candidates({ state, first, nowMs });
       const lastChanceMs = this.lastChanceMs(candidates);
       for (const index of candidates) {
@@ -134,7 +134,7 @@ class Search<State> {
     const found: number[] = [];
     let firstEndMs = Number.POSITIVE_INFINITY;
     for (let index = first; index < this.steps.length; index += 1) {
-      if (this.isOver(index, nowMs)) continue;
+      if (this.isSettled(index, nowMs)) continue;
       const { beganMs, endedMs, optional } = this.steps[index]!;
       if (beganMs > firstEndMs) break;
       found.push(index);
@@ -159,7 +159,7 @@ class Search<State> {
     return optional ? Number.MAX_SAFE_INTEGER : endedMs;
   }
 
-  private isOver(index: number, nowMs: number): boolean {
+  private isSettled(index: number, nowMs: number): boolean {
     const { optional, endedMs } = this.steps[index]!;
     return this.done[index] === true || (optional && endedMs < nowMs);
   }

@@ -59,7 +59,7 @@ const MAKE: {
   storeRestoreMs: restore,
   storeClockStepMs: ({ faultDice, storeTime, trace }) => {
     const stepMs = faultDice.whole(-CLOCK_STEP_MAX_MS, CLOCK_STEP_MAX_MS);
-    trace.note(`the store's clock is set by ${stepMs} ms`);
+    trace.note(`the store's clock is stepped by ${stepMs} ms`);
     storeTime.step(stepMs);
   },
   rewriteMs: rewrite,

@@ -31,7 +31,7 @@ import { adminParty } from '../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../src/writes/idempotency.js';
 
 /** A client request. `key` is its idempotency key. */
-export type Asked =
+export type ClientRequest =
   | {
       readonly kind: 'mint';
       readonly user: string;
@@ -139,7 +139,7 @@ export class ForwardAuth {
   }
 
   /** Calls `settle` in the event-loop iteration in which the response leaves the process. */
-  pass(asked: Asked, settle: (answer: Answer) => void): void {
+  pass(asked: ClientRequest, settle: (answer: Answer) => void): void {
     if (asked.kind === 'authenticate') {
       this.authenticate(this.remembered, digestOf(asked.credential), settle);
       return;
@@ -196,7 +196,7 @@ export class ForwardAuth {
   }
 
   private async value(
-    asked: Exclude<Asked, { kind: 'authenticate' | 'useToken' | 'fail' }>,
+    asked: Exclude<ClientRequest, { kind: 'authenticate' | 'useToken' | 'fail' }>,
   ): Promise<AnswerValue> {
     const { devices, kills } = this;
     const more = idempotencyOf(asked);
@@ -262,7 +262,7 @@ export class ForwardAuth {
 }
 
 /** Derives the principal, call and body from a request, as the HTTP layer does. */
-function idempotencyOf(asked: Asked): { readonly idempotency?: Idempotency } {
+function idempotencyOf(asked: ClientRequest): { readonly idempotency?: Idempotency } {
   if (!('key' in asked) || asked.key === undefined) return {};
   const { key, ...body } = asked;
   const principal =

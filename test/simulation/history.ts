@@ -1,5 +1,5 @@
 /** Every request and response of a run, as the clients saw them. */
-import type { Answer, Asked } from './forward-auth.js';
+import type { Answer, ClientRequest } from './forward-auth.js';
 
 /** One call of one client. Times are monotonic, in ms. */
 export interface Call {
@@ -9,14 +9,14 @@ export interface Call {
   readonly replica: string;
   /** Which successive actor thread of the replica responded, or 0 if ambiguous. */
   actorThread: number;
-  readonly asked: Asked;
+  readonly asked: ClientRequest;
   readonly beganMs: number;
   endedMs: number | undefined;
   answer: Answer | undefined;
 }
 
 /** A backup or restore of the store's data. */
-export interface Turn {
+export interface BackupEvent {
   readonly kind: 'backup' | 'restore';
   readonly atMs: number;
 }
@@ -34,10 +34,10 @@ const UNKNOWN_OUTCOME = new Set(['outcome_unknown', 'connection_lost']);
 const FAILED_READ = new Set([...UNKNOWN_OUTCOME, 'stale', 'deadline_exceeded', 'actor_restarted']);
 
 /** Calls without observable effects. */
-const READS = new Set<Asked['kind']>(['get', 'list', 'killList', 'fail', 'useToken']);
+const READS = new Set<ClientRequest['kind']>(['get', 'list', 'killList', 'fail', 'useToken']);
 
 /** The error codes that reject the request itself, by kind of call. */
-const REJECTION_CODES: Readonly<Record<Asked['kind'], readonly string[]>> = {
+const REJECTION_CODES: Readonly<Record<ClientRequest['kind'], readonly string[]>> = {
   mint: ['replay_superseded', 'idempotency_mismatch'],
   void: ['idempotency_mismatch', 'internal_error'],
   enroll: ['enrollment_token_invalid', 'idempotency_mismatch', 'internal_error'],
@@ -64,10 +64,10 @@ const REJECTION_CODES: Readonly<Record<Asked['kind'], readonly string[]>> = {
 };
 
 /** What a response implies about whether the call took effect. */
-export type Said = 'answered' | 'refused' | 'nothing' | 'unknown' | 'forbidden';
+export type ResponseClass = 'answered' | 'refused' | 'nothing' | 'unknown' | 'forbidden';
 
 /** Classifies a response. `forbidden` means a code that this call must never get. */
-export function saidBy({ asked, answer }: Call): Said {
+export function classifyResponse({ asked, answer }: Call): ResponseClass {
   if (answer === undefined) return 'unknown';
   if (!('code' in answer)) return 'answered';
   const { code } = answer;
@@ -81,12 +81,12 @@ export function saidBy({ asked, answer }: Call): Said {
 
 export class History {
   readonly calls: Call[] = [];
-  readonly turns: Turn[] = [];
+  readonly turns: BackupEvent[] = [];
 
   begin(
     life: number,
     replica: { readonly name: string; readonly actorThread: number },
-    asked: Asked,
+    asked: ClientRequest,
     nowMs: number,
   ): Call {
     const number = this.calls.length + 1;
@@ -112,10 +112,10 @@ export class History {
 export function describeCall(call: Call): string {
   const { number, replica, asked, beganMs, endedMs, answer } = call;
   const { kind, ...rest } = asked;
-  const said =
+  const summary =
     answer === undefined ? 'no answer' : 'code' in answer ? answer.code : shorten(answer);
   const ended = endedMs === undefined ? '…' : endedMs.toFixed(3);
-  return `#${number} ${beganMs.toFixed(3)}–${ended} ${replica} ${kind} ${shorten(rest)} → ${said}`;
+  return `#${number} ${beganMs.toFixed(3)}–${ended} ${replica} ${kind} ${shorten(rest)} → ${summary}`;
 }
 
 /** JSON with secrets and IDs shortened to their distinguishing part. */

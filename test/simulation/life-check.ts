@@ -3,9 +3,16 @@ import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
 import { READ_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
 import { FRESHNESS_MAX_MS, READ_LEASE_MS } from '../../src/runtime/streams/freshness.js';
 import { type Step, unexplained } from './explain.js';
-import type { Asked } from './forward-auth.js';
-import { type Call, describeCall, saidBy } from './history.js';
-import { type LifeState, learn, learnView, NO_LIFE, outcomesOf, turned } from './reference.js';
+import type { ClientRequest } from './forward-auth.js';
+import { type Call, classifyResponse, describeCall } from './history.js';
+import {
+  applyBackupEvent,
+  type LifeState,
+  learn,
+  learnView,
+  NO_LIFE,
+  outcomesOf,
+} from './reference.js';
 import type { World } from './world.js';
 
 /**
@@ -16,7 +23,7 @@ import type { World } from './world.js';
 const EFFECT_LATE_MAX_MS = 10_000;
 
 /** Calls that remove a device's access. */
-const REVOKES = new Set<Asked['kind']>(['revoke', 'rotate', 'kill']);
+const REVOKES = new Set<ClientRequest['kind']>(['revoke', 'rotate', 'kill']);
 
 /** Calls shown in a failure. A contradiction rarely involves calls further apart. */
 const SHOWN_MAX = 60;
@@ -41,7 +48,7 @@ export function wrongAbout(world: World, life: number): string | undefined {
   const before = steps.filter(({ beganMs }) => beganMs <= untilMs).slice(-SHOWN_MAX);
   const reason = found.gaveUp ? 'too many orders to look at them all' : 'no order explains them';
   return [
-    `the answers about device ${life} contradict each other: ${reason}.`,
+    `the responses about device ${life} contradict each other: ${reason}.`,
     `At best it comes to ${JSON.stringify(found.state)}`,
     'and then none of these fits:',
     ...found.stuck.map(({ label }) => `  ${label}`),
@@ -65,7 +72,7 @@ function stepsOf(world: World, life: number, user: string): Step<LifeState>[] {
       endedMs: atMs,
       optional: false,
       isPure: () => false,
-      after: (state) => [turned(state, kind)],
+      after: (state) => [applyBackupEvent(state, kind)],
     });
   }
   for (const call of calls) {
@@ -90,11 +97,11 @@ function callSteps(
   unconfirmedPossible: boolean,
 ): Step<LifeState>[] {
   const { asked, answer, number, beganMs } = call;
-  const said = saidBy(call);
-  if (said === 'nothing' || said === 'forbidden') return [];
+  const responseClass = classifyResponse(call);
+  if (responseClass === 'nothing' || responseClass === 'forbidden') return [];
   const value = answer && 'value' in answer ? answer.value : undefined;
   const code = answer && 'code' in answer ? answer.code : undefined;
-  const unknown = said === 'unknown';
+  const unknown = responseClass === 'unknown';
   const late = unknown && code !== 'stale' && (call.endedMs ?? 0) - beganMs >= READ_DEADLINE_MS;
   // A call that removes access must take effect one read lease before its response.
   const waitedMs = value !== undefined && REVOKES.has(asked.kind) ? READ_LEASE_MS : 0;
@@ -110,7 +117,7 @@ function callSteps(
     ({ kind, atMs }) => kind === 'restore' && atMs >= sinceMs && atMs <= endedMs,
   );
   const isPure = (state: LifeState): boolean =>
-    said === 'refused' ||
+    responseClass === 'refused' ||
     asked.kind === 'get' ||
     (asked.kind === 'authenticate' &&
       (!unconfirmedPossible || (!restored && state.device?.unconfirmed === false)));

@@ -3,7 +3,7 @@
  * and return after revocation, because replicas must handle all of that.
  */
 import { delay } from '../../src/runtime/time/clock.js';
-import type { Answer, AnswerValue, Asked } from './forward-auth.js';
+import type { Answer, AnswerValue, ClientRequest } from './forward-auth.js';
 import { deviceName } from './life-check.js';
 import type { SimulatedReplica } from './replica.js';
 import { UNSTORABLE } from './simulated-store.js';
@@ -75,7 +75,7 @@ export class Life {
   }
 
   /** Calls a random replica, and retries while the outcome is unknown or the call had no effect. */
-  async insist(asked: Asked, triesMax = TRIES_MAX): Promise<AnswerValue | string> {
+  async callWithRetries(asked: ClientRequest, triesMax = TRIES_MAX): Promise<AnswerValue | string> {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.ask(asked);
       if ('value' in answer) return answer.value;
@@ -85,7 +85,7 @@ export class Life {
   }
 
   /** Makes one recorded call, without retries. */
-  async ask(asked: Asked, replica?: SimulatedReplica): Promise<Answer> {
+  async ask(asked: ClientRequest, replica?: SimulatedReplica): Promise<Answer> {
     const { world } = this;
     const chosen = replica ?? world.clientDice.pick(world.replicas);
     const answer = await world.call(this.number, chosen, asked);
@@ -110,22 +110,23 @@ export class Life {
     const asked = { kind: 'mint', user: this.user, ttlSeconds, ...this.key(0.6) } as const;
     const other = { ...asked, ttlSeconds: ttlSeconds + 1 };
     if ('key' in asked && dice.chance(0.2)) await this.both(asked, asked);
-    if (this.tokens.length === 0) await this.insist(asked, FIRST_TRIES_MAX);
-    if ('key' in asked && dice.chance(0.3)) await this.insist(dice.chance(0.3) ? other : asked);
+    if (this.tokens.length === 0) await this.callWithRetries(asked, FIRST_TRIES_MAX);
+    if ('key' in asked && dice.chance(0.3))
+      await this.callWithRetries(dice.chance(0.3) ? other : asked);
   }
 
   /** Issues and voids a token after the storage clock was set back to before an earlier void. */
   private async voidBackInTime(): Promise<void> {
     const { clientDice: dice, storeTime, trace } = this.world;
     const { user } = this;
-    await this.insist({ kind: 'void', user });
+    await this.callWithRetries({ kind: 'void', user });
     const stepMs = -dice.whole(50, 2_000);
-    trace.note(`the store's clock is set by ${stepMs} ms`);
+    trace.note(`the store's clock is stepped by ${stepMs} ms`);
     storeTime.step(stepMs);
-    await this.insist({ kind: 'mint', user, ttlSeconds: 600 });
-    const voided = await this.insist({ kind: 'void', user });
+    await this.callWithRetries({ kind: 'mint', user, ttlSeconds: 600 });
+    const voided = await this.callWithRetries({ kind: 'void', user });
     // If the void failed, the token might enroll a second device, and a lifecycle has only one.
-    if (typeof voided !== 'string') await this.insist(this.enrolling('void', {}));
+    if (typeof voided !== 'string') await this.callWithRetries(this.enrolling('void', {}));
     this.tokens.length = 0;
     await this.mint();
   }
@@ -137,18 +138,18 @@ export class Life {
     const asked = this.enrolling('own', { ...own, ...this.key(0.4) });
     const thief = this.enrolling('thief', { deviceKey: 'of-a-thief' });
     const poison = this.enrolling(UNSTORABLE, own);
-    if (dice.chance(0.1)) await this.insist(poison);
+    if (dice.chance(0.1)) await this.callWithRetries(poison);
     if (dice.chance(0.3)) await this.both(asked, dice.chance(0.5) ? asked : thief);
-    await this.insist(asked, FIRST_TRIES_MAX);
+    await this.callWithRetries(asked, FIRST_TRIES_MAX);
     for (let again = 0; again < 2 && dice.chance(0.4); again += 1) {
-      await this.insist(dice.chance(0.7) ? this.enrolling('again', asked) : thief);
+      await this.callWithRetries(dice.chance(0.7) ? this.enrolling('again', asked) : thief);
     }
   }
 
   private enrolling(
     suffix: string,
     more: { readonly deviceKey?: string; readonly key?: string },
-  ): Asked & { kind: 'enroll' } {
+  ): ClientRequest & { kind: 'enroll' } {
     const { deviceKey, key } = more;
     return {
       kind: 'enroll',
@@ -169,8 +170,9 @@ export class Life {
       else if (what === 'any') await this.authenticate(dice.pick(this.credentials));
       else if (what === 'twice') await this.authenticateEverywhere();
       else if (what === 'rotate') await this.rotate();
-      else if (what === 'again') await this.insist(this.enrolling('again', this.tokenKey()));
-      else if (this.id !== undefined) await this.insist({ kind: 'get', id: this.id });
+      else if (what === 'again')
+        await this.callWithRetries(this.enrolling('again', this.tokenKey()));
+      else if (this.id !== undefined) await this.callWithRetries({ kind: 'get', id: this.id });
       await this.think(1);
     }
   }
@@ -197,7 +199,7 @@ export class Life {
     const { id } = this;
     const credential = dice.chance(0.8) ? this.credentials.at(-1) : dice.pick(this.credentials);
     if (id === undefined || credential === undefined) return;
-    const asked: Asked = {
+    const asked: ClientRequest = {
       kind: 'rotate',
       id,
       overlapSeconds: dice.pick([0, 1, 4, 300]),
@@ -205,8 +207,8 @@ export class Life {
       ...(dice.chance(settings.crowded ? 0.3 : 0.7) ? { credential } : {}),
       ...this.key(0.5),
     };
-    const result = await this.insist(asked);
-    if (asked.key !== undefined && dice.chance(0.2)) await this.insist(asked);
+    const result = await this.callWithRetries(asked);
+    if (asked.key !== undefined && dice.chance(0.2)) await this.callWithRetries(asked);
     if (typeof result !== 'string' && dice.chance(0.5)) await this.authenticateEverywhere();
   }
 
@@ -227,15 +229,18 @@ export class Life {
     await delay(this.world.clock, settings.stormMs * dice.between(early, late));
     if (this.id === undefined || this.ended || dice.chance(0.25)) return;
     const { id } = this;
-    const asked: Asked = { kind: 'revoke', id, reason: 'lost', ...this.key(0.5) };
+    const asked: ClientRequest = { kind: 'revoke', id, reason: 'lost', ...this.key(0.5) };
     const other = { kind: 'revoke', id, reason: 'found by another admin' } as const;
     if (dice.chance(0.3)) await this.both(asked, other);
-    await this.insist(asked);
+    await this.callWithRetries(asked);
     await this.authenticateEverywhere();
-    await Promise.all([this.rotate(), this.insist(this.enrolling('after', this.tokenKey()))]);
+    await Promise.all([
+      this.rotate(),
+      this.callWithRetries(this.enrolling('after', this.tokenKey())),
+    ]);
     await this.authenticateEverywhere();
-    await this.insist(dice.chance(0.5) ? asked : { ...asked, reason: 'stolen' });
-    await this.insist({ kind: 'get', id });
+    await this.callWithRetries(dice.chance(0.5) ? asked : { ...asked, reason: 'stolen' });
+    await this.callWithRetries({ kind: 'get', id });
   }
 
   /** Kills the device at the moment of its first authentication. */
@@ -245,10 +250,10 @@ export class Life {
     const target = { kind: 'device', id: this.id } as const;
     await Promise.all([
       this.authenticateEverywhere(),
-      this.insist({ kind: 'kill', target, reason: 'odd from the start' }),
+      this.callWithRetries({ kind: 'kill', target, reason: 'odd from the start' }),
     ]);
     await delay(clock, dice.between(0, 3_000));
-    await this.insist({ kind: 'lift', target });
+    await this.callWithRetries({ kind: 'lift', target });
   }
 
   private async killAndLift(): Promise<void> {
@@ -264,16 +269,22 @@ export class Life {
       const expiry = dice.chance(0.3)
         ? { expiresAtMs: storeTime.wallMs() + dice.whole(0, 3_000) }
         : {};
-      await this.insist({ kind: 'kill', target, reason: 'odd', ...expiry, ...this.key(0.3) });
+      await this.callWithRetries({
+        kind: 'kill',
+        target,
+        reason: 'odd',
+        ...expiry,
+        ...this.key(0.3),
+      });
       await this.authenticateEverywhere();
       await this.think(3);
-      await this.insist({ kind: 'lift', target, ...this.key(0.3) });
+      await this.callWithRetries({ kind: 'lift', target, ...this.key(0.3) });
       await this.authenticateEverywhere();
     }
   }
 
   /** Makes two concurrent calls, to one replica or to two. */
-  private async both(one: Asked, other: Asked): Promise<void> {
+  private async both(one: ClientRequest, other: ClientRequest): Promise<void> {
     const { clientDice: dice, replicas } = this.world;
     const first = dice.pick(replicas);
     const second = dice.chance(0.5) ? first : dice.pick(replicas);
@@ -297,7 +308,7 @@ export class Life {
 }
 
 /** An admin who continuously reads complete and paged lists. */
-export async function lookAtLists(world: World): Promise<void> {
+export async function pollLists(world: World): Promise<void> {
   const { clientDice: dice } = world;
   while (!world.calm) {
     await delay(world.clock, dice.pauseMs(400));
@@ -318,7 +329,7 @@ export async function voidTokens(world: World, users: readonly string[]): Promis
     await delay(world.clock, dice.pauseMs(700));
     // A write that storage rejects shares a batch with other writes, which must still succeed.
     const user = dice.chance(0.3) ? UNSTORABLE : dice.pick(users);
-    const asked: Asked = { kind: 'void', user };
+    const asked: ClientRequest = { kind: 'void', user };
     for (let attempt = 0; attempt < TRIES_MAX && !world.calm; attempt += 1) {
       const answer = await world.call(0, dice.pick(world.replicas), asked);
       if ('value' in answer || answer.code === 'internal_error') break;

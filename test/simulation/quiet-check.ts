@@ -1,7 +1,7 @@
 /** Invariants that must hold after all faults and clients have stopped. */
 import { isDeepStrictEqual } from 'node:util';
 import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
-import type { Answer, Asked } from './forward-auth.js';
+import type { Answer, ClientRequest } from './forward-auth.js';
 import { lifeOf } from './life-check.js';
 import type { Life } from './lives.js';
 import { WHOLE_LIST } from './lives.js';
@@ -19,7 +19,7 @@ const PAGE_LIMIT = 3;
 export async function checkQuiet(world: World, lives: readonly Life[]): Promise<void> {
   await world.clock.runUntil(() => world.pendingCount === 0, RECOVERY_MS);
   await world.clock.advance(RECOVERY_MS);
-  if (world.pendingCount > 0) world.fail(`${world.pendingCount} calls were never answered`);
+  if (world.pendingCount > 0) world.fail(`${world.pendingCount} calls never got a response`);
   await within(world, useEverything(world, lives));
   await within(world, compareLists(world));
   await within(world, shareOneBudget(world));
@@ -39,7 +39,7 @@ async function useEverything(world: World, lives: readonly Life[]): Promise<void
       for (const credential of life.credentials.slice(-4)) {
         const answer = await life.ask({ kind: 'authenticate', credential }, replica);
         const refused = 'code' in answer && !/^device_/.test(answer.code);
-        if (refused) world.fail(`${replica.name} does not work again: ${answer.code}`);
+        if (refused) world.fail(`${replica.name} did not recover: ${answer.code}`);
       }
     }
   }
@@ -48,16 +48,16 @@ async function useEverything(world: World, lives: readonly Life[]): Promise<void
 async function newDevice(world: World, replica: SimulatedReplica, number: number): Promise<void> {
   const user = `late-${number}`;
   world.userOfLife.set(number, user);
-  const ask = async (asked: Asked): Promise<Answer> => world.call(number, replica, asked);
+  const ask = async (asked: ClientRequest): Promise<Answer> => world.call(number, replica, asked);
   const works = async (
-    asked: Asked,
+    asked: ClientRequest,
   ): Promise<{ credential: string; token: string; id: string }> => {
     const answer = await ask(asked);
     if ('value' in answer) {
       const { credential = '', token = '', device } = answer.value;
       return { credential, token, id: device?.id ?? '' };
     }
-    world.fail(`${replica.name} does not work again: ${asked.kind} is answered ${answer.code}`);
+    world.fail(`${replica.name} did not recover: ${asked.kind} returned ${answer.code}`);
     return { credential: '', token: '', id: '' };
   };
   const { token } = await works({ kind: 'mint', user, ttlSeconds: 60 });
@@ -68,7 +68,7 @@ async function newDevice(world: World, replica: SimulatedReplica, number: number
   await works({ kind: 'revoke', id, reason: 'the end' });
   const after = await ask({ kind: 'authenticate', credential: rotated.credential });
   if (!('code' in after) || after.code !== 'device_revoked') {
-    world.fail(`${replica.name} lets a device in that it has just revoked`);
+    world.fail(`${replica.name} allowed a device that it had just revoked`);
   }
 }
 
@@ -79,9 +79,9 @@ async function compareLists(world: World): Promise<void> {
     const whole = await listOf(world, replica, WHOLE_LIST.limit);
     const paged = await listOf(world, replica, PAGE_LIMIT);
     lists.push(whole);
-    if (whole !== paged) world.fail(`${replica.name} lists other devices in pages than at once`);
+    if (whole !== paged) world.fail(`${replica.name} lists different devices when paging`);
     const kills = await world.call(0, replica, { kind: 'killList' });
-    if (!('value' in kills)) world.fail(`${replica.name} cannot give the kill list`);
+    if (!('value' in kills)) world.fail(`${replica.name} cannot return the kill list`);
   }
   if (new Set(lists).size > 1)
     world.fail(`the replicas list different devices: ${lists.join('\n')}`);
@@ -89,7 +89,7 @@ async function compareLists(world: World): Promise<void> {
 
 /** All replicas share one failure allowance for an address that attacks them concurrently. */
 async function shareOneBudget(world: World): Promise<void> {
-  const asked: Asked = { kind: 'fail', address: '198.51.100.7' };
+  const asked: ClientRequest = { kind: 'fail', address: '198.51.100.7' };
   let granted = 0;
   for (let round = 0; round < FAILURE_BURST; round += 1) {
     const answers = await Promise.all(
@@ -97,7 +97,7 @@ async function shareOneBudget(world: World): Promise<void> {
     );
     granted += answers.filter((answer) => 'value' in answer).length;
   }
-  if (granted !== FAILURE_BURST) world.fail(`an address was let fail ${granted} times`);
+  if (granted !== FAILURE_BURST) world.fail(`an address was allowed ${granted} failures`);
 }
 
 async function listOf(world: World, replica: SimulatedReplica, limit: number): Promise<string> {
@@ -110,7 +110,7 @@ async function listOf(world: World, replica: SimulatedReplica, limit: number): P
     }
     for (const view of answer.value.items ?? []) {
       const { id, name, user, enrolledAtMs, revokedAtMs } = view;
-      if (!world.userOfLife.has(lifeOf(view))) world.fail(`nobody has enrolled ${name}`);
+      if (!world.userOfLife.has(lifeOf(view))) world.fail(`${name} was never enrolled`);
       lines.push(`${id} ${name} ${user} ${enrolledAtMs} ${revokedAtMs ?? ''}`);
     }
     after = answer.value.next;
@@ -130,7 +130,7 @@ function compareViews(world: World): void {
       const compared = other.get(name);
       if (!isDeepStrictEqual(shared(facts), shared(compared?.facts))) {
         const both = JSON.stringify([facts, compared?.facts]);
-        world.fail(`two replicas' ${name} actors are not at the same place: ${both}`);
+        world.fail(`two replicas' ${name} actors are at different positions: ${both}`);
       }
       if (!isDeepStrictEqual(shared(state), shared(compared?.state))) {
         world.fail(`two replicas' ${name} actors have different views`);
@@ -166,5 +166,5 @@ async function within(world: World, work: Promise<void>): Promise<void> {
     () => done || world.failure !== undefined,
     SETTLED_WITHIN_MS,
   );
-  if (!ended) world.fail('validation timed out although nothing goes wrong any more');
+  if (!ended) world.fail('validation timed out after all faults had ended');
 }

@@ -4,7 +4,7 @@
  * storage clock decides, it allows every outcome that the clock could have produced.
  */
 import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
-import type { AnswerValue, Asked, KillSubject } from './forward-auth.js';
+import type { AnswerValue, ClientRequest, KillSubject } from './forward-auth.js';
 import { UNSTORABLE } from './simulated-store.js';
 import type { Moment } from './store-time.js';
 
@@ -78,7 +78,7 @@ const after = ({ lowMs, highMs }: Moment, seconds: number): Span => ({
 });
 
 /** All possible results of a call. */
-export function outcomesOf(state: LifeState, asked: Asked, at: Circumstances): Outcome[] {
+export function outcomesOf(state: LifeState, asked: ClientRequest, at: Circumstances): Outcome[] {
   const before = rememberedCall(state, asked);
   if (before === 'mismatch' && asked.kind !== 'rotate') {
     return [{ state, refused: 'idempotency_mismatch' }];
@@ -116,7 +116,7 @@ export function outcomesOf(state: LifeState, asked: Asked, at: Circumstances): O
 
 function mint(
   state: LifeState,
-  asked: Asked & { kind: 'mint' },
+  asked: ClientRequest & { kind: 'mint' },
   before: CredentialCache | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
@@ -145,7 +145,7 @@ function voided(state: LifeState): LifeState {
 
 function enroll(
   state: LifeState,
-  asked: Asked & { kind: 'enroll' },
+  asked: ClientRequest & { kind: 'enroll' },
   before: CredentialCache | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
@@ -227,7 +227,7 @@ function authenticate(state: LifeState, credential: string, at: Circumstances): 
 
 function rotate(
   state: LifeState,
-  asked: Asked & { kind: 'rotate' },
+  asked: ClientRequest & { kind: 'rotate' },
   before: CredentialCache | 'mismatch' | undefined,
   at: Circumstances,
 ): Outcome[] {
@@ -249,7 +249,7 @@ function rotate(
 function rotateDevice(
   state: LifeState,
   device: DeviceFacts,
-  asked: Asked & { kind: 'rotate' },
+  asked: ClientRequest & { kind: 'rotate' },
   before: CredentialCache | 'mismatch' | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
@@ -279,7 +279,7 @@ function rotateDevice(
 
 function revoke(
   state: LifeState,
-  asked: Asked & { kind: 'revoke' },
+  asked: ClientRequest & { kind: 'revoke' },
   before: CredentialCache | undefined,
 ): Outcome[] {
   if (before) return [{ state }];
@@ -291,7 +291,7 @@ function revoke(
 
 function kill(
   state: LifeState,
-  asked: Asked & { kind: 'kill' },
+  asked: ClientRequest & { kind: 'kill' },
   before: CredentialCache | undefined,
   { moment }: Circumstances,
 ): Outcome[] {
@@ -321,7 +321,7 @@ function killName({ kind, id }: KillSubject): string {
   return `${kind}/${id}`;
 }
 
-function callName(asked: Asked): string | undefined {
+function callName(asked: ClientRequest): string | undefined {
   if (!('key' in asked) || asked.key === undefined) return undefined;
   return asked.kind === 'enroll'
     ? `enroll ${asked.token} ${asked.key}`
@@ -329,18 +329,25 @@ function callName(asked: Asked): string | undefined {
 }
 
 /** The part of a request that must match when an idempotency key is reused. */
-function bodyOf(asked: Asked): string {
+function bodyOf(asked: ClientRequest): string {
   const { kind: _, ...body } = asked;
   return JSON.stringify('credential' in body ? { ...body, credential: '' } : body);
 }
 
-function rememberedCall(state: LifeState, asked: Asked): CredentialCache | 'mismatch' | undefined {
+function rememberedCall(
+  state: LifeState,
+  asked: ClientRequest,
+): CredentialCache | 'mismatch' | undefined {
   const name = callName(asked);
   const found = name === undefined ? undefined : state.calls[name];
   return found && found.body !== bodyOf(asked) ? 'mismatch' : found;
 }
 
-function remember(state: LifeState, asked: Asked, more: Partial<CredentialCache> = {}): LifeState {
+function remember(
+  state: LifeState,
+  asked: ClientRequest,
+  more: Partial<CredentialCache> = {},
+): LifeState {
   const name = callName(asked);
   if (name === undefined) return state;
   return { ...state, calls: { ...state.calls, [name]: { body: bodyOf(asked), ...more } } };
@@ -358,7 +365,7 @@ function supersede(state: LifeState, name: string): LifeState {
  */
 export function learn(
   state: LifeState,
-  asked: Asked,
+  asked: ClientRequest,
   value: AnswerValue,
   user: string,
 ): LifeState | undefined {
@@ -411,7 +418,7 @@ export function learnView(
 }
 
 /** Applies a backup, or a restore of the latest backup. */
-export function turned(state: LifeState, kind: 'backup' | 'restore'): LifeState {
+export function applyBackupEvent(state: LifeState, kind: 'backup' | 'restore'): LifeState {
   if (kind === 'backup') {
     const { saved: _, ...now } = state;
     return { ...now, saved: now };

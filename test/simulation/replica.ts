@@ -19,7 +19,7 @@ import { silentLog } from '../../src/runtime/log/log.js';
 import { type ActorEnvironment, actorDefinition } from '../../src/server/actors.js';
 import { ACTOR_NAMES, isActorWrite } from '../../src/server/contracts.js';
 import { AcceptedSettings } from '../../src/writes/accepted-settings.js';
-import { type Answer, type Asked, ForwardAuth } from './forward-auth.js';
+import { type Answer, type ClientRequest, ForwardAuth } from './forward-auth.js';
 import { linkOverBus, type SimulatedLink } from './simulated-bus.js';
 import { SimulatedStore } from './simulated-store.js';
 import { ThreadClock } from './thread-clock.js';
@@ -83,7 +83,7 @@ export class SimulatedReplica {
    * Sends a request like a network client. Always resolves, with `connection_lost` if the process
    * dies.
    */
-  ask(asked: Asked): Promise<Answer> {
+  ask(asked: ClientRequest): Promise<Answer> {
     const { front, forwardAuth, outstanding } = this;
     return new Promise((resolve) => {
       const settle = (answer: Answer): void => {
@@ -122,7 +122,7 @@ export class SimulatedReplica {
 
   /** Simulates SIGKILL and a restart. */
   crash(): void {
-    this.world.trace.note(`${this.name} is killed and starts anew`);
+    this.world.trace.note(`${this.name} is killed and restarts`);
     for (const settle of [...this.outstanding]) settle({ code: 'connection_lost' });
     this.heldBeforeMs += this.front.heldMs();
     this.front.die();
@@ -227,7 +227,7 @@ export class SimulatedReplica {
   private mayHaveBug(): boolean {
     this.bugs += 1;
     if (this.bugs > BUGS_MAX) return false;
-    this.world.trace.note(`${this.name} meets a bug`);
+    this.world.trace.note(`${this.name} hits a bug`);
     return true;
   }
 }

@@ -5,14 +5,14 @@
 import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
 import { FRESHNESS_MAX_MS } from '../../src/runtime/streams/freshness.js';
-import type { Asked } from './forward-auth.js';
-import { type Call, saidBy } from './history.js';
+import type { ClientRequest } from './forward-auth.js';
+import { type Call, classifyResponse } from './history.js';
 import { UNSTORABLE } from './simulated-store.js';
 
 /** Slack after a deadline: the channel's grace, two of its timeout scans, and one iteration. */
 const ANSWER_GRACE_MS = 1_050;
 
-const READS: readonly Asked['kind'][] = [
+const READS: readonly ClientRequest['kind'][] = [
   'authenticate',
   'get',
   'list',
@@ -21,11 +21,17 @@ const READS: readonly Asked['kind'][] = [
   'useToken',
 ];
 /** Writes that are preceded by a read: two actor calls, each with its own deadline. */
-const READ_THEN_WRITE: readonly Asked['kind'][] = ['enroll', 'rotate'];
+const READ_THEN_WRITE: readonly ClientRequest['kind'][] = ['enroll', 'rotate'];
 /** Calls that use the operator reserve, and must never be rejected as overloaded. */
-const OPERATORS: readonly Asked['kind'][] = ['revoke', 'void', 'kill', 'lift', 'revokeToken'];
+const OPERATORS: readonly ClientRequest['kind'][] = [
+  'revoke',
+  'void',
+  'kill',
+  'lift',
+  'revokeToken',
+];
 
-export class Promises {
+export class ResponseInvariants {
   /** When each revocation was acknowledged, for those that no restore can have undone. */
   private readonly revokedMs = new Map<string, number>();
   private readonly deviceOfToken = new Map<string, string>();
@@ -61,7 +67,7 @@ export class Promises {
     const text = asked.kind === 'enroll' ? asked.name : asked.kind === 'void' ? asked.user : '';
     const excused = text.includes(UNSTORABLE);
     if (code === 'internal_error' && excused) return undefined;
-    return code === 'internal_error' || saidBy(call) === 'forbidden'
+    return code === 'internal_error' || classifyResponse(call) === 'forbidden'
       ? `nothing that was asked explains the answer ${code}`
       : undefined;
   }
@@ -74,7 +80,7 @@ export class Promises {
       (asked.kind === 'authenticate' || asked.kind === 'useToken' ? FRESHNESS_MAX_MS : 0);
     const tookMs = (endedMs ?? 0) - beganMs - heldMs;
     if (tookMs <= deadlineMs + ANSWER_GRACE_MS) return undefined;
-    return `an answer took ${tookMs.toFixed(0)} ms of its process's time`;
+    return `a response took ${tookMs.toFixed(0)} ms of its process's time`;
   }
 
   private allowedAfterRevocation({ answer, beganMs, endedMs = 0 }: Call): string | undefined {
@@ -105,7 +111,7 @@ export class Promises {
       const granted = (this.granted.get(name) ?? 0) + 1;
       this.granted.set(name, granted);
       // A run is shorter than the limiter's window, so the allowance is never refilled.
-      if (granted > FAILURE_BURST) return `one replica let an address fail ${granted} times`;
+      if (granted > FAILURE_BURST) return `one replica allowed an address ${granted} failures`;
     }
     if (asked.kind === 'killList') {
       const name = `${value.epoch} ${value.version}`;

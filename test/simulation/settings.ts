@@ -25,7 +25,7 @@ export interface FaultPeriods {
 }
 
 /** Storage behavior during faults. Probabilities are per operation. */
-export interface StoreWeather {
+export interface StoreFaults {
   /** Catch-up reads return synchronously, as they may with the file backend. */
   readonly synchronousCatchUps: boolean;
   readonly delayMaxMs: number;
@@ -56,7 +56,7 @@ export interface Settings {
   readonly pageMax: number;
   /** Whether storage starts with the older format and is upgraded mid-run. */
   readonly upgrades: boolean;
-  readonly weather: StoreWeather;
+  readonly storeFaults: StoreFaults;
   readonly faults: FaultPeriods;
   /** The number of device lifecycles. */
   readonly lives: number;
@@ -69,7 +69,7 @@ export interface Settings {
 }
 
 /** Fault-free storage, for the end of a run. */
-export const CALM: StoreWeather = {
+export const CALM: StoreFaults = {
   synchronousCatchUps: false,
   delayMaxMs: 3,
   slowChance: 0,
@@ -107,7 +107,7 @@ function wideSettings(dice: Dice): Settings {
     ...sharedSettings(dice),
     busDelayMaxMs: dice.pick([0.2, 3, 20]),
     bounds: boundsOf(dice, 0.6),
-    weather: {
+    storeFaults: {
       synchronousCatchUps: dice.chance(0.15),
       delayMaxMs: dice.pick([1, 5, 40]),
       slowChance: dice.pick([0, 0.02, 0.2]),
@@ -136,7 +136,7 @@ function crowdedSettings(dice: Dice): Settings {
     ...sharedSettings(dice),
     busDelayMaxMs: dice.pick([0.2, 2]),
     bounds: boundsOf(dice, 0.9),
-    weather: {
+    storeFaults: {
       synchronousCatchUps: false,
       delayMaxMs: dice.pick([1, 4]),
       slowChance: dice.pick([0, 0.005]),

@@ -22,7 +22,7 @@ import type { Dice } from './dice.js';
 import { EvidenceLog } from './evidence-check.js';
 import { type ModelBackup, ModelDatabase } from './model/model-database.js';
 import { type ModelHooks, type ModelOperation, ModelStore } from './model/model-store.js';
-import type { StoreWeather } from './settings.js';
+import type { StoreFaults } from './settings.js';
 import { DevicesLog } from './view-check.js';
 
 /** Storage rejects names that contain this, like text that a database cannot store. */
@@ -88,7 +88,7 @@ export class StoreServer {
     readonly database: SimulatedDatabase,
     readonly clock: Clock,
     readonly dice: Dice,
-    public weather: StoreWeather,
+    public storeFaults: StoreFaults,
   ) {}
 
   stop(): void {
@@ -140,8 +140,8 @@ export class SimulatedStore extends ModelStore {
 
   /** As with the file backend, available only when catch-up reads are synchronous. */
   revisionOf(position: Position): SharedRevision | undefined {
-    const { database, weather, down } = this.server;
-    return weather.synchronousCatchUps && !down ? database.revisionOf(position) : undefined;
+    const { database, storeFaults, down } = this.server;
+    return storeFaults.synchronousCatchUps && !down ? database.revisionOf(position) : undefined;
   }
 
   override commit(unit: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
@@ -151,7 +151,7 @@ export class SimulatedStore extends ModelStore {
       if (changes.appends?.some(({ body }) => body.includes(UNSTORABLE))) {
         throw new StoreError('write_refused', 'A text cannot be stored.');
       }
-      if (dice.chance(this.server.weather.breakChance)) throw unavailable();
+      if (dice.chance(this.server.storeFaults.breakChance)) throw unavailable();
       return changes;
     });
   }
@@ -162,20 +162,24 @@ function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
   const before = async (operation: ModelOperation): Promise<void> => {
     // A read that was sent executes even if its sender is paused. A commit needs the sender.
     await delay(operation === 'commit' ? client.clock : server.clock, latencyMs(server));
-    if (server.down || dice.chance(server.weather.refuseChance)) throw unavailable();
-    if (operation === 'catchUp' && dice.chance(server.weather.bugChance) && client.mayHaveBug()) {
+    if (server.down || dice.chance(server.storeFaults.refuseChance)) throw unavailable();
+    if (
+      operation === 'catchUp' &&
+      dice.chance(server.storeFaults.bugChance) &&
+      client.mayHaveBug()
+    ) {
       throw new TypeError('a bug that the simulation made');
     }
   };
   const after = async (operation: ModelOperation): Promise<void> => {
-    if (dice.chance(server.weather.pauseAfterChance)) client.pause();
+    if (dice.chance(server.storeFaults.pauseAfterChance)) client.pause();
     await delay(client.clock, latencyMs(server) + (client.late ? lateMs(server) : 0));
-    if (!server.down && !dice.chance(server.weather.loseChance)) return;
+    if (!server.down && !dice.chance(server.storeFaults.loseChance)) return;
     if (operation !== 'commit') throw unavailable();
     throw new StoreError('outcome_unknown', 'The connection broke during the commit.');
   };
   const atOnce = (operation: ModelOperation): boolean =>
-    operation === 'catchUp' && server.weather.synchronousCatchUps;
+    operation === 'catchUp' && server.storeFaults.synchronousCatchUps;
   return {
     before: (operation) => {
       if (!atOnce(operation)) return before(operation);
@@ -186,13 +190,13 @@ function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
 }
 
 /** One-way network latency, including the server's processing time. */
-function latencyMs({ dice, weather }: StoreServer): number {
-  if (dice.chance(weather.slowChance)) return dice.between(0, weather.slowMaxMs);
-  return dice.between(0, weather.delayMaxMs);
+function latencyMs({ dice, storeFaults }: StoreServer): number {
+  if (dice.chance(storeFaults.slowChance)) return dice.between(0, storeFaults.slowMaxMs);
+  return dice.between(0, storeFaults.delayMaxMs);
 }
 
-function lateMs({ dice, weather }: StoreServer): number {
-  return dice.chance(weather.lateChance) ? dice.between(0, weather.lateMaxMs) : 0;
+function lateMs({ dice, storeFaults }: StoreServer): number {
+  return dice.chance(storeFaults.lateChance) ? dice.between(0, storeFaults.lateMaxMs) : 0;
 }
 
 function unavailable(): StoreError {

@@ -4,7 +4,7 @@ import { describe } from '../../src/runtime/failure.js';
 import { runAgents } from './agent-lives.js';
 import { startFaults } from './faults.js';
 import { wrongAbout } from './life-check.js';
-import { guess, Life, lookAtLists, voidTokens } from './lives.js';
+import { guess, Life, pollLists, voidTokens } from './lives.js';
 import { checkQuiet } from './quiet-check.js';
 import { settingsOf } from './settings.js';
 import { World } from './world.js';
@@ -27,7 +27,7 @@ const USERS = ['ann', 'bob', 'cyd'];
  */
 export async function simulate(seed: number, answersOnly = false): Promise<Run> {
   const world = new World(seed, settingsOf(seed), answersOnly);
-  const rejected = (error: unknown): void => world.fail(`nobody handles ${describe(error)}`);
+  const rejected = (error: unknown): void => world.fail(`unhandled rejection: ${describe(error)}`);
   process.on('unhandledRejection', rejected);
   try {
     await live(world);
@@ -48,7 +48,7 @@ async function live(world: World): Promise<void> {
     (_, index) => new Life(world, index + 1, USERS[index % USERS.length]!),
   );
   for (const life of lives) void life.run();
-  void lookAtLists(world);
+  void pollLists(world);
   void voidTokens(world, USERS);
   void guess(world);
   void runAgents(world);

@@ -4,10 +4,10 @@ import { type Random, seededRandom } from '../../src/runtime/random.js';
 import type { EvidenceRecorder } from '../../src/writes/audit-recorder.js';
 import { Dice } from './dice.js';
 import { simulatedRecorder } from './evidence-check.js';
-import type { Answer, Asked } from './forward-auth.js';
+import type { Answer, ClientRequest } from './forward-auth.js';
 import { type Call, describeCall, History, shorten } from './history.js';
 import { SimulatedReplica } from './replica.js';
-import { Promises } from './response-invariants.js';
+import { ResponseInvariants } from './response-invariants.js';
 import { CALM, type Settings } from './settings.js';
 import { SimulatedClock } from './simulated-clock.js';
 import { SimulatedDatabase, StoreServer } from './simulated-store.js';
@@ -33,7 +33,7 @@ export class World {
   /** Set when fault injection has ended. */
   calm = false;
   failure: string | undefined;
-  private readonly promises = new Promises();
+  private readonly invariants = new ResponseInvariants();
   private outstanding = 0;
 
   /** With `answersOnly`, only client-visible behavior is checked. */
@@ -49,7 +49,7 @@ export class World {
     this.faultDice = new Dice(next());
     this.clientDice = new Dice(next());
     const database = new SimulatedDatabase(this.storeTime, this.random, settings.pageMax);
-    this.server = new StoreServer(database, this.clock, new Dice(next()), settings.weather);
+    this.server = new StoreServer(database, this.clock, new Dice(next()), settings.storeFaults);
     this.recorder = simulatedRecorder(this.clock, seededRandom(next()));
     if (settings.upgrades) database.writeFormat = 1;
     this.replicas = Array.from(
@@ -70,7 +70,7 @@ export class World {
   }
 
   /** Makes one client call. `life` is the lifecycle that it concerns, or 0 for all. */
-  async call(life: number, replica: SimulatedReplica, asked: Asked): Promise<Answer> {
+  async call(life: number, replica: SimulatedReplica, asked: ClientRequest): Promise<Answer> {
     const call = this.history.begin(life, replica, asked, this.clock.monotonicMs());
     const { kind, ...rest } = asked;
     this.trace.note(`#${call.number} ${replica.name} ${kind} ${shorten(rest)}`);
@@ -82,7 +82,7 @@ export class World {
     if (replica.actorThread !== call.actorThread) call.actorThread = 0;
     call.endedMs = this.clock.monotonicMs();
     this.noteAnswer(call);
-    const broken = this.promises.broken(call, replica.heldMs() - heldMs);
+    const broken = this.invariants.broken(call, replica.heldMs() - heldMs);
     if (broken !== undefined) this.fail(`${broken}: ${describeCall(call)}`);
     this.checkView(replica);
     return answer;
@@ -105,17 +105,17 @@ export class World {
   }
 
   restore(): void {
-    this.trace.note('the store comes back as the backup has it');
+    this.trace.note('the store is restored from the backup');
     const nowMs = this.clock.monotonicMs();
     this.server.startRestored();
-    this.promises.restored(nowMs);
+    this.invariants.restored(nowMs);
     this.history.turns.push({ kind: 'restore', atMs: nowMs });
   }
 
   becomeCalm(): void {
-    this.trace.note('from now on nothing goes wrong');
+    this.trace.note('fault injection ends');
     this.calm = true;
-    this.server.weather = CALM;
+    this.server.storeFaults = CALM;
   }
 
   private noteAnswer({ number, answer }: Call): void {

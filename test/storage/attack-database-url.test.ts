@@ -73,7 +73,7 @@ t.test('a role or a database may have any name', async (t) => {
 });
 
 t.test('URL forms that only psql supports are rejected with an alternative', async (t) => {
-  const said = (url: string): string => {
+  const messageFor = (url: string): string => {
     try {
       clientConfig({ url });
       return 'accepted';
@@ -87,11 +87,21 @@ t.test('URL forms that only psql supports are rejected with an alternative', asy
     'postgres://u:p@h1,h2/d',
     'postgres://u:p@/d?host=h1,h2',
   ]) {
-    t.match(said(url), /lists several hosts: specify one that always points to the primary/, url);
+    t.match(
+      messageFor(url),
+      /lists several hosts: specify one that always points to the primary/,
+      url,
+    );
   }
-  t.equal(said('postgres://u:a%2Cb,c@127.0.0.1/d'), 'accepted', 'a comma in a password');
-  t.match(said(`${local}?connect_timeout=10`), /sets connect_timeout: remove it/);
-  t.match(said(`${local}?channel_binding=require`), /use channel_binding=prefer and sslmode=/);
-  t.match(said(`${local}?channel_binding=yes`), /neither prefer nor disable/);
-  t.match(said(`${local}?sslrootcert=system&sslmode=require`), /requires sslmode=verify-full/);
+  t.equal(messageFor('postgres://u:a%2Cb,c@127.0.0.1/d'), 'accepted', 'a comma in a password');
+  t.match(messageFor(`${local}?connect_timeout=10`), /sets connect_timeout: remove it/);
+  t.match(
+    messageFor(`${local}?channel_binding=require`),
+    /use channel_binding=prefer and sslmode=/,
+  );
+  t.match(messageFor(`${local}?channel_binding=yes`), /neither prefer nor disable/);
+  t.match(
+    messageFor(`${local}?sslrootcert=system&sslmode=require`),
+    /requires sslmode=verify-full/,
+  );
 });

@@ -112,9 +112,9 @@ t.test('a newer database that no longer supports the binary is rejected', async 
   const { ownerUrl: url } = await cluster.database();
   const version = newest.length + 1;
   await migrate({ url, migrations: withNext('DROP TABLE halo_counters;', version) });
-  const refusal = { code: 'schema_ahead', message: /use a newer release/ };
-  await t.rejects(check({ url }), refusal);
-  await t.rejects(migrate({ url }), refusal);
+  const expectedError = { code: 'schema_ahead', message: /use a newer release/ };
+  await t.rejects(check({ url }), expectedError);
+  await t.rejects(migrate({ url }), expectedError);
   t.match(
     await check({ url, migrations: withNext('', version) }),
     { version },
@@ -158,14 +158,14 @@ t.test('a migration waits for a dump, reports the blocker, and blocks no one', a
   await dump.query('BEGIN; LOCK TABLE halo_journal IN ACCESS SHARE MODE');
   const reader = await connect(database.url, 'reader');
   await reader.query("SET lock_timeout = '900ms'");
-  const said: string[] = [];
+  const notices: string[] = [];
   const migrating = migrate({
     url: database.ownerUrl,
     migrations: withNext('ALTER TABLE halo_journal ADD COLUMN note text'),
-    onWaiting: (message) => said.push(message),
+    onWaiting: (message) => notices.push(message),
   });
-  while (said.length === 0) await reader.query('SELECT 1 FROM halo_journal');
-  t.match(said, [/^Waiting for tables that are in use by process \d+ \(a-dump, postgres\)\.$/]);
+  while (notices.length === 0) await reader.query('SELECT 1 FROM halo_journal');
+  t.match(notices, [/^Waiting for tables that are in use by process \d+ \(a-dump, postgres\)\.$/]);
   await dump.query('COMMIT');
   t.match(await migrating, { applied: [{ name: 'next' }] });
 });
@@ -183,8 +183,8 @@ t.test('a database that is not UTF8 is rejected before anything is created', asy
 t.test('a database without durable commits is rejected', async (t) => {
   const { name, url, sql } = await cluster.database();
   await sql(`ALTER DATABASE ${name} SET synchronous_commit = off`);
-  const refusal = { code: 'database_unsuitable', message: /synchronous_commit/ };
-  await t.rejects(check({ url }), refusal);
+  const expectedError = { code: 'database_unsuitable', message: /synchronous_commit/ };
+  await t.rejects(check({ url }), expectedError);
   await sql(`ALTER DATABASE ${name} SET synchronous_commit = local`);
   await check({ url });
 });

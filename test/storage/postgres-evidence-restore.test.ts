@@ -9,8 +9,8 @@ const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
 for (const isChained of [false, true]) {
-  const state = isChained ? 'was chained' : 'waited';
-  t.test(`audit writes continue where what the backup had ${state}`, async (t) => {
+  const state = isChained ? 'chained' : 'pending';
+  t.test(`audit writes continue after restoring a backup with ${state} events`, async (t) => {
     const one = openEvidence(t, await cluster.database());
     const { database, store } = one;
     const other = one.another();

@@ -63,12 +63,14 @@ t.test('a connection that is lost before the commit was sent means nothing was d
 });
 
 t.test('only an error of the statement itself proves that nothing was done', async (t) => {
-  const proves = (said: string): boolean => {
-    const [severity, code] = said.split(' ');
+  const proves = (serverError: string): boolean => {
+    const [severity, code] = serverError.split(' ');
     return provesRollback({ severity, code });
   };
-  for (const said of ['ERROR 53100', 'FEHLER 23505', 'FATAL 25P03']) t.ok(proves(said), said);
-  for (const said of ['PANIC 53100', 'ERROR 08P01', 'FATAL 57P01']) t.notOk(proves(said), said);
+  for (const serverError of ['ERROR 53100', 'FEHLER 23505', 'FATAL 25P03'])
+    t.ok(proves(serverError), serverError);
+  for (const serverError of ['PANIC 53100', 'ERROR 08P01', 'FATAL 57P01'])
+    t.notOk(proves(serverError), serverError);
   const unknown = outcomeUnknown({ severity: 'PANIC', code: '53100' });
   t.match(unknown, { code: 'outcome_unknown', message: /its disk is full/ }, 'the cause is told');
 });

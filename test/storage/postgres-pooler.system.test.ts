@@ -82,12 +82,12 @@ if (hasPgbouncer()) {
     const store = openStore(t, alone.urlOf(url), { pooled: true });
     await store.kv.get(['k']);
     way.refuse();
-    const said = async (): Promise<string> => {
+    const errorMessage = async (): Promise<string> => {
       const error: unknown = await store.kv.get(['k']).catch((reason: unknown) => reason);
       return String(error);
     };
     await until('it says so', async () =>
-      /the pooler lost its database connection/.test(await said()),
+      /the pooler lost its database connection/.test(await errorMessage()),
     );
   });
 

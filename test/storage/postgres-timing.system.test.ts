@@ -58,8 +58,8 @@ async function burst(one: EvidenceDatabase): Promise<{ first: number; last: numb
 }
 
 for (const held of [false, true]) {
-  const whoever = held ? ', nor the rows that an open snapshot keeps' : '';
-  t.test(`rows that have left the outbox slow nothing${whoever}`, async (t) => {
+  const suffix = held ? ', even with an open snapshot' : '';
+  t.test(`deleted outbox rows do not slow drains${suffix}`, async (t) => {
     const one = openEvidence(t, await cluster.database());
     const reader = new pg.Client({ connectionString: one.database.url });
     await reader.connect();
@@ -70,9 +70,9 @@ for (const held of [false, true]) {
     }
     for (let round = 0; round < 2; round += 1) {
       const { first, last } = await burst(one);
-      const told = `${first.toFixed(1)} ms at first, ${last.toFixed(1)} ms at last`;
-      t.comment(told);
-      t.ok(last < SLOWER_MAX * first + NOISE_MS, told);
+      const summary = `${first.toFixed(1)} ms at first, ${last.toFixed(1)} ms at last`;
+      t.comment(summary);
+      t.ok(last < SLOWER_MAX * first + NOISE_MS, summary);
     }
     const [left] = await one.database.sql(
       `SELECT (SELECT count(*) FROM halo_audit) AS chained,

@@ -83,16 +83,16 @@ function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
   const page = async (afterSeq: number, limit: number): Promise<ChainedRecord[]> =>
     chain.records.filter(({ seq }) => seq > afterSeq).slice(0, limit);
   const keyring = { find: (id: string) => (id === key.id ? key : undefined) } as Keyring;
-  const told: string[] = [];
-  const tell = (_: unknown, message: string): void => void told.push(message);
-  const log = { ...silentLog, warn: tell, error: tell };
+  const logged: string[] = [];
+  const capture = (_: unknown, message: string): void => void logged.push(message);
+  const log = { ...silentLog, warn: capture, error: capture };
   const pool = openCpuPool(
     new URL('../../src/actors/audit/chain/cpu-tasks.js', import.meta.url),
     1,
   );
   t.teardown(() => pool.close());
   const store = { page, mode: 'direct' } as unknown as EvidenceStore;
-  return { chain, pool, told, prefix: new VerifiedPrefix(store, pool, keyring, log) };
+  return { chain, pool, told: logged, prefix: new VerifiedPrefix(store, pool, keyring, log) };
 }
 
 t.test('a server signs its verification even if the first segments are archived', async (t) => {
@@ -111,7 +111,7 @@ t.test('a server signs its verification even if the first segments are archived'
 
 t.test('only a modified record raises an alarm', async (t) => {
   const { records } = new ChainBuilder().addSome(650);
-  const { chain, pool, told, prefix } = watched(t, TEST_KEYS[0], records.slice(0, 1));
+  const { chain, pool, told: logged, prefix } = watched(t, TEST_KEYS[0], records.slice(0, 1));
   t.comment('it grows while three look at it, and the pool refuses now and then');
   const { run } = pool;
   let asked = 0;
@@ -131,10 +131,10 @@ t.test('only a modified record raises an alarm', async (t) => {
   t.comment('the segments of what was verified are moved away');
   chain.records = records.slice(610);
   t.equal(await prefix.look(), 650);
-  t.same(told, []);
+  t.same(logged, []);
   chain.records = records.slice(0, 600);
   t.equal(await prefix.look(), 63, 'it begins again');
-  t.match(told, [/records have changed/]);
+  t.match(logged, [/records have changed/]);
 });
 
 function turned(digit: string): string {

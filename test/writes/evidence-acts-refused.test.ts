@@ -51,7 +51,7 @@ async function checkRefused(t: Test, replica: RecordingReplica): Promise<void> {
   const asDevice = { kind: 'device' as const, credentialDigest: digestOf(credential) };
   const nobody = { kind: 'device' as const, credentialDigest: digestOf('guess') };
   const killed = { kind: 'agent', id: 'a', reason: 'no', by: adminParty('root'), expiresAtMs: 1 };
-  const refusals: ReadonlyArray<readonly [code: string, call: () => Promise<unknown>]> = [
+  const rejections: ReadonlyArray<readonly [code: string, call: () => Promise<unknown>]> = [
     [
       'enrollment_token_invalid',
       () => devices.enroll({ tokenDigest: digestOf('guess'), ...SHAPE }),
@@ -79,7 +79,7 @@ async function checkRefused(t: Test, replica: RecordingReplica): Promise<void> {
     ],
     ['gateway_not_found', () => gateways.remove({ id: 'gw_0', by: adminParty('root') })],
   ];
-  for (const [code, call] of refusals) t.strictSame(await leaves(replica, call), [code, 0]);
+  for (const [code, call] of rejections) t.strictSame(await leaves(replica, call), [code, 0]);
 }
 
 async function checkUnchanged(t: Test, replica: RecordingReplica): Promise<void> {

@@ -82,9 +82,9 @@ function registerCounts(backend: ContractBackend): void {
     const second = await countOne(store, 'k', LIFE_MS * 50);
     t.same(second, { value: 2, expiresAtMs: first.expiresAtMs });
     await pass(opened, LIFE_MS + 100);
-    const anew = await countOne(store, 'k', LIFE_MS * 50);
-    t.equal(anew.value, 1);
-    t.ok(anew.expiresAtMs! >= first.expiresAtMs! + LIFE_MS * 49);
+    const restarted = await countOne(store, 'k', LIFE_MS * 50);
+    t.equal(restarted.value, 1);
+    t.ok(restarted.expiresAtMs! >= first.expiresAtMs! + LIFE_MS * 49);
     t.equal((await countOne(store, 'k', 1)).value, 2);
   });
 

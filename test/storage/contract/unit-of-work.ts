@@ -48,12 +48,12 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
     const before = view.position;
-    const refusal = new Error('not today');
+    const thrown = new Error('not today');
     await t.rejects(
       view.commit({}, () => {
-        throw refusal;
+        throw thrown;
       }),
-      refusal,
+      thrown,
     );
     t.same((await opened.store.catchUp(before)).records, []);
     await view.append(unkeyed('a', 1));
