@@ -112,10 +112,10 @@ export class History {
 export function describeCall(call: Call): string {
   const { number, replica, asked, beganMs, endedMs, answer } = call;
   const { kind, ...rest } = asked;
-  const summary =
+  const text =
     answer === undefined ? 'no answer' : 'code' in answer ? answer.code : shorten(answer);
   const ended = endedMs === undefined ? '…' : endedMs.toFixed(3);
-  return `#${number} ${beganMs.toFixed(3)}–${ended} ${replica} ${kind} ${shorten(rest)} → ${summary}`;
+  return `#${number} ${beganMs.toFixed(3)}–${ended} ${replica} ${kind} ${shorten(rest)} → ${text}`;
 }
 
 /** JSON with secrets and IDs shortened to their distinguishing part. */
