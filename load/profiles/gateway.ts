@@ -1,6 +1,7 @@
 /**
  * `halo-gateway` with authentication, one budget and its call log, compared with a bare proxy and
- * Portkey: CPU time per call at saturation, and latency on one connection.
+ * Portkey: CPU time per call at saturation, and latency on one connection. A second gateway checks
+ * everything that it can.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -16,8 +17,9 @@ import {
 } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import { type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../report/report.js';
-import { type GatewayServers, startGatewayServers } from '../servers/gateway-servers.js';
+import { type GatewayServers, startGatewayServers, usersOf } from '../servers/gateway-servers.js';
 import type { ServerProcess } from '../servers/server-process.js';
+import { type StrictGateway, startStrictGateway, strictExtras } from '../servers/strict-gateway.js';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 /** With quotes and line breaks, which cost more to parse than plain letters. */
@@ -37,9 +39,10 @@ function requestBody(kilobytes: number, stream: boolean): Buffer {
   return Buffer.from(JSON.stringify({ model: 'mini', max_tokens: 100, stream, messages }));
 }
 
-function targetsOf(servers: GatewayServers, connections: number): Target[] {
-  const { gateway, bare, portkey, provider, credentials } = servers;
+function targetsOf(servers: GatewayServers, strict: StrictGateway, connections: number): Target[] {
+  const { gateway, bare, portkey, provider } = servers;
   const proxied = (server: ServerProcess, kind: string, more: Partial<Calls> = {}): Target => {
+    const credentials = server === strict.gateway ? strict.tokens : servers.credentials;
     const isStream = kind === 'stream';
     const body = requestBody(kind === '200 KB' ? 200 : 1, isStream);
     const headers = {
@@ -64,44 +67,45 @@ function targetsOf(servers: GatewayServers, connections: number): Target[] {
       proxied(gateway, kind),
       proxied(bare, kind),
     ]),
-    ...[gateway, bare].map((server) => proxied(server, 'alone', { connections: 1 })),
-    ...checkTargets(servers),
+    proxied(strict.gateway, '1 KB'),
+    ...[gateway, strict.gateway, bare].map((server) =>
+      proxied(server, 'alone', { connections: 1 }),
+    ),
+    admissionTarget(servers),
     ...(portkey === undefined ? [] : [proxied(portkey, '1 KB')]),
   ];
 }
 
-/** The two requests that the gateway makes for each call, sent directly. */
-function checkTargets({ halos, credentials, gatewayToken }: GatewayServers): Target[] {
-  const direct = (name: string, expected: string, request: Calls['request']): Target => ({
-    name,
-    servers: [halos],
-    calls: { url: halos.url, connections: 1, request, expected },
+/** The request that the gateway makes for each call, sent directly. */
+function admissionTarget({ halos, credentials, gatewayToken }: GatewayServers): Target {
+  const admission = {
+    credential: credentials[0],
+    audience: 'halo:gateway',
+    clientAddress: '127.0.0.1',
+    budgets: [{ name: 'tree', unit: 'microusd', per: 'user' }],
+    hold: { model: 'mini', amounts: { microusd: 1 } },
+  };
+  const request: Calls['request'] = () => ({
+    method: 'POST',
+    path: '/api/v1/admissions',
+    headers: { ...JSON_TYPE, authorization: `Bearer ${gatewayToken}` },
+    body: JSON.stringify({ admissions: [{ id: randomUUID(), ...admission }] }),
   });
-  const items = [{ budget: 'spend', subject: 'direct', amount: 1 }];
-  return [
-    direct('authentication', '"device"', () => ({
-      method: 'GET',
-      path: '/api/v1/auth/device',
-      headers: { authorization: `Bearer ${credentials[0]}` },
-    })),
-    direct('hold', '"allowed":true', () => ({
-      method: 'POST',
-      path: '/api/v1/holds',
-      headers: { ...JSON_TYPE, authorization: `Bearer ${gatewayToken}` },
-      body: JSON.stringify({ id: randomUUID(), items }),
-    })),
-  ];
+  const calls = { url: halos.url, connections: 1, request, expected: '"admitted":true' };
+  return { name: 'admission', servers: [halos], calls };
 }
 
 function factsOf(measured: readonly Measured[]) {
   const find = (name: string) => measured.find((one) => one.name === name);
   const of = (name: string) => find(name) as Measured;
   const ofBare = (kind: string) => cpuRatio(of(`gateway ${kind}`), of(`bare-proxy ${kind}`));
-  const partsMs = of('bare-proxy alone').p50Ms + of('authentication').p50Ms + of('hold').p50Ms;
+  const partsMs = of('bare-proxy alone').p50Ms + of('admission').p50Ms;
   const portkey = find('portkey 1 KB');
   return {
     smallCpuUs: of('gateway 1 KB').serverCpuUs,
     smallOfBare: ofBare('1 KB'),
+    strictOfBare: cpuRatio(of('strict 1 KB'), of('bare-proxy 1 KB')),
+    strictP50Ms: of('strict alone').p50Ms,
     largeOfBare: ofBare('200 KB'),
     streamOfBare: ofBare('stream'),
     aloneP50Ms: of('gateway alone').p50Ms,
@@ -111,14 +115,19 @@ function factsOf(measured: readonly Measured[]) {
 }
 
 export async function runGateway(options: LoadOptions, context: RunContext): Promise<LoadReport> {
-  const servers = await startGatewayServers(options, context);
+  const servers = await startGatewayServers(
+    options,
+    context,
+    strictExtras(context.directory, usersOf(options)),
+  );
+  const strict = await startStrictGateway(servers);
   let due = 0;
   const send = async (target: Target, durationMs: number) => {
     const result = await sendCalls(target.calls, durationMs);
-    if (target.servers[0] === servers.gateway) due += result.answered * COST;
+    if (/^(gateway|strict) /.test(target.name)) due += result.answered * COST;
     return result;
   };
-  const targets = targetsOf(servers, options.connections);
+  const targets = targetsOf(servers, strict, options.connections);
   context.progress('warming up every proxy');
   for (const target of targets.filter(({ name }) => name.endsWith(' 1 KB'))) {
     await send(target, preparationMs(WARM_UP_MS, options.durationSeconds));

@@ -180,7 +180,9 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Stream CPU / bare proxy', fact('streamOfBare')],
     ['Portkey CPU / gateway', fact('portkeyOfGateway')],
     ['p50, one connection (ms)', fact('aloneP50Ms')],
-    ['p50 / (bare proxy + authentication + hold)', fact('latencyOfParts')],
+    ['p50 / (bare proxy + admission)', fact('latencyOfParts')],
+    ['All checks: CPU / bare proxy', fact('strictOfBare')],
+    ['All checks: p50 (ms)', fact('strictP50Ms')],
     otherCores,
   ],
   'gateway-tools': [

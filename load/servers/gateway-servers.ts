@@ -11,7 +11,14 @@ import { startHalo } from './halo-servers.js';
 import { makeHaloStorage } from './halo-store.js';
 import { ServerProcess } from './server-process.js';
 
-const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: month, limit: 900000000000000}]';
+const BUDGETS = JSON.stringify({
+  budgets: ['spend', 'team', 'tree'].map((name) => ({
+    name,
+    unit: 'microusd',
+    period: 'month',
+    limit: 9e14,
+  })),
+});
 const PORTKEY = '@portkey-ai/gateway/build/start-server.js';
 
 /** Everything stops with the run. */
@@ -26,6 +33,10 @@ export interface GatewayServers {
   readonly gatewayToken: string;
   /** One per connection, each for a different user. */
   readonly credentials: readonly string[];
+  /** Posts `body`, or else gets the path below `/api/v1`. The default token is an admin's. */
+  api(path: string, body?: object, token?: string): Promise<Record<string, string>>;
+  /** Starts another gateway; `config` replaces top-level keys. */
+  addGateway(name: string, config: object): Promise<ServerProcess>;
   /** The total charged to those users, including holds. */
   spent(): Promise<number>;
   /** Starts another program of `load/baselines`. */
@@ -39,6 +50,7 @@ export interface GatewayExtras {
   readonly policy?: readonly (readonly [name: string, text: string])[];
   readonly config?: (upstreamUrl: string) => object;
   readonly args?: readonly string[];
+  readonly serverArgs?: readonly string[];
 }
 
 export async function startGatewayServers(
@@ -54,15 +66,12 @@ export async function startGatewayServers(
   writeFileSync(join(policy, 'budgets.yaml'), BUDGETS);
   for (const [name, text] of extras.policy ?? []) writeFileSync(join(policy, name), text);
   const storage = await makeHaloStorage(options.backend, 'halos', directory, databases);
-  const extraArgs = ['--policy-dir', policy, ...options.serverArgs];
+  const extraArgs = ['--policy-dir', policy, ...(extras.serverArgs ?? []), ...options.serverArgs];
   const started = await startHalo({ name: 'halos', directory, storage, replicas: 1, extraArgs });
   const halos = started.servers[0] as ServerProcess;
   onEnd(() => halos.stop());
-  const api = async (path: string, body?: object): Promise<Record<string, string>> => {
-    const headers = {
-      authorization: `Bearer ${started.adminToken}`,
-      'content-type': 'application/json',
-    };
+  const api = async (path: string, body?: object, token = started.adminToken) => {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
     const sent = body && { method: 'POST', body: JSON.stringify(body) };
     const response = await fetch(`${halos.url}/api/v1${path}`, { headers, ...sent });
     if (!response.ok) throw new Error(`${path} returned ${await response.text()}`);
@@ -82,7 +91,7 @@ export async function startGatewayServers(
   const baseline = (name: string, ...args: string[]) =>
     start(name, fileURLToPath(new URL(`../baselines/${name}.js`, import.meta.url)), ...args);
 
-  const users = Array.from({ length: options.connections }, (_, index) => `user-${index}`);
+  const users = usersOf(options);
   const credentials: string[] = [];
   for (const user of users) {
     const { token } = await api('/enrollment-tokens', { user });
@@ -91,15 +100,18 @@ export async function startGatewayServers(
     );
   }
   const provider = await baseline(extras.upstream ?? 'model-provider');
-  const files = writeGatewayFiles(directory, provider.url, extras.config?.(provider.url));
   const { token: gatewayToken = '' } = await api('/gateways', { name: 'load' });
-  writeFileSync(join(files, 'token'), gatewayToken);
-  const gateway = await start(
-    ...(['gateway', PROGRAM, 'serve'] as const),
-    ...['--config-file', join(files, 'gateway.yaml'), '--gateway-token-file', join(files, 'token')],
-    ...['--server-url', halos.url, '--usage-dir', join(files, 'usage'), '--listen', '127.0.0.1:0'],
-    ...(extras.args ?? []),
-  );
+  const addGateway = (name: string, config?: object): Promise<ServerProcess> => {
+    const files = writeGatewayFiles(directory, provider.url, config);
+    writeFileSync(join(files, 'token'), gatewayToken);
+    return start(
+      ...([name, PROGRAM, 'serve'] as const),
+      ...['--config-file', join(files, 'gateway.yaml'), '--usage-dir', join(files, 'usage')],
+      ...['--server-url', halos.url, '--gateway-token-file', join(files, 'token')],
+      ...['--listen', '127.0.0.1:0', ...(extras.args ?? [])],
+    );
+  };
+  const gateway = await addGateway('gateway', extras.config?.(provider.url));
   const bare = await baseline('bare-proxy', '--provider', provider.url);
   const program = portkeyProgram();
   const portkey =
@@ -109,7 +121,12 @@ export async function startGatewayServers(
     return all.reduce((sum, { used }) => sum + Number(used), 0);
   };
   const processes = { halos, provider, gateway, bare, portkey };
-  return { databases, ...processes, gatewayToken, credentials, spent, baseline };
+  return { databases, ...processes, gatewayToken, credentials, spent, baseline, api, addGateway };
+}
+
+/** In the order of `credentials`. */
+export function usersOf({ connections }: LoadOptions): string[] {
+  return Array.from({ length: connections }, (_, index) => `user-${index}`);
 }
 
 function portkeyProgram(): string | undefined {

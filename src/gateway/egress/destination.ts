@@ -1,6 +1,6 @@
 /** Resolves a tunnel's host once, and connects only to the addresses that passed the check. */
 import { lookup } from 'node:dns/promises';
-import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
 
 import ipaddr = require('ipaddr.js');
 
@@ -58,8 +58,13 @@ export async function allowedAddresses(
 }
 
 /** Starts connecting, and tries the addresses in turn. */
-export function connectTo(host: string, port: number, addresses: HostAddress[]): Socket {
+export function connectTo(
+  host: string,
+  port: number,
+  addresses: HostAddress[],
+  onread: OnReadOpts,
+): Socket {
   const pinned: LookupFunction = (_host, _options, done) => process.nextTick(done, null, addresses);
   const options = { autoSelectFamily: true, allowHalfOpen: true, noDelay: true };
-  return connect({ host, port, lookup: pinned, ...options });
+  return connect({ host, port, lookup: pinned, onread, ...options });
 }

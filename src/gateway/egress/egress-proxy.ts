@@ -18,7 +18,7 @@ import { sendJson } from '../http/respond.js';
 import type { Limits } from '../limits.js';
 import type { GatewayMetrics } from '../metrics.js';
 import { allowedAddresses, connectTo, type Resolver } from './destination.js';
-import { runTunnel } from './tunnel.js';
+import { downloadTo, runTunnel } from './tunnel.js';
 
 /** The audience that an agent token needs for tunnels. */
 export const EGRESS_AUDIENCE = 'halo:egress';
@@ -167,7 +167,9 @@ export class EgressProxy {
       allowedAddresses(host, egress.privateNetworks, resolver)
         .then((addresses) => {
           pass.throwIfEnded();
-          const upstream = connectTo(host, Number(target.slice(colon + 1)), addresses);
+          const onread = downloadTo(attempt.client, pass, () => attempt.upstream?.resume());
+          const port = Number(target.slice(colon + 1));
+          const upstream = connectTo(host, port, addresses, onread).pause();
           attempt.upstream = upstream;
           upstream.on('error', ({ code }: NodeJS.ErrnoException) => fail(unreachable(`${code}`)));
           upstream.once('connect', () => resolve(upstream));

@@ -1,9 +1,34 @@
 /** Copies bytes between a client and its destination until both finish or the pass ends. */
-import type { Socket } from 'node:net';
+import type { OnReadOpts, Socket } from 'node:net';
 import type { Pass } from '../admission/pass.js';
 import type { Rejection } from '../errors.js';
 
-/** Resolves when both sockets are closed, with the reason if the pass ended the tunnel. */
+const DOWNLOAD_BUFFER_BYTES = 128 * 1024;
+
+/**
+ * Reads from the destination into one buffer. A new one for each read would spend a third of a
+ * download's CPU time in the garbage collector.
+ */
+export function downloadTo(client: Socket, pass: Pass, resume: () => void): OnReadOpts {
+  let isPaused = false;
+  const onWritten = (): void => {
+    if (!isPaused || client.writableLength > 0) return;
+    isPaused = false;
+    resume();
+  };
+  return {
+    buffer: Buffer.allocUnsafeSlow(DOWNLOAD_BUFFER_BYTES),
+    callback: (length, buffer) => {
+      pass.hasMoved = true;
+      client.write(buffer.subarray(0, length), onWritten);
+      // The buffer is in use until the kernel has all of it.
+      isPaused = client.writableLength > 0;
+      return !isPaused;
+    },
+  };
+}
+
+/** `upstream` is paused, and reads with `downloadTo`. Resolves when both sockets are closed, with the reason if the pass ended the tunnel. */
 export function runTunnel(
   client: Socket,
   upstream: Socket,
@@ -17,15 +42,15 @@ export function runTunnel(
     };
     const join = (from: Socket, to: Socket): void => {
       from.pipe(to);
-      from.on('data', () => {
-        pass.hasMoved = true;
-      });
       from.once('close', (hadError) => {
         // After an orderly close, the other side still gets what is buffered for it.
         if (hadError || !from.readableEnded) cut(to);
         if (to.destroyed) resolve(undefined);
       });
     };
+    client.on('data', () => {
+      pass.hasMoved = true;
+    });
     join(client, upstream);
     join(upstream, client);
   });

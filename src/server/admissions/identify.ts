@@ -70,7 +70,7 @@ async function ofAgent(
   return { caller: { ...caller, teams }, identity, expiresAt, watch, credential };
 }
 
-/** If a listed budget differs from its definition, it is charged as listed, as older gateways do. */
+/** A listed budget that differs from its definition is charged as listed, as by older gateways. */
 function budgetsOf(
   caller: Caller,
   listed: readonly BudgetRule[],
