@@ -47,6 +47,7 @@ const SHOTS = {
   holds: { path: '/budgets/agent-spend?view=holds' },
   people: { path: '/people' },
   person: { path: '/people', prepare: openFirstRow },
+  teams: { path: '/teams' },
   devices: { path: '/devices' },
   device: { path: '/devices', prepare: openFirstRow },
   fleet: { path: '/fleet', docs: 'light' },

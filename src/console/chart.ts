@@ -5,6 +5,8 @@ import uPlot from 'uplot';
 export interface Bars {
   readonly labels: readonly string[];
   readonly values: readonly (number | null)[];
+  /** The top of the axis if no value is positive. */
+  readonly emptyMax: number;
   readonly format: (value: number) => string;
   /** Called with the index of the bar under the pointer. */
   readonly onHover: (index: number | undefined) => void;
@@ -14,7 +16,7 @@ const HEIGHT = 220;
 
 /** Draws into `element` in the current theme; returns the function that removes the chart. */
 export function drawBars(element: HTMLElement, bars: Bars): () => void {
-  const { labels, values, format, onHover } = bars;
+  const { labels, values, emptyMax, format, onHover } = bars;
   // A canvas cannot read design tokens, so the style sheet puts them on the element.
   const { color, accentColor, borderTopColor, fontFamily } = getComputedStyle(element);
   const axis = { stroke: color, font: `12px ${fontFamily}`, ticks: { show: false } };
@@ -28,7 +30,7 @@ export function drawBars(element: HTMLElement, bars: Bars): () => void {
       hooks: { setCursor: [({ cursor }) => onHover(cursor.idx ?? undefined)] },
       scales: {
         x: { time: false, range: [-0.5, labels.length - 0.5] },
-        y: { range: (_plot, low, high) => [Math.min(low, 0), high > 0 ? high * 1.1 : 1] },
+        y: { range: (_plot, low, high) => [Math.min(low, 0), high > 0 ? high * 1.1 : emptyMax] },
       },
       axes: [
         {

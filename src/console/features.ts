@@ -15,6 +15,7 @@ import { overview } from './screens/overview/index.js';
 import { people } from './screens/people/index.js';
 import { releases } from './screens/releases/index.js';
 import { system } from './screens/system/index.js';
+import { teams } from './screens/teams/index.js';
 
 export const FEATURES: readonly Feature[] = [
   overview,
@@ -24,6 +25,7 @@ export const FEATURES: readonly Feature[] = [
   budgets,
   releases,
   people,
+  teams,
   devices,
   fleet,
   agents,

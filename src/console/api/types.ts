@@ -2,7 +2,7 @@
 
 import type { sink } from '../../actors/audit/export/schemas.js';
 import type { mandate } from '../../actors/control/decisions/mandates/schemas.js';
-import type { pendingApproval } from '../../actors/control/decisions/schemas.js';
+import type { caller, pendingApproval } from '../../actors/control/decisions/schemas.js';
 import type { gateway } from '../../actors/control/gateways/schemas.js';
 import type { killEntry } from '../../actors/control/kill-list/schemas.js';
 import type { trial, trialDetails } from '../../actors/control/releases/schemas.js';
@@ -10,6 +10,7 @@ import type {
   agentSummary,
   explanation,
   revocation,
+  teamSummary,
 } from '../../actors/identity/agents/schemas.js';
 import type { device } from '../../actors/identity/devices/schemas.js';
 import type {
@@ -34,6 +35,7 @@ export type Agent = typeof agentSummary.TYPE;
 export type TokenExplanation = typeof explanation.TYPE;
 export type TokenRevocation = typeof revocation.TYPE;
 export type Budget = typeof budget.TYPE;
+export type Caller = typeof caller.TYPE;
 export type Device = typeof device.TYPE;
 export type DevicePosture = typeof devicePosture.TYPE;
 export type Fleet = typeof fleetSummary.TYPE;
@@ -51,6 +53,7 @@ export type Overview = typeof overview.TYPE;
 export type PendingDecision = typeof pendingApproval.TYPE;
 export type SearchResult = typeof searchResult.TYPE;
 export type Session = typeof session.TYPE;
+export type Team = typeof teamSummary.TYPE;
 export type Trial = typeof trial.TYPE;
 export type TrialDetails = typeof trialDetails.TYPE;
 export type Sink = typeof sink.TYPE;

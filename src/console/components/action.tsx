@@ -27,6 +27,8 @@ export interface Field {
   readonly initial?: string;
   readonly maxLength?: number;
   readonly choices?: Choices;
+  /** Makes the first choice, whose value must be empty, a placeholder that cannot be submitted. */
+  readonly mustChoose?: boolean;
   readonly number?: { readonly min?: number; readonly step: number };
   /** The ID of a `datalist` with suggestions. */
   readonly list?: string;
@@ -69,7 +71,12 @@ function Input({ field }: { readonly field: Field }): VNode {
     <div class="field">
       <label for={id}>{label}</label>
       {choices ? (
-        <select {...shared} value={chosen} onInput={(event) => choose(event.currentTarget.value)}>
+        <select
+          {...shared}
+          required={field.mustChoose}
+          value={chosen}
+          onInput={(event) => choose(event.currentTarget.value)}
+        >
           {choices.map(([value, text]) => (
             <option key={value} value={value}>
               {text}

@@ -10,6 +10,7 @@ const PATHS = {
   people:
     'M5.5 8a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0' +
     'M3 20a6 5.5 0 0 1 12 0M16 5a3.2 3.2 0 0 1 0 6M18 15q3 1.5 3 5',
+  team: 'M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4',
   inbox: 'M3 13l3-8h12l3 8v6H3zM3 13h5l1.5 3h5l1.5-3h5',
   mandate: 'M6 3h13v18H6zM9.5 8h6M9.5 14.5l2 2l4-4.5',
   chart: 'M4 4v16h16M9 16v-4M13.5 16V7M18 16v-6',

@@ -24,6 +24,10 @@ export function UserLink({ user }: { readonly user: string }): VNode {
   );
 }
 
+export function TeamLink({ team }: { readonly team: string }): VNode {
+  return <a href={path`/console/teams/${team}`}>{team}</a>;
+}
+
 /** Opens the audit log with a filter. Auditors only. */
 export function AuditLink({ filter, children }: Parent & { readonly filter: Query }): VNode | null {
   if (!useSession().may('auditor')) return null;

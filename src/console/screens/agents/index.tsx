@@ -4,13 +4,14 @@ import { path, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Agent, TokenExplanation, TokenRevocation } from '../../api/types.js';
-import { type Action, ActionButton, REASON } from '../../components/action.js';
+import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import type { Feature, Params } from '../../feature.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { UserLink } from '../links.js';
+import { revokeToken } from './actions.js';
 
 const hrefOf = (name: string): string => path`/console/agents/${name}`;
 
@@ -43,20 +44,6 @@ const explain: Action<TokenExplanation> = {
   request: (body) => ({ method: 'POST', url: '/tokens/explain', body }),
   done: 'Checked the token',
   result: (explanation) => <Explained {...explanation} />,
-};
-
-const revoke: Action = {
-  title: 'Revoke an agent token',
-  verb: 'Revoke token',
-  isDestructive: true,
-  effect: 'The token and every token derived from it stop working. This cannot be undone.',
-  fields: [{ name: 'jti', label: 'Token ID', hint: 'Begins with agt_.' }, REASON],
-  request: ({ jti = '', reason }) => ({
-    method: 'PUT',
-    url: path`/revocations/${jti}`,
-    body: { reason },
-  }),
-  done: 'Revoked the token',
 };
 
 function ownerOf({ owner: { user, device } = {} }: Agent): VNode {
@@ -116,7 +103,7 @@ function AgentList(): VNode {
       actions={
         <>
           <ActionButton needs="viewer" action={explain} />
-          <ActionButton needs="admin" action={revoke} />
+          <ActionButton needs="admin" action={revokeToken()} />
         </>
       }
     >

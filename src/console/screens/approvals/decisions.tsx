@@ -8,18 +8,19 @@ import { useSession } from '../../api/session.js';
 import type { AuditRecord, Entity, PendingDecision } from '../../api/types.js';
 import { randomKey } from '../../clock.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
-import { Badge, Empty, Json, Named, Notice } from '../../components/layout.js';
+import { Badge, Empty, Facts, Json, Named, Notice } from '../../components/layout.js';
 import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
 import { recordHref } from '../audit/activity.js';
+import { callerFacts, callerSummary } from './caller.js';
 
 const CURSOR = 'decisions-cursor';
 const DONE = { approve: 'Approved', deny: 'Denied', withdraw: 'Withdrew the approval of' } as const;
 
 type Details = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 type Asked = Details &
-  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked'>;
+  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
 
@@ -38,6 +39,7 @@ function Preview({ asked }: { readonly asked: Asked }): VNode {
   const { arguments: all, context, resourceAttributes } = exact ?? asked;
   return (
     <>
+      {asked.caller && <Facts of={callerFacts(asked.caller)} />}
       {asked.masked && exact === undefined && (
         <Notice tone="warning" title="Part of this request is hidden">
           <p>
@@ -99,19 +101,29 @@ function Request({ decision }: { readonly decision: PendingDecision }): VNode {
   const details = [...Object.entries(decision.arguments ?? {}), ...shown].map(
     ([name, value]) => `${name}: ${visibleJson(value).replace(/^"(.*)"$/, '$1')}`,
   );
+  // A whole HMAC would fill the two lines and hide the rest of a command.
+  const summary = details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
   return (
-    <Named sub={details.length > 0 && <span class="clamped">{details.join(' · ')}</span>}>
+    <Named sub={summary && <span class="clamped">{summary}</span>}>
       {useSession().may('auditor') ? <a href={recordHref(ref)}>{title}</a> : title}
     </Named>
   );
 }
 
+function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
+  const { principal, caller, reasons } = decision;
+  const sub = (
+    <>
+      {caller && <div>{callerSummary(caller)}</div>}
+      Policy: {reasons.join(', ')}
+    </>
+  );
+  return <Named sub={sub}>{principal.id}</Named>;
+}
+
 const COLUMNS: readonly Column<PendingDecision>[] = [
   ['Action', (decision) => <Request decision={decision} />],
-  [
-    'Requested for',
-    ({ principal, reasons }) => <Named sub={`Policy: ${reasons.join(', ')}`}>{principal.id}</Named>,
-  ],
+  ['Requested for', (decision) => <Requester decision={decision} />],
   ['Expires', ({ expiresAt }) => <Time at={expiresAt} />],
   ['Actions', (decision) => <Buttons asked={decision} />, 'actions'],
 ];

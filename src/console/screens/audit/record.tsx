@@ -2,12 +2,13 @@
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { AuditRecord, Entity, SearchResult } from '../../api/types.js';
+import type { AuditRecord, Caller, Entity, SearchResult } from '../../api/types.js';
 import { Card, Code, Empty, Facts, Json, Notice, Page, Tags } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
+import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
 import { DecisionBadge, recordHref } from './activity.js';
 import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
@@ -66,6 +67,7 @@ function Explanation({ record }: { readonly record: AuditRecord }): VNode {
             Action: field('action'),
             Resource: `${field('resource.type')} ${field('resource.id')}`,
             Reasons: <Tags names={reasons} />,
+            ...callerFacts(record.data?.caller as Caller | null | undefined),
           }}
         />
         {reasons.map((reason) => {

@@ -21,6 +21,7 @@ export const SENTENCES: Readonly<Record<string, string>> = {
   'decision.approved': '{by} approved an agent’s action',
   'decision.denied': '{by} denied an agent’s action',
   'decision.made': '{principal.id} asked to {action} on {resource.id}',
+  'decision.revealed': '{by} revealed the masked values of an approval request',
   'decision.withdrawn': '{by} withdrew an approval',
   'device.enrolled': '{user} enrolled device {name}',
   'device.enrolled-again': 'A retried enrollment replaced the credential of a device of {user}',
@@ -89,12 +90,20 @@ export function fieldOf({ data }: Pick<AuditRecord, 'data'>, dotted: string): st
   return Array.isArray(value) ? value.join(', ') : String(value);
 }
 
+function templateOf(kind: string, record: AuditRecord): string {
+  const general = SENTENCES[kind] ?? sentenceCase(kind.replace(/^chain/, 'audit log'));
+  if (kind !== 'decision.made') return general;
+  const template = DECIDED[fieldOf(record, 'decision')] ?? general;
+  return fieldOf(record, 'caller.agent') && fieldOf(record, 'caller.user')
+    ? template.replace('{principal.id}', '{principal.id}, acting for {caller.user},')
+    : template;
+}
+
 /** The sentence in parts. Those at odd positions are names, which views emphasize. */
 export function sentenceOf(record: AuditRecord): string[] {
   const { kind } = record;
   if (kind === undefined) return ['This record is damaged'];
-  const decided = kind === 'decision.made' ? DECIDED[fieldOf(record, 'decision')] : undefined;
-  const parts = (decided ?? SENTENCES[kind] ?? sentenceCase(kind.replace(/^chain/, 'audit log')))
+  const parts = templateOf(kind, record)
     .replace(/\{(kind|target\.kind)\}/g, (_all, name: string) =>
       fieldOf(record, name).replace(/[{}]/g, ''),
     )

@@ -16,12 +16,14 @@ import { csv } from '../../text/download.js';
 import { amount, inputAmount } from '../../text/format.js';
 import { Activity } from '../audit/activity.js';
 import { useKillEntry } from '../kill-list/preview.js';
-import { KillToggle } from '../kill-list/toggle.js';
+import { TeamLink } from '../links.js';
 import { adjust, override, removeOverride } from './actions.js';
 import { csvUnit, DailyUsage } from './history.js';
 import { Holds, holdsHref } from './holds.js';
 import { Meter } from './meter.js';
 import { budgetHref } from './spend.js';
+import { StopSubject } from './stop-subject.js';
+import { subjectKind } from './subject-kind.js';
 import { BudgetSummaries, termsOf } from './summary.js';
 
 const EXAMPLE = `budgets:
@@ -29,7 +31,7 @@ const EXAMPLE = `budgets:
     unit: microusd
     period: month
     limit: 50000000 # $50
-    subjects: user`;
+    per: user`;
 const SORTS = [
   ['', 'Highest usage'],
   ['name', 'Name'],
@@ -114,6 +116,29 @@ function columnsOf(budget: Budget): Column<Subject>[] {
   ];
 }
 
+function TeamLimits({ budget }: { readonly budget: Budget }): VNode | null {
+  const { teamLimits, per, unit } = budget;
+  if (!teamLimits?.length) return null;
+  const whom = per === 'user' ? 'each user that the team pays for' : 'the team';
+  return (
+    <Card
+      title="Team limits"
+      note={`These replace the default for ${whom}. An override takes precedence.`}
+    >
+      <ul class="list">
+        {teamLimits.map(({ team, limit }) => (
+          <li key={team}>
+            <Named>
+              <TeamLink team={team} />
+            </Named>
+            <span>{amount(limit, unit)}</span>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
 function BudgetOrHolds({ params: { name = '' } }: { readonly params: Params }): VNode {
   return useLocation().query.view === 'holds' ? <Holds name={name} /> : <OneBudget name={name} />;
 }
@@ -137,6 +162,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
     >
       {budget ? (
         <>
+          <TeamLimits budget={budget} />
           <DailyUsage budget={budget} />
           <Card
             title="Current period"
@@ -204,13 +230,13 @@ function OneSubject({ params: { name = '', subject = '' } }: { readonly params: 
     path`/budgets/${name}?explain=${subject}`,
   );
   const { data } = resource;
-  const target = { kind: data?.budget.subjects === 'user' ? 'user' : 'agent', id: subject };
+  const target = { kind: (data && subjectKind(data.budget)) ?? '', id: subject };
   const badge = useKillEntry(target) && <Badge tone="danger">Killed</Badge>;
   const actions = data && (
     <>
       <ActionButton needs="admin" action={override(data.budget, data)} />
       <ActionButton needs="admin" action={adjust(data.budget, data)} />
-      <KillToggle {...target} />
+      <StopSubject budget={data.budget} subject={subject} />
     </>
   );
   return (

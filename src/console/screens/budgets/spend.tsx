@@ -1,4 +1,4 @@
-/** One subject's usage across budgets, for the screens of users and agents. */
+/** One subject's usage across budgets, for the screens of users, teams and agents. */
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -7,6 +7,7 @@ import { Card, Named } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { period } from '../../text/format.js';
 import { Meter } from './meter.js';
+import { subjectKind } from './subject-kind.js';
 
 /** The URL of a budget's screen, or of one subject in it. */
 export function budgetHref(name: string, subject?: string): string {
@@ -30,15 +31,16 @@ function Line({ budget, subject }: { readonly budget: Budget; readonly subject: 
 /** Shows nothing if no budget can apply to the subject. */
 export function SubjectSpend({
   subject,
-  isUser,
+  kind,
 }: {
   readonly subject: string;
-  readonly isUser: boolean;
+  readonly kind: string;
 }): VNode | null {
   const all = useResource<{ items: readonly Budget[] }>('/budgets').data?.items ?? [];
-  const ofUsers = all.filter(({ subjects }) => subjects === 'user');
-  const budgets =
-    isUser && ofUsers.length > 0 ? ofUsers : all.filter(({ subjects }) => subjects === 'any');
+  const ofKind = all.filter((budget) => subjectKind(budget) === kind);
+  // A budget of unknown kind can have any subject, so it is the fallback.
+  const isCovered = ofKind.length > 0 && (kind === 'user' || kind === 'team');
+  const budgets = isCovered ? ofKind : [...ofKind, ...all.filter((one) => !subjectKind(one))];
   if (budgets.length === 0) return null;
   return (
     <Card title="Spend">

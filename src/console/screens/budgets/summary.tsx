@@ -5,11 +5,19 @@ import { Card, Empty, Named } from '../../components/layout.js';
 import { amount, counted, period } from '../../text/format.js';
 import { Meter } from './meter.js';
 import { budgetHref } from './spend.js';
+import { subjectNoun } from './subject-kind.js';
 
-/** Such as `$50.00 per month for each user`. */
-export function termsOf({ limit, unit, period: length, subjects }: Budget): string {
-  const whom = subjects === 'user' ? 'user' : 'subject';
-  return `${amount(limit, unit)} ${period(length)} for each ${whom}`;
+/** Such as `$50.00 per month for each user, on claude-*`. */
+export function termsOf(budget: Budget): string {
+  const { limit, unit, per, models } = budget;
+  const whom = per === 'all' ? 'shared by all callers' : `for each ${subjectNoun(budget)}`;
+  const scope = models ? `, on ${models.join(', ')}` : '';
+  return `${amount(limit, unit)} ${period(budget.period)} ${whom}${scope}`;
+}
+
+function noteOf(budget: Budget): string {
+  const count = budget.teamLimits?.length;
+  return termsOf(budget) + (count ? ` · ${counted(count, 'team limit')}` : '');
 }
 
 /** One card per budget. */
@@ -20,7 +28,7 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
         <Card
           key={budget.name}
           title={budget.name}
-          note={termsOf(budget)}
+          note={noteOf(budget)}
           actions={
             <a href={budgetHref(budget.name)} aria-label={`Open ${budget.name}`}>
               Open
@@ -34,8 +42,8 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
               <p class="total">
                 <strong class="figure">{amount(used, budget.unit)}</strong>{' '}
                 <span class="muted">
-                  this period, by{' '}
-                  {counted(subjects, budget.subjects === 'user' ? 'user' : 'subject')}
+                  this period
+                  {budget.per !== 'all' && `, by ${counted(subjects, subjectNoun(budget))}`}
                 </span>
               </p>
               <ul class="list ranking">

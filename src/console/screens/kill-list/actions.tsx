@@ -1,7 +1,7 @@
 /** Killing and lifting. */
 import { path } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
-import { type Action, type Field, REASON } from '../../components/action.js';
+import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { sentenceCase } from '../../text/format.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
@@ -22,7 +22,9 @@ const KINDS = [
   'mandate',
 ];
 
-export const KIND_CHOICES = KINDS.map((kind) => [kind, sentenceCase(kind)] as const);
+export const kindLabel = (kind: string): string => sentenceCase(kind).replace(/^Mcp /, 'MCP ');
+
+export const KIND_CHOICES = KINDS.map((kind) => [kind, kindLabel(kind)] as const);
 
 const TARGET_FIELDS: readonly Field[] = [
   { name: 'kind', label: 'Kind', choices: KIND_CHOICES },
@@ -42,15 +44,13 @@ const DURATION: Field = {
   ],
 };
 
-/** Without a target, the dialog asks for one. `name` is what users call a target with an ID. */
-export function kill(target?: Target, name?: string): Action<ListVersion> {
-  const targetOf = ({ kind = '', id = '' }): Target => target ?? { kind, id };
+function killAction(
+  targetOf: (values: Values) => Target,
+  name?: string,
+): Omit<Action<ListVersion>, 'title'> {
   return {
-    title: target ? `Kill this ${target.kind}` : 'Kill an agent, model, user or device',
     verb: 'Kill',
     isDestructive: true,
-    ...(target && { target: [name ?? target.id, name ? target.id : sentenceCase(target.kind)] }),
-    fields: [...(target ? [] : TARGET_FIELDS), REASON, DURATION],
     preview: (values) => <KillPreview {...targetOf(values)} />,
     request: (values, startMs) => {
       const { kind, id } = targetOf(values);
@@ -64,12 +64,39 @@ export function kill(target?: Target, name?: string): Action<ListVersion> {
   };
 }
 
+/** Without a target, the dialog asks for one. `name` is the display name of a target with an ID. */
+export function kill(target?: Target, name?: string): Action<ListVersion> {
+  return {
+    ...killAction(({ kind = '', id = '' }) => target ?? { kind, id }, name),
+    title: target ? `Kill this ${target.kind}` : 'Add a kill',
+    ...(target && { target: [name ?? target.id, name ? target.id : kindLabel(target.kind)] }),
+    fields: [...(target ? [] : TARGET_FIELDS), REASON, DURATION],
+  };
+}
+
+/** Asks for the kind. It has no default, because a kill of the wrong kind blocks nothing. */
+export function killOfUnknownKind(id: string): Action<ListVersion> {
+  const kindField: Field = {
+    name: 'kind',
+    label: 'Kind',
+    hint: 'The budget does not specify what its subjects are.',
+    choices: [['', 'Select a kind'], ...KIND_CHOICES],
+    mustChoose: true,
+  };
+  return {
+    ...killAction(({ kind = '' }) => ({ kind, id })),
+    title: 'Kill this subject',
+    target: [id],
+    fields: [kindField, REASON, DURATION],
+  };
+}
+
 /** Removes a target from the kill list. */
 export function lift({ kind, id }: Target, name = id): Action<ListVersion> {
   return {
     title: 'Lift this kill',
     verb: 'Lift',
-    target: [name, sentenceCase(kind)],
+    target: [name, kindLabel(kind)],
     effect: 'Gateways allow its requests again as soon as they receive the change.',
     request: () => ({ method: 'DELETE', url: path`/kill-list/${kind}/${id}` }),
     done: `Lifted the kill of ${kind} ${name}`,

@@ -11,11 +11,10 @@ import { type Column, type Listed, PAGE_ROWS, Table } from '../../components/tab
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Feature, Params } from '../../feature.js';
-import { sentenceCase } from '../../text/format.js';
 import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { Acknowledgments } from './acknowledgments.js';
-import { KIND_CHOICES, kill, lift } from './actions.js';
+import { KIND_CHOICES, kill, kindLabel, lift } from './actions.js';
 import { EFFECTS, type KillList, useKillEntry } from './preview.js';
 import { KillToggle } from './toggle.js';
 
@@ -27,7 +26,7 @@ function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNo
     0,
   );
   return (
-    <Named sub={device.data ? `Device ${id}` : sentenceCase(kind)}>
+    <Named sub={device.data ? `Device ${id}` : kindLabel(kind)}>
       <a href={hrefOf(kind, id)}>{device.data?.name ?? id}</a>
     </Named>
   );
@@ -69,7 +68,7 @@ function KillListScreen(): VNode {
     </Empty>
   ) : (
     <Empty icon="ok" title="Nothing is killed">
-      A kill blocks an agent, model, user or device on every gateway until you lift it.
+      A kill blocks an agent, user, team, device, model or tool on every gateway until you lift it.
     </Empty>
   );
   return (
@@ -115,7 +114,7 @@ function TargetScreen({ params: { kind = '', id = '' } }: { readonly params: Par
   return (
     <Page
       title={id}
-      lead={sentenceCase(kind)}
+      lead={kindLabel(kind)}
       back={['Kill list', '/console/kill-list']}
       badge={badge}
       actions={<KillToggle kind={kind} id={id} />}
@@ -145,7 +144,7 @@ function TargetScreen({ params: { kind = '', id = '' } }: { readonly params: Par
           )}
         </View>
       </Card>
-      <SubjectSpend subject={id} isUser={kind === 'user'} />
+      <SubjectSpend subject={id} kind={kind} />
       <Activity filter={{ target: id }} />
     </Page>
   );

@@ -8,12 +8,14 @@ import type {
   ListedUser,
   Overview,
   SearchResult,
+  Team,
 } from '../../api/types.js';
 import { useSettled } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
 import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, counted } from '../../text/format.js';
+import { subjectKind } from '../budgets/subject-kind.js';
 
 /** What is killed. */
 export interface Target {
@@ -32,6 +34,10 @@ export const SUGGESTIONS = 'kill-targets';
 export const EFFECTS: Readonly<Record<string, string>> = {
   user: 'Halos rejects all of this user’s devices and sessions.',
   device: 'Halos rejects this device’s credential.',
+  team: 'Gateways block the team’s members and their agents, also if another team pays for them.',
+  'mcp-server': 'Gateways block every call to this MCP server.',
+  tool: 'Gateways block calls to this tool, which they name as SERVER/TOOL.',
+  host: 'Gateways block connections to this host: HOST, HOST:PORT or *.DOMAIN.',
   other:
     'Gateways that follow the kill list block it, and Halos denies its authorization requests.',
 };
@@ -42,7 +48,7 @@ export function useKillEntry({ kind, id }: Target): KillEntry | undefined {
   return entries?.find((entry) => entry.kind === kind && entry.id === id);
 }
 
-/** Agents and models have no registry; Halos knows them as subjects of budgets. */
+/** Search results for users and devices; otherwise, budget subjects that may be of that kind. */
 function suggestionsOf(
   kind: string,
   found: readonly SearchResult[],
@@ -51,7 +57,7 @@ function suggestionsOf(
   if (kind === 'user' || kind === 'device') {
     return new Map(found.filter((one) => one.kind === kind).map(({ id, name }) => [id, name]));
   }
-  const budgets = spend.filter(({ budget }) => budget.subjects === 'any');
+  const budgets = spend.filter(({ budget }) => (subjectKind(budget) ?? kind) === kind);
   const names = budgets.map(({ budget }) => budget.name);
   const subjects = found.filter(
     (one) => one.kind === 'subject' && names.includes(splitId(one.id)[0]),
@@ -76,9 +82,11 @@ interface Findings {
   readonly fact?: string | VNode | undefined;
 }
 
-function useFindings({ kind, id }: Target, suggestion: string | undefined): Findings {
+/** Looks the target up. An empty ID sends no request. */
+export function useFindings({ kind, id }: Target, suggestion?: string): Findings {
   const url = {
     user: withQuery('/users', { q: id, limit: 1 }),
+    team: '/teams',
     device: path`/devices/${id}`,
   }[kind];
   const { data, error } = useResource<unknown>(
@@ -91,6 +99,15 @@ function useFindings({ kind, id }: Target, suggestion: string | undefined): Find
   if (kind === 'device') {
     const { name, user } = data as { name: string; user: string };
     return { isKnown: true, fact: `${name}, a device of ${user}` };
+  }
+  if (kind === 'team') {
+    const team = (data as Listed<Team>).items.find(({ name }) => name === id);
+    if (team === undefined) return { isKnown: false };
+    const counts = [counted(team.groups.length, 'group'), counted(team.users.length, 'user')];
+    return {
+      isKnown: true,
+      fact: `${counts.join(', ')} and ${counted(team.agents.length, 'agent')}`,
+    };
   }
   if (kind === 'user') {
     const [found] = (data as Listed<ListedUser>).items;
@@ -120,7 +137,9 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
   );
   const overview = useResource<Overview>('/overview').data;
   const suggestions = suggestionsOf(kind, found.data?.items ?? [], overview?.spend ?? []);
-  const { isKnown, fact } = useFindings({ kind, id }, suggestions.get(id));
+  const { isKnown, fact } = useFindings({ kind, id: kind && id }, suggestions.get(id));
+  const mayBeMistaken = kind === '' || kind === 'agent';
+  const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
   const entry = useKillEntry({ kind, id });
   const connected = overview?.counts.connectedGateways;
   return (
@@ -132,16 +151,23 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
           </option>
         ))}
       </datalist>
-      <Notice tone="neutral">
-        {fact && (
-          <p>
-            <strong>{fact}</strong>
-          </p>
-        )}
-        {EFFECTS[kind] ?? EFFECTS.other}
-        {connected !== undefined &&
-          ` ${counted(connected, 'gateway is', 'gateways are')} connected.`}
-      </Notice>
+      {kind !== '' && (
+        <Notice tone="neutral">
+          {fact && (
+            <p>
+              <strong>{fact}</strong>
+            </p>
+          )}
+          {EFFECTS[kind] ?? EFFECTS.other}
+          {connected !== undefined &&
+            ` ${counted(connected, 'gateway is', 'gateways are')} connected.`}
+        </Notice>
+      )}
+      {isUser && (
+        <Notice tone={kind === '' ? 'info' : 'warning'} title={`${id} is a user`}>
+          To stop this user, the kind must be User.
+        </Notice>
+      )}
       {entry && (
         <Notice tone="info" title={`Already killed by ${entry.by}`}>
           {entry.reason}

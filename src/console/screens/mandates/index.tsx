@@ -16,13 +16,16 @@ const SUSPENDED: readonly Mandate['status'][] = ['key_removed', 'role_missing'];
 const scopeOf = ({ actions, resources }: Mandate): string =>
   `${actions.join(', ')} on ${resources.map(({ id }) => id).join(', ')}`;
 
+const granteeOf = ({ agent, user }: Mandate): string =>
+  user === undefined ? agent.id : `${agent.id}, acting for ${user}`;
+
 function revoke(mandate: Mandate): Action {
   const { id, agent } = mandate;
   return {
     title: 'Revoke this mandate',
     verb: 'Revoke',
     isDestructive: true,
-    target: [`${agent.id}: ${scopeOf(mandate)}`, id],
+    target: [`${granteeOf(mandate)}: ${scopeOf(mandate)}`, id],
     effect: 'The agent needs approval for each of these actions again. This cannot be undone.',
     fields: [REASON],
     request: (body) => ({ method: 'POST', url: path`/mandates/${id}/revoke`, body }),
@@ -57,7 +60,7 @@ function statusOf({ status, revoked }: Mandate): VNode {
 }
 
 const COLUMNS: readonly Column<Mandate>[] = [
-  ['Agent', ({ agent, id }) => <Named sub={id}>{agent.id}</Named>],
+  ['Agent', (mandate) => <Named sub={mandate.id}>{granteeOf(mandate)}</Named>],
   ['Allows', (mandate) => <span class="clamped">{scopeOf(mandate)}</span>],
   ['Usage', usageOf],
   ['Status', statusOf],

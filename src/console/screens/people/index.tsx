@@ -4,7 +4,14 @@ import { useLocation } from 'preact-iso/router';
 import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest, Device, ListedUser, Session, UserStatus } from '../../api/types.js';
+import type {
+  AccessRequest,
+  Device,
+  ListedUser,
+  Session,
+  Team,
+  UserStatus,
+} from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { TextFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
@@ -18,6 +25,7 @@ import { SubjectSpend } from '../budgets/spend.js';
 import { enroll } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { KillToggle } from '../kill-list/toggle.js';
+import { TeamLink } from '../links.js';
 import { deprovision, Receipt, reinstate, signOut } from './actions.js';
 import { Agents } from './agents.js';
 import { SESSIONS_CURSOR, SessionTable } from './sessions.js';
@@ -103,7 +111,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
           <Forbidden>Sessions are shown to administrators.</Forbidden>
         )}
       </Card>
-      <SubjectSpend subject={user} isUser />
+      <SubjectSpend subject={user} kind="user" />
       {may('auditor') && <Agents user={user} />}
       <Activity filter={{ target: user }} />
     </>
@@ -117,6 +125,7 @@ function Person({ params }: { readonly params: Params }): VNode {
   const listed = useResource<Listed<ListedUser>>(
     withQuery('/users', { q: user, limit: 1 }),
   ).data?.items.find((one) => one.user === user);
+  const teams = useResource<Listed<Team>>(withQuery('/teams', { user })).data?.items;
   const actions = data && (
     <>
       <KillToggle kind="user" id={user} />
@@ -144,6 +153,8 @@ function Person({ params }: { readonly params: Params }): VNode {
               <Facts
                 of={{
                   Groups: <Tags names={listed?.groups ?? groups} />,
+                  Teams: teams && <Tags names={teams.map(({ name }) => name)} />,
+                  'Paying team': teams?.[0] && <TeamLink team={teams[0].name} />,
                   Roles: <Tags names={listed?.roles ?? []} />,
                   Directory: listed?.provisioned
                     ? 'Provisioned through SCIM'

@@ -1,0 +1,22 @@
+import { path } from '../../api/client.js';
+import { type Action, type Field, REASON } from '../../components/action.js';
+
+const TOKEN_ID: Field = { name: 'jti', label: 'Token ID', hint: 'Begins with agt_.' };
+
+/** Without an ID, the dialog asks for one. */
+export function revokeToken(id?: string): Action {
+  return {
+    title: 'Revoke an agent token',
+    verb: 'Revoke token',
+    isDestructive: true,
+    ...(id !== undefined && { target: [id, 'Agent token'] }),
+    effect: 'The token and every token derived from it stop working. This cannot be undone.',
+    fields: id === undefined ? [TOKEN_ID, REASON] : [REASON],
+    request: ({ jti = id ?? '', reason }) => ({
+      method: 'PUT',
+      url: path`/revocations/${jti}`,
+      body: { reason },
+    }),
+    done: 'Revoked the token',
+  };
+}

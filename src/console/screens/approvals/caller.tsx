@@ -1,0 +1,40 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { path } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import type { Caller, Device } from '../../api/types.js';
+import { Tags } from '../../components/layout.js';
+import { UserLink } from '../links.js';
+
+function DeviceLink({ id }: { readonly id: string }): VNode {
+  const name = useResource<Device>(path`/devices/${id}`, 0).data?.name;
+  return (
+    <a href={path`/console/devices/${id}`} title={id}>
+      {name ?? id}
+    </a>
+  );
+}
+
+/** Entries for `Facts`. A decision that was requested without a credential has no caller. */
+export function callerFacts(caller: Caller | null | undefined): Record<string, ComponentChildren> {
+  if (!caller) return {};
+  const { user, teams, device, agent, chain = [], workload } = caller;
+  return {
+    User: user && <UserLink user={user} />,
+    Teams: <Tags names={teams} />,
+    Device: device && <DeviceLink id={device} />,
+    Agent: agent,
+    'Delegation chain': chain.length > 1 && chain.join(' → '),
+    Workload: workload,
+  };
+}
+
+/** Such as `for ann · teams: payments`. Leaves out the principal, which is shown next to it. */
+export function callerSummary({ user, teams, agent, chain = [], workload }: Caller): string {
+  const parts = [
+    agent && user && `for ${user}`,
+    chain.length > 1 && `via ${chain.slice(0, -1).join(' → ')}`,
+    workload && `workload: ${workload}`,
+    teams.length > 0 && `${teams.length > 1 ? 'teams' : 'team'}: ${teams.join(', ')}`,
+  ];
+  return parts.filter(Boolean).join(' · ');
+}

@@ -1,0 +1,25 @@
+import type { VNode } from 'preact';
+import type { Budget } from '../../api/types.js';
+import { ActionButton } from '../../components/action.js';
+import { revokeToken } from '../agents/actions.js';
+import { killOfUnknownKind } from '../kill-list/actions.js';
+import { KillToggle } from '../kill-list/toggle.js';
+import { subjectKind } from './subject-kind.js';
+
+interface Props {
+  readonly budget: Budget;
+  readonly subject: string;
+}
+
+/** The button that stops a subject. A kill of the wrong kind would succeed and block nothing. */
+export function StopSubject({ budget, subject }: Props): VNode | null {
+  const kind = subjectKind(budget);
+  if (kind === 'all') return null;
+  if (kind === 'root') return <ActionButton needs="admin" action={revokeToken(subject)} />;
+  if (kind !== undefined) return <KillToggle kind={kind} id={subject} />;
+  return (
+    <ActionButton needs="admin" action={killOfUnknownKind(subject)}>
+      Kill subject
+    </ActionButton>
+  );
+}

@@ -1,0 +1,13 @@
+import type { Budget } from '../../api/types.js';
+
+/** Undefined if only the gateways' configuration determines what the subjects are. */
+export function subjectKind({ per, subjects }: Budget): Budget['per'] {
+  return per ?? (subjects === 'user' ? 'user' : undefined);
+}
+
+/** The word for one subject, such as `team`. */
+export function subjectNoun(budget: Budget): string {
+  const kind = subjectKind(budget);
+  if (kind === 'root') return 'root token';
+  return kind === undefined || kind === 'all' ? 'subject' : kind;
+}

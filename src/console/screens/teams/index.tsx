@@ -1,0 +1,108 @@
+/** The teams of `teams.yaml`. They are edited in the policy directory, so this is read-only. */
+import type { VNode } from 'preact';
+import { mapped, useResource } from '../../api/resource.js';
+import type { Team } from '../../api/types.js';
+import { Badge, Card, Code, Empty, Named, Page, Tags } from '../../components/layout.js';
+import { type Column, type Listed, Table } from '../../components/table.js';
+import { View } from '../../components/view.js';
+import type { Feature, Params } from '../../feature.js';
+import { Activity } from '../audit/activity.js';
+import { SubjectSpend } from '../budgets/spend.js';
+import { KillToggle } from '../kill-list/toggle.js';
+import { TeamLink } from '../links.js';
+
+const EXAMPLE = `teams:
+  - name: payments
+    groups: [okta-payments]
+    users: [ann@example.com]
+    agents: [release-bot]`;
+
+const statusBadge = ({ killed }: Team): VNode => (
+  <Badge tone={killed ? 'danger' : 'ok'}>{killed ? 'Killed' : 'Active'}</Badge>
+);
+
+const COLUMNS: readonly Column<Team>[] = [
+  [
+    'Team',
+    ({ name }) => (
+      <Named>
+        <TeamLink team={name} />
+      </Named>
+    ),
+  ],
+  ['Status', statusBadge],
+  ['Groups', ({ groups }) => <Tags names={groups} />],
+  ['Users', ({ users }) => <Tags names={users} />],
+  ['Agents', ({ agents }) => <Tags names={agents} />],
+  ['Actions', ({ name }) => <KillToggle kind="team" id={name} />, 'actions'],
+];
+
+function TeamList(): VNode {
+  const empty = (
+    <>
+      <Empty icon="team" title="No teams yet">
+        Add this file to the policy directory. Halos loads it without a restart.
+      </Empty>
+      <div class="pad">
+        <Code label="teams.yaml" text={EXAMPLE} />
+      </div>
+    </>
+  );
+  return (
+    <Page
+      title="Teams"
+      lead="In the order of teams.yaml. A caller can be in several teams, and the first one pays."
+    >
+      <Card>
+        <Table
+          of={useResource<Listed<Team>>('/teams')}
+          label="Teams"
+          columns={COLUMNS}
+          keyOf={({ name }) => name}
+          empty={empty}
+        />
+      </Card>
+    </Page>
+  );
+}
+
+function Members({ team: { groups, users, agents } }: { readonly team: Team }): VNode {
+  return (
+    <ul class="list">
+      {Object.entries({ Groups: groups, Users: users, Agents: agents }).map(([label, names]) => (
+        <li key={label}>
+          <Named sub={<Tags names={names} />}>{label}</Named>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode {
+  const all = useResource<Listed<Team>>('/teams');
+  const found = mapped(all, ({ items }) => items.filter((one) => one.name === name));
+  const team = found.data?.[0];
+  const missing = <Empty icon="search" title="teams.yaml has no team with this name" />;
+  return (
+    <Page
+      title={name}
+      back={['Teams', '/console/teams']}
+      badge={team && statusBadge(team)}
+      actions={team && <KillToggle kind="team" id={name} />}
+    >
+      <Card>
+        <View of={found}>{() => (team ? <Members team={team} /> : missing)}</View>
+      </Card>
+      {team && <SubjectSpend subject={name} kind="team" />}
+      <Activity filter={{ target: name }} />
+    </Page>
+  );
+}
+
+export const teams: Feature = {
+  label: 'Teams',
+  icon: 'team',
+  section: 'Identity',
+  needs: 'viewer',
+  screens: { '/console/teams': TeamList, '/console/teams/:name': OneTeam },
+};
