@@ -5,7 +5,7 @@ import { sleep } from './clock.js';
 const ATTEMPTS = 5;
 const RETRY_MS = 400;
 
-/** Browsers remember a failed module, so each retry has its own URL. */
+/** Browsers cache a failed module load, so each retry has its own URL. */
 export async function withRetries<T>(url: string, load: (url: string) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -17,7 +17,7 @@ export async function withRetries<T>(url: string, load: (url: string) => Promise
   }
 }
 
-/** Imports a bundle whose hashed URL the page names. */
+/** Imports a bundle by the hashed URL in the page's `data-` attributes. */
 export function importBundle<Module>(name: 'app' | 'chart'): Promise<Module> {
   return withRetries(document.documentElement.dataset[name] ?? '', (url) => import(url));
 }

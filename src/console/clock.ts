@@ -34,12 +34,10 @@ export function every(intervalMs: number, run: () => void): () => void {
   return () => clearInterval(timer);
 }
 
-/** Resolves after a delay. */
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => after(delayMs, resolve));
 }
 
-/** Aborts a request that takes too long. */
 export function deadline(withinMs: number): AbortSignal {
   return AbortSignal.timeout(withinMs);
 }

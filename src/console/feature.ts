@@ -1,4 +1,4 @@
-/** What a feature contributes to the console. Features are listed in `features.ts`. */
+/** The interface between a feature and the shell. Features are registered in `features.ts`. */
 import { createContext, type FunctionComponent } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Role } from './api/session.js';
@@ -12,7 +12,7 @@ export interface Feature {
   readonly label: string;
   readonly icon: IconName;
   readonly section?: 'Control' | 'Identity' | 'Operations' | 'Personal';
-  /** Absent: every signed-in user. */
+  /** The required role. If absent, every signed-in user has access. */
   readonly needs?: Role;
   /** By path pattern. The sidebar links to the first. */
   readonly screens: Readonly<Record<string, FunctionComponent<{ readonly params: Params }>>>;
@@ -30,12 +30,11 @@ export interface Feature {
 
 export const FeaturesContext = createContext<readonly Feature[]>([]);
 
-/** All registered features. */
 export function useFeatures(): readonly Feature[] {
   return useContext(FeaturesContext);
 }
 
-/** The feature's first screen. */
+/** The URL of the feature's first screen. */
 export function homeOf(feature: Feature): string {
   return Object.keys(feature.screens)[0] ?? '/console';
 }

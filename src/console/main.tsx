@@ -1,4 +1,3 @@
-/** The console's entry point. */
 import { options, render } from 'preact';
 import { LocationProvider } from 'preact-iso/router';
 import { FeaturesContext } from './feature.js';
@@ -6,7 +5,7 @@ import { FEATURES } from './features.js';
 import { App } from './shell/app.js';
 import { visible } from './text/format.js';
 
-// Every text node passes through here, so no screen can forget to show bidirectional controls.
+// Every text node passes through here, so bidirectional controls are escaped on every screen.
 options.vnode = (vnode) => {
   const node = vnode as { props: unknown };
   if (typeof node.props === 'string') node.props = visible(node.props);

@@ -1,4 +1,3 @@
-/** State that several components share. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 /** A value that notifies its subscribers when it is replaced. */

@@ -7,7 +7,7 @@ export const adminToken = new Store<string | undefined>(undefined);
 /** Counts writes and credential changes; every visible resource reloads when it changes. */
 export const revision = new Store(0);
 
-/** Above the server's own deadlines, so that its error arrives first. */
+/** Longer than the server's own deadlines, so that its error arrives first. */
 const TIMEOUT_MS = 12_000;
 const RETRY_DELAYS_MS = [500, 1_500];
 
@@ -66,7 +66,7 @@ interface Options {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** For downloads, which take as long as they take. */
+  /** Disables the timeout, for downloads of any size. */
   readonly isUnbounded?: boolean;
 }
 
@@ -95,7 +95,6 @@ export async function get<T>(url: string): Promise<T> {
   return (await request(url)).json();
 }
 
-/** A change to send. */
 export interface Mutation {
   readonly method: 'POST' | 'PUT' | 'DELETE';
   readonly url: string;
@@ -105,7 +104,7 @@ export interface Mutation {
 /** The response to a change, and the ref of its audit record if it changed anything. */
 export interface Outcome<T> {
   readonly data: T;
-  readonly evidence: string | undefined;
+  readonly auditRef: string | undefined;
 }
 
 /** Retries while the outcome is unknown; the key makes the server apply the change once. */
@@ -116,8 +115,8 @@ export async function mutate<T>({ method, url, body }: Mutation, key: string): P
     for (let attempt = 0; ; attempt += 1) {
       try {
         const response = await request(url, options);
-        const evidence = response.headers.get('x-halo-evidence')?.split(',')[0];
-        return { data: await response.json(), evidence };
+        const auditRef = response.headers.get('x-halo-evidence')?.split(',')[0];
+        return { data: await response.json(), auditRef };
       } catch (error) {
         const { isOutage, problem } = asApiError(error);
         const delayMs = RETRY_DELAYS_MS[attempt];

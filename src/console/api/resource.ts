@@ -14,12 +14,12 @@ export interface Resource<T> {
   readonly error?: ApiError;
   /** When the data was last known to be current, on this computer's clock. */
   readonly atMs?: number;
-  /** Whether a poll brought the data, as opposed to something that the user did. */
+  /** True if the data came from a background poll rather than a user action. */
   readonly isPolled?: boolean;
 }
 
 class Poller extends Store<Resource<unknown>> {
-  users = 0;
+  subscribers = 0;
   private etag: string | null = null;
   private cancel: (() => void) | undefined;
   /** Numbers the requests, so that a slow response cannot replace a newer one. */
@@ -34,20 +34,23 @@ class Poller extends Store<Resource<unknown>> {
 
   async load(isPolled: boolean): Promise<void> {
     this.stop();
-    const turn = this.latest;
+    const requestNumber = this.latest;
     const loaded = await this.read(isPolled).catch((cause: unknown) => {
       const error = asApiError(cause);
       // A caller who lost access must not keep seeing the data.
-      const keeps = error.isOutage || error.status === 429 || error.status === 500;
-      return { etag: keeps ? this.etag : null, resource: { ...(keeps && this.value), error } };
+      const keepsData = error.isOutage || error.status === 429 || error.status === 500;
+      return {
+        etag: keepsData ? this.etag : null,
+        resource: { ...(keepsData && this.value), error },
+      };
     });
-    if (turn !== this.latest) return;
+    if (requestNumber !== this.latest) return;
     this.etag = loaded.etag;
     this.set(loaded.resource);
-    // Invalid credentials count as failed attempts, so they are not repeated.
+    // Invalid credentials count as failed attempts, so the request is not repeated.
     const isRejected = this.value.error?.status === 401;
     const isDone = this.intervalMs === 0 && this.value.error?.isOutage !== true;
-    if (isRejected || isDone || this.users === 0 || document.hidden) return;
+    if (isRejected || isDone || this.subscribers === 0 || document.hidden) return;
     this.cancel = after(this.intervalMs || POLL_MS, () => void this.load(true));
   }
 
@@ -84,18 +87,18 @@ function pollerOf(url: string, intervalMs: number): Poller {
   pollers.set(key, poller);
   for (const [oldKey, old] of pollers) {
     if (pollers.size <= CACHED_MAX) break;
-    if (old.users === 0) pollers.delete(oldKey);
+    if (old.subscribers === 0) pollers.delete(oldKey);
   }
   return poller;
 }
 
 function reloadAll(isPolled: boolean): void {
-  for (const poller of pollers.values()) if (poller.users > 0) void poller.load(isPolled);
+  for (const poller of pollers.values()) if (poller.subscribers > 0) void poller.load(isPolled);
 }
 
-/** Drops what a previous caller loaded on screens that are no longer shown. */
+/** Clears the previous caller's cached responses for screens that are no longer shown. */
 export function forgetUnused(): void {
-  for (const poller of pollers.values()) if (poller.users === 0) poller.forget();
+  for (const poller of pollers.values()) if (poller.subscribers === 0) poller.forget();
 }
 
 revision.subscribe(() => reloadAll(false));
@@ -113,11 +116,11 @@ export function useResource<T>(url: string | undefined, intervalMs = POLL_MS): R
   const poller = url === undefined ? undefined : pollerOf(url, intervalMs);
   useLayoutEffect(() => {
     if (poller === undefined) return;
-    poller.users += 1;
-    if (poller.users === 1) void poller.load(false);
+    poller.subscribers += 1;
+    if (poller.subscribers === 1) void poller.load(false);
     return () => {
-      poller.users -= 1;
-      if (poller.users === 0) poller.stop();
+      poller.subscribers -= 1;
+      if (poller.subscribers === 0) poller.stop();
     };
   }, [poller]);
   return useStore(poller ?? NOTHING) as Resource<T>;

@@ -1,4 +1,4 @@
-/** Who is using the console. The server enforces roles; the console only explains them. */
+/** The signed-in caller. The server enforces roles; the console only reflects them. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import { mayActAs } from '../../credentials/roles.js';

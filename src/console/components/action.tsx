@@ -41,7 +41,7 @@ export interface Action<T = unknown> {
   readonly verb: string;
   readonly isDestructive?: boolean;
   readonly target?: readonly [name: string, detail?: string];
-  /** What will happen. */
+  /** Describes the consequences before the user confirms. */
   readonly effect?: ComponentChildren;
   readonly fields?: readonly Field[];
   /** Makes the user type the target's name. */
@@ -50,14 +50,13 @@ export interface Action<T = unknown> {
   readonly preview?: (values: Values) => ComponentChildren;
   /** `startMs` is the server's time at the first attempt, so that a retry sends the same body. */
   readonly request: (values: Values, startMs: number) => Mutation;
-  /** The result in one sentence. */
+  /** The success message. */
   readonly done: string | ((values: Values) => string);
   readonly result?: (data: T, values: Values) => ComponentChildren;
 }
 
 export const REASON: Field = { name: 'reason', label: 'Reason', hint: 'Saved in the audit log.' };
 
-/** Opens the action's dialog. */
 export function start<T>(action: Action<T>): void {
   openDialog.set(<ActionDialog key={randomKey()} action={action} />);
 }
@@ -169,23 +168,23 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
 
 function Result({
   title,
-  evidence,
+  auditRef,
   children,
-}: Parent & { readonly title: string; readonly evidence: string | undefined }): VNode {
+}: Parent & { readonly title: string; readonly auditRef: string | undefined }): VNode {
   const button = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
   const { may } = useSession();
-  const ref = <code>{evidence}</code>;
+  const ref = <code>{auditRef}</code>;
   return (
     <div class="dialog-body">
       <div role="alert">
         <Notice tone="ok" title={title} />
       </div>
       {children}
-      {evidence && (
+      {auditRef && (
         <p class="muted small">
           Audit reference:{' '}
-          {may('auditor') ? <a href={path`/console/audit/${evidence}`}>{ref}</a> : ref}
+          {may('auditor') ? <a href={path`/console/audit/${auditRef}`}>{ref}</a> : ref}
         </p>
       )}
       <div class="dialog-foot">
@@ -223,7 +222,7 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
       {sent ? (
         <Result
           title={typeof done === 'string' ? done : done(sent.values)}
-          evidence={sent.evidence}
+          auditRef={sent.auditRef}
         >
           {result?.(sent.data, sent.values)}
         </Result>

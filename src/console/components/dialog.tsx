@@ -7,7 +7,6 @@ import type { Parent } from './layout.js';
 
 export const openDialog = new Store<VNode | undefined>(undefined);
 
-/** Closes the open dialog, if any. */
 export function closeDialog(): void {
   openDialog.set(undefined);
 }

@@ -10,14 +10,14 @@ const TYPING_PAUSE_MS = 250;
 
 export type Choices = readonly (readonly [value: string, label: string])[];
 
-/** The text, once the user has stopped typing. */
-export function useSettled(text: string): string {
-  const [settled, setSettled] = useState(text);
-  useEffect(() => after(TYPING_PAUSE_MS, () => setSettled(text)), [text]);
-  return settled;
+/** Debounces text while the user types. */
+export function useDebounced(text: string): string {
+  const [debounced, setDebounced] = useState(text);
+  useEffect(() => after(TYPING_PAUSE_MS, () => setDebounced(text)), [text]);
+  return debounced;
 }
 
-/** The current URL with other parameters. Any other change returns each table to its first page. */
+/** The current URL with changed parameters. Any change other than paging resets all cursors. */
 export function changedUrl(changes: Query): string {
   const current = [...new URLSearchParams(location.search)];
   const isPaging = Object.keys(changes).every((name) => name.endsWith('cursor'));
@@ -33,7 +33,6 @@ interface FilterProps {
   readonly type?: 'search' | 'date';
 }
 
-/** A text filter that applies as the user types. */
 export function TextFilter({ name, label, placeholder, type = 'search' }: FilterProps): VNode {
   const { query, route } = useLocation();
   const applied = query[name] ?? '';

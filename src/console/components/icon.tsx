@@ -31,7 +31,7 @@ const PATHS = {
 
 export type IconName = keyof typeof PATHS;
 
-/** One icon, in the color and size of the surrounding text. */
+/** Inherits the color and size of the surrounding text. */
 export function Icon({ name }: { readonly name: IconName }): VNode {
   return (
     <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
@@ -40,7 +40,6 @@ export function Icon({ name }: { readonly name: IconName }): VNode {
   );
 }
 
-/** The product's mark and name. */
 export function Logo(): VNode {
   return (
     <span class="logo">

@@ -1,5 +1,3 @@
-/** The building blocks of a screen. */
-
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { visibleJson } from '../../runtime/text/invisible.js';
@@ -9,7 +7,6 @@ import { Icon, type IconName } from './icon.js';
 
 export type Tone = 'neutral' | 'ok' | 'info' | 'warning' | 'danger';
 
-/** The props of a component that only wraps others. */
 export interface Parent {
   readonly children?: ComponentChildren;
 }
@@ -74,12 +71,11 @@ export function Card({ title, note, actions, children }: CardProps): VNode {
   );
 }
 
-/** A status in words; the color only repeats it. */
+/** The text must carry the status, so that it does not depend on color. */
 export function Badge({ tone = 'neutral', children }: Parent & { readonly tone?: Tone }): VNode {
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
-/** Groups, roles and other short names. */
 export function Tags({ names }: { readonly names: readonly string[] }): VNode {
   if (names.length === 0) return <span class="muted">None</span>;
   return (
@@ -101,7 +97,6 @@ const NOTICE_ICONS: Readonly<Record<Tone, IconName>> = {
   danger: 'warning',
 };
 
-/** A highlighted message. */
 export function Notice(props: Parent & { readonly tone: Tone; readonly title?: string }): VNode {
   return (
     <div class={`notice ${props.tone}`}>
@@ -114,7 +109,7 @@ export function Notice(props: Parent & { readonly tone: Tone; readonly title?: s
   );
 }
 
-/** What a view shows instead of data, with the next step as its children. */
+/** An empty or error state. Its children describe the next step. */
 export function Empty(props: Parent & { readonly title: string; readonly icon?: IconName }): VNode {
   return (
     <div class="empty">
@@ -125,7 +120,7 @@ export function Empty(props: Parent & { readonly title: string; readonly icon?: 
   );
 }
 
-/** Such as an email address, which half of a phone's width would split. */
+/** True for a value, such as an email address, that needs a whole row on a phone. */
 const isLong = (value: ComponentChildren): boolean =>
   typeof value === 'string' && /\S{17}/.test(value);
 
@@ -183,7 +178,6 @@ export function Code({ label, text }: { readonly label: string; readonly text: s
   );
 }
 
-/** A value as indented JSON. */
 export function Json({ label, value }: { readonly label: string; readonly value: unknown }): VNode {
   return <Code label={label} text={visibleJson(value, 2)} />;
 }

@@ -15,7 +15,7 @@ export const OVERLAP: Field = {
   ],
 };
 
-/** Lives only as long as its dialog. */
+/** The secret is kept only while its dialog is open. */
 export function Secret({ label, text }: { readonly label: string; readonly text: string }): VNode {
   return (
     <div class="stack tight">

@@ -9,7 +9,6 @@ import { View } from './view.js';
 
 export const PAGE_ROWS = 50;
 
-/** One page of a list. */
 export interface Listed<Row> {
   readonly items: readonly Row[];
   readonly next?: string | number | undefined;
@@ -30,13 +29,13 @@ interface RowsProps<Row> {
 interface TableProps<Row> extends RowsProps<Row> {
   readonly of: Resource<Listed<Row>>;
   readonly empty: ComponentChildren;
-  /** The query parameter of this table's position, if a screen has several. Ends in `cursor`. */
+  /** The query parameter of this table's cursor, if a screen has several. Must end in `cursor`. */
   readonly cursor?: string;
   readonly nextLabel?: string;
   readonly isFixed?: boolean;
 }
 
-/** Polls the page of a list that the URL's cursor names. */
+/** Polls the page of a list that the URL's cursor selects. */
 export function usePage<Row, Rest = unknown>(
   url: string | undefined,
   filters: Query = {},

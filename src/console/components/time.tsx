@@ -34,7 +34,7 @@ interface TimeProps {
   readonly absent?: string;
 }
 
-/** How long ago or from now, and the exact time. In a table they take two lines. */
+/** A relative and an absolute time. In a table they take two lines. */
 export function Time({ at, absent = 'Never' }: TimeProps): VNode {
   useStore(tick);
   const date = new Date(at ?? Number.NaN);

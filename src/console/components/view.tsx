@@ -10,7 +10,7 @@ import { tick } from './time.js';
 
 const STALE_MS = 10_000;
 
-/** The server's explanation, and what to quote when asking for help. */
+/** The error's detail, with its code and request ID for support requests. */
 export function ErrorDetail({ error }: { readonly error: ApiError }): VNode {
   const { detail, code, requestId } = error.problem;
   return (
@@ -69,12 +69,12 @@ function Aged({ atMs, children }: Parent & { readonly atMs: number | undefined }
 
 interface ViewProps<T> {
   readonly of: Resource<T>;
-  /** For data that cannot change, or is read once: it never looks stale. */
+  /** For data that cannot change or is read once, which is never marked as stale. */
   readonly isFixed?: boolean;
   readonly children: (data: T) => ComponentChildren;
 }
 
-/** Renders a resource's data, or the reason that there is none. */
+/** Renders a resource's data, or its loading or error state. */
 export function View<T>({ of: { data, error, atMs }, isFixed, children }: ViewProps<T>): VNode {
   if (data !== undefined) return <Aged atMs={isFixed ? undefined : atMs}>{children(data)}</Aged>;
   if (error !== undefined) return <Failure error={error} />;

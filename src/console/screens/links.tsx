@@ -1,4 +1,4 @@
-/** Links to records that many screens mention. */
+/** Links that several screens share. */
 import type { VNode } from 'preact';
 import { path, type Query, withQuery } from '../api/client.js';
 import { useSession } from '../api/session.js';

@@ -1,4 +1,4 @@
-/** Chooses between the sign-in and the screens, and frames the screens. */
+/** The application shell: routing, the sign-in and the layout around each screen. */
 import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef } from 'preact/hooks';
 import { exec, useLocation } from 'preact-iso/router';
@@ -18,7 +18,7 @@ import { SearchButton } from './search.js';
 import { Sidebar } from './sidebar.js';
 import { SignIn } from './sign-in.js';
 
-/** Keeps a fault in one screen from taking the navigation and the kill button with it. */
+/** An error boundary, so that the navigation and the kill button survive an error in one screen. */
 function Boundary({ children }: Parent): VNode {
   const [error] = useErrorBoundary(reportError);
   if (!error) return <>{children}</>;

@@ -1,4 +1,6 @@
-/** What operators need while Halos or its storage is down. It is bundled: nothing can be loaded. */
+/**
+ * The outage notice. Its instructions are bundled, because nothing can be loaded during an outage.
+ */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiError } from '../api/client.js';

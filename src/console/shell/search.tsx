@@ -7,7 +7,7 @@ import { useResource } from '../api/resource.js';
 import { useSession } from '../api/session.js';
 import type { SearchResult } from '../api/types.js';
 import { closeDialog, Dialog, openDialog } from '../components/dialog.js';
-import { QUERY_LENGTH_MAX, useSettled } from '../components/filters.js';
+import { QUERY_LENGTH_MAX, useDebounced } from '../components/filters.js';
 import { Icon, type IconName } from '../components/icon.js';
 import type { Listed } from '../components/table.js';
 import { type Feature, homeOf, useFeatures } from '../feature.js';
@@ -49,7 +49,7 @@ function Palette(): VNode {
   const [typed, setTyped] = useState('');
   const [selected, select] = useState(0);
   const text = typed.trim();
-  const q = useSettled(text);
+  const q = useDebounced(text);
   const url = q !== '' && may('viewer') ? withQuery('/search', { q }) : undefined;
   const { data, error } = useResource<Listed<SearchResult>>(url, 0);
   const features = useFeatures().filter(({ needs }) => needs === undefined || may('viewer'));

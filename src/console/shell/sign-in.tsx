@@ -7,7 +7,7 @@ import { Logo } from '../components/icon.js';
 import { Notice } from '../components/layout.js';
 import { ErrorDetail } from '../components/view.js';
 
-/** What can stand in an `Authorization` header. */
+/** Characters that are valid in a bearer token header: printable ASCII without spaces. */
 const TOKEN = /^[!-~]+$/;
 
 function Reason({ error, hasEnded }: Props): VNode | null {
@@ -20,8 +20,8 @@ function Reason({ error, hasEnded }: Props): VNode | null {
         <ErrorDetail error={error} />
       </Notice>
     );
-  const isOver = hasEnded || error.problem.code === 'session_over';
-  return isOver ? (
+  const hasSessionEnded = hasEnded || error.problem.code === 'session_over';
+  return hasSessionEnded ? (
     <Notice tone="info" title="Your session has ended">
       Sign in again to continue here.
     </Notice>
@@ -33,7 +33,6 @@ interface Props {
   readonly hasEnded: boolean;
 }
 
-/** Offers single sign-on, or an admin token. */
 export function SignIn(props: Props): VNode {
   const { url } = useLocation();
   const [isMalformed, setMalformed] = useState(false);

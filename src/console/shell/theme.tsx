@@ -5,7 +5,7 @@ import { Store, useStore } from '../store.js';
 const STORAGE_KEY = 'halos-theme';
 const theme = new Store('auto');
 
-/** Changes whenever the colors may have, for charts: a canvas does not follow the style sheet. */
+/** Incremented when the colors may have changed, so that charts redraw: a canvas ignores CSS. */
 export const appearance = new Store(0);
 const repaint = (): void => appearance.set(appearance.value + 1);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', repaint);
@@ -27,7 +27,7 @@ function withStorage<T>(use: (storage: Storage) => T): T | undefined {
 
 apply(withStorage((storage) => storage.getItem(STORAGE_KEY)) ?? 'auto');
 
-/** Chooses the theme, and remembers it in this browser. */
+/** Persists the choice in `localStorage`. */
 export function ThemeSelect(): VNode {
   const choose = (name: string): void => {
     apply(name);

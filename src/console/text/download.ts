@@ -1,5 +1,3 @@
-/** Files that the console creates in the browser. */
-
 /** Spreadsheets run a cell that starts with one of these, also after leading blanks. */
 const FORMULA = /^\s*[=+\-@＝＋－＠]|^[\t\r\n]/;
 
@@ -14,7 +12,6 @@ export function csv(rows: readonly (readonly (string | number)[])[]): Blob {
   return new Blob(['\ufeff', ...lines], { type: 'text/csv' });
 }
 
-/** Hands the file to the browser's downloads. */
 export function save(name: string, file: Blob): void {
   const href = URL.createObjectURL(file);
   Object.assign(document.createElement('a'), { href, download: name }).click();

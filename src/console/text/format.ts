@@ -1,4 +1,4 @@
-/** Amounts, durations and names as users read them. */
+/** Display formats for amounts, durations and names. */
 
 export type Unit = 'microusd' | 'tokens' | 'requests';
 
@@ -11,7 +11,7 @@ const SPANS = [
   ['second', 1],
 ] as const;
 
-/** Shows the characters that would reorder the text around them. */
+/** Escapes bidirectional control characters, which would reorder the surrounding text. */
 export function visible(text: string): string {
   return text.replace(BIDI_CONTROL, (character) => {
     return `‹U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}›`;
@@ -23,7 +23,7 @@ export function counted(count: number, noun: string, plural = `${noun}s`): strin
   return `${count.toLocaleString('en-US')} ${count === 1 ? noun : plural}`;
 }
 
-/** Dollars for microdollars; an amount below one cent keeps its digits. */
+/** Formats microusd as dollars. An amount below one cent gets up to six decimals. */
 export function amount(value: number, unit: Unit): string {
   if (unit !== 'microusd') return counted(value, unit.slice(0, -1));
   const maximumFractionDigits = Math.abs(value) < MICRO / 100 ? 6 : 2;
@@ -48,13 +48,13 @@ export function storedAmount(typed: string, unit: Unit): number {
   return Math.round(Number(typed) * (unit === 'microusd' ? MICRO : 1));
 }
 
-/** A rough length in its largest unit, such as `3 hours`. */
+/** An approximate duration in its largest unit, such as `3 hours`. */
 export function roughly(seconds: number): string {
   const [unit, size] = SPANS.find(([, one]) => seconds >= one * 0.99) ?? SPANS[3];
   return counted(Math.round(seconds / size), unit);
 }
 
-/** An exact length, such as `1 hour 30 minutes`. */
+/** An exact duration, such as `1 hour 30 minutes`. */
 export function duration(seconds: number): string {
   const parts = SPANS.flatMap(([unit, size], at) => {
     const count = Math.floor((seconds % (SPANS[at - 1]?.[1] ?? Infinity)) / size);

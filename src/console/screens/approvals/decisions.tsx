@@ -19,28 +19,28 @@ const CURSOR = 'decisions-cursor';
 const DONE = { approve: 'Approved', deny: 'Denied', withdraw: 'Withdrew the approval of' } as const;
 
 type Details = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
-type Asked = Details &
+type ApprovalRequest = Details &
   Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
 
-function Preview({ asked }: { readonly asked: Asked }): VNode {
+function Preview({ approvalRequest }: { readonly approvalRequest: ApprovalRequest }): VNode {
   const [exact, setExact] = useState<Details>();
   const [problem, setProblem] = useState('');
   const reveal = (): void => {
     mutate<Details>(
-      { method: 'POST', url: path`/decisions/${asked.ref}/reveal` },
+      { method: 'POST', url: path`/decisions/${approvalRequest.ref}/reveal` },
       randomKey(),
     ).then(
       ({ data }) => setExact(data),
       (error: unknown) => setProblem(asApiError(error).message),
     );
   };
-  const { arguments: all, context, resourceAttributes } = exact ?? asked;
+  const { arguments: all, context, resourceAttributes } = exact ?? approvalRequest;
   return (
     <>
-      {asked.caller && <Facts of={callerFacts(asked.caller)} />}
-      {asked.masked && exact === undefined && (
+      {approvalRequest.caller && <Facts of={callerFacts(approvalRequest.caller)} />}
+      {approvalRequest.masked && exact === undefined && (
         <Notice tone="warning" title="Part of this request is hidden">
           <p>
             {problem ||
@@ -60,8 +60,8 @@ function Preview({ asked }: { readonly asked: Asked }): VNode {
   );
 }
 
-function settle(asked: Asked, route: keyof typeof DONE): Action {
-  const { ref, principal, action, resource } = asked;
+function settle(approvalRequest: ApprovalRequest, route: keyof typeof DONE): Action {
+  const { ref, principal, action, resource } = approvalRequest;
   const verb = sentenceCase(route);
   return {
     title: `${verb} this action`,
@@ -70,23 +70,24 @@ function settle(asked: Asked, route: keyof typeof DONE): Action {
     target: [`${action} on ${resource.id}`, `Requested for ${principal.type} ${principal.id}`],
     effect: route === 'approve' && 'The agent can perform exactly this action, once.',
     fields: [REASON],
-    preview: () => <Preview asked={asked} />,
+    preview: () => <Preview approvalRequest={approvalRequest} />,
     request: (body) => ({ method: 'POST', url: path`/decisions/${ref}/${route}`, body }),
     done: `${DONE[route]} ${action} for ${principal.id}`,
     result: () =>
       route === 'approve' && (
         <p>
-          Until the agent uses it, you can <ActionButton action={settle(asked, 'withdraw')} />
+          Until the agent uses it, you can{' '}
+          <ActionButton action={settle(approvalRequest, 'withdraw')} />
         </p>
       ),
   };
 }
 
-function Buttons({ asked }: { readonly asked: Asked }): VNode {
+function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalRequest }): VNode {
   return (
     <>
-      <ActionButton needs="approver" action={settle(asked, 'deny')} />
-      <ActionButton needs="approver" look="primary" action={settle(asked, 'approve')} />
+      <ActionButton needs="approver" action={settle(approvalRequest, 'deny')} />
+      <ActionButton needs="approver" look="primary" action={settle(approvalRequest, 'approve')} />
     </>
   );
 }
@@ -125,7 +126,7 @@ const COLUMNS: readonly Column<PendingDecision>[] = [
   ['Action', (decision) => <Request decision={decision} />],
   ['Requested for', (decision) => <Requester decision={decision} />],
   ['Expires', ({ expiresAt }) => <Time at={expiresAt} />],
-  ['Actions', (decision) => <Buttons asked={decision} />, 'actions'],
+  ['Actions', (decision) => <Buttons approvalRequest={decision} />, 'actions'],
 ];
 
 /** For approvers only. */
@@ -148,19 +149,26 @@ export function ApprovalStatus({ record }: { readonly record: AuditRecord }): VN
   const url = useSession().may('admin') ? path`/decisions/${record.ref}` : undefined;
   const approval = useResource<{ approval?: { status: string; by?: string } }>(url).data?.approval;
   if (approval === undefined) return null;
-  const data = record.data as unknown as Asked & {
-    resource: Entity & { attrs?: Asked['context'] };
+  const data = record.data as unknown as ApprovalRequest & {
+    resource: Entity & { attrs?: ApprovalRequest['context'] };
   };
   const masked = /\[hmac|"omitted":true/.test(JSON.stringify(data));
-  const asked = { ...data, ref: record.ref, masked, resourceAttributes: data.resource.attrs ?? {} };
+  const approvalRequest = {
+    ...data,
+    ref: record.ref,
+    masked,
+    resourceAttributes: data.resource.attrs ?? {},
+  };
   return (
     <div class="row">
       <Badge tone={approval.status === 'pending' ? 'warning' : 'neutral'}>
         Approval: {approval.status}
       </Badge>
       {approval.by && <span class="muted">by {approval.by}</span>}
-      {approval.status === 'pending' && <Buttons asked={asked} />}
-      {approval.status === 'approved' && <ActionButton action={settle(asked, 'withdraw')} />}
+      {approval.status === 'pending' && <Buttons approvalRequest={approvalRequest} />}
+      {approval.status === 'approved' && (
+        <ActionButton action={settle(approvalRequest, 'withdraw')} />
+      )}
     </div>
   );
 }

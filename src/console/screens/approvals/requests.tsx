@@ -1,4 +1,4 @@
-/** Access requests, for approvers and for the users who made them. */
+/** Access requests, for approvers and requesters. */
 import type { ComponentChildren, VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
@@ -24,7 +24,6 @@ const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]
 
 const PERMANENT = 'This also proposes permanent access. Merged access does not expire.';
 
-/** The URL of a request's screen. */
 export const requestHref = (id: string): string => path`/console/approvals/requests/${id}`;
 
 const titleOf = ({ kind, item }: AccessRequest): string => `${sentenceCase(kind)}: ${item}`;
@@ -104,7 +103,6 @@ interface TableProps {
 
 export const REQUESTS_CURSOR = 'requests-cursor';
 
-/** Lists requests, each with the actions that its status allows. */
 export function RequestTable({ of, empty, isOfOneUser }: TableProps): VNode {
   const columns = COLUMNS.filter((column) => !isOfOneUser || column !== USER);
   return (
@@ -119,7 +117,6 @@ export function RequestTable({ of, empty, isOfOneUser }: TableProps): VNode {
   );
 }
 
-/** One request and its outcome. */
 export function RequestScreen({ params: { id = '' } }: { readonly params: Params }): VNode {
   const resource = useResource<AccessRequest>(path`/requests/${id}`);
   const { data } = resource;

@@ -17,7 +17,6 @@ const DECISIONS: Readonly<Record<string, readonly [Tone, string]>> = {
   needs_approval: ['warning', 'Needs approval'],
 };
 
-/** The URL of a record's screen. */
 export const recordHref = (ref: string): string => path`/console/audit/${ref}`;
 
 /** The outcome of an authorization decision; nothing for other records. */

@@ -1,4 +1,3 @@
-/** The audit log: filter, follow and export. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -90,7 +89,7 @@ function AuditLog(): VNode {
   const url = withQuery('/audit', { ...filters, tail: PAGE_ROWS, before: cursor });
   const page = useResource<AuditPage>(url, isLive ? POLL_MS : 0);
   const { data } = page;
-  const isCut = data?.next !== undefined && data.items.length < PAGE_ROWS;
+  const isPartialSearch = data?.next !== undefined && data.items.length < PAGE_ROWS;
   const actions = (
     <>
       {cursor === undefined && (
@@ -119,11 +118,13 @@ function AuditLog(): VNode {
           label="Audit records"
           columns={RECORD_COLUMNS}
           keyOf={({ ref }) => ref}
-          nextLabel={isCut ? 'Search older records' : 'Older records'}
+          nextLabel={isPartialSearch ? 'Search older records' : 'Older records'}
           empty={
             <Empty
               icon="search"
-              title={isCut ? 'No match in the records searched so far' : 'No records match'}
+              title={
+                isPartialSearch ? 'No match in the records searched so far' : 'No records match'
+              }
             >
               Names must match exactly. <a href="/console/audit">Clear filters</a>
             </Empty>

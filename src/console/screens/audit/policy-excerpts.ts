@@ -1,18 +1,17 @@
 /** Finds the Cedar statements that a decision's reasons name. */
 
-/** One file of a policy directory. */
 export interface PolicyFile {
   readonly name: string;
   readonly text: string;
 }
 
-/** A statement with the comments above it, and where it starts. */
+/** A statement with its leading comments, and its file and line. */
 export interface Excerpt {
-  readonly place: string;
+  readonly location: string;
   readonly text: string;
 }
 
-/** Strings and comments are matched whole, so that a semicolon in one ends nothing. */
+/** Strings and comments are matched whole, so that a semicolon in one does not end a statement. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|\/\/.*|;/g;
 const ID = /^\s*@id\s*\(\s*"((?:[^"\\]|\\.)*)"/m;
 
@@ -27,7 +26,7 @@ export function excerptsOf(files: readonly PolicyFile[], reasons: readonly strin
       from = index + 1;
       if (!reasons.includes(ID.exec(statement)?.[1] ?? '')) continue;
       const line = text.slice(0, from - statement.length).split('\n').length;
-      excerpts.push({ place: `${name}, line ${line}`, text: statement });
+      excerpts.push({ location: `${name}, line ${line}`, text: statement });
     }
   }
   return excerpts;

@@ -19,7 +19,7 @@ interface Found {
   readonly record?: AuditRecord;
 }
 
-/** Reasons that come from Halos, and therefore name no policy. */
+/** Explanations of built-in reasons, which are not policy IDs. */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^no_policy_permits$/, 'No policy permits this request, and Halos denies by default.'],
   [/^killed\b/, 'Something in this request was on the kill list, which overrides every policy.'],
@@ -38,8 +38,8 @@ function Policy({
     <View of={policy} isFixed>
       {({ files }) => (
         <>
-          {excerptsOf(files, reasons).map(({ place, text }) => (
-            <Code key={place} label={place} text={text} />
+          {excerptsOf(files, reasons).map(({ location, text }) => (
+            <Code key={location} label={location} text={text} />
           ))}
           <details>
             <summary>All files of the policy that was active</summary>
@@ -119,7 +119,7 @@ function Summary({ record }: { readonly record: AuditRecord }): VNode {
   );
 }
 
-/** A record never changes, but a new one takes a moment to be chained. */
+/** Polls, because a new record takes a moment to be appended to the hash chain. */
 export function RecordScreen({ params: { ref = '' } }: { readonly params: Params }): VNode {
   const found = useResource<Found>(path`/evidence/by-ref/${ref}`);
   const record = found.data?.record;

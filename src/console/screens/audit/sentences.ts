@@ -73,7 +73,7 @@ const DECIDED: Readonly<Record<string, string>> = {
   needs_approval: '{principal.id} needed approval for {action} on {resource.id}',
 };
 
-/** Who initiated a change, as the subject of a sentence. */
+/** The initiator of a change, worded as the subject of a sentence. */
 export function initiator(by: Entity | undefined): string {
   if (by === undefined || by.type === 'server') return 'Halos';
   if (by.type === 'user') return by.id;

@@ -1,10 +1,9 @@
-/** Overriding a subject's limit, and correcting its usage. */
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, Subject } from '../../api/types.js';
 import { type Action, type Field, REASON } from '../../components/action.js';
-import { useSettled } from '../../components/filters.js';
+import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
 import { amount, inputAmount, storedAmount } from '../../text/format.js';
 import { useFindings } from '../kill-list/preview.js';
@@ -44,7 +43,7 @@ function defaultLimit({ limit, unit, teamLimits }: Budget): string {
 /** The server accepts an override for any name, so a misspelled one would look like a success. */
 function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed: string }): VNode {
   const { budget } = props;
-  const subject = useSettled(props.typed);
+  const subject = useDebounced(props.typed);
   const kind = subjectKind(budget);
   const url = subject === '' ? undefined : path`/budgets/${budget.name}?explain=${subject}`;
   const usage = useResource<Subject>(url, 0).data;
@@ -102,7 +101,6 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
   };
 }
 
-/** Returns a subject to the budget's default limit. */
 export function removeOverride(budget: Budget, of: Subject): Action {
   const covered = of.ownLimit?.revertsTo ? ', because earlier overrides are removed too' : '';
   return {
@@ -116,7 +114,6 @@ export function removeOverride(budget: Budget, of: Subject): Action {
   };
 }
 
-/** Adds to or subtracts from a subject's usage. */
 export function adjust(budget: Budget, of: Subject): Action<{ applied: number; used: number }> {
   const { name, unit } = budget;
   const hint = 'A negative amount is a credit.';

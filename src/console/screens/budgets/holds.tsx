@@ -20,7 +20,6 @@ const STATES = [
   ['true', 'Expired'],
 ] as const;
 
-/** The URL of this screen. */
 export function holdsHref(budget: string, subject?: string): string {
   return withQuery(budgetHref(budget), { view: 'holds', subject });
 }

@@ -1,4 +1,4 @@
-/** Budgets: all of them, one with its subjects, and one subject. */
+/** The screens for the budget list, one budget and one subject. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { get, path, splitId, withQuery } from '../../api/client.js';
@@ -195,7 +195,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
   );
 }
 
-function Standing({ budget, of }: { readonly budget: Budget; readonly of: Subject }): VNode {
+function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Subject }): VNode {
   const { unit } = budget;
   const { used, held, remaining, resetAt, ownLimit } = of;
   return (
@@ -242,9 +242,7 @@ function OneSubject({ params: { name = '', subject = '' } }: { readonly params: 
   return (
     <Page title={subject} back={[name, budgetHref(name)]} badge={badge} actions={actions}>
       <Card title="Current period">
-        <View of={resource}>
-          {(standing) => <Standing budget={standing.budget} of={standing} />}
-        </View>
+        <View of={resource}>{(usage) => <SubjectUsage budget={usage.budget} of={usage} />}</View>
       </Card>
       {data && <DailyUsage budget={data.budget} subject={subject} />}
       <Activity filter={{ target: subject }} />

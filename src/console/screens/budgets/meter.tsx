@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { amount, type Unit } from '../../text/format.js';
 
 /** `used` includes `held`. */
-export interface Standing {
+export interface Usage {
   readonly limit: number;
   readonly used: number;
   readonly held?: number | undefined;
@@ -12,12 +12,12 @@ export interface Standing {
 const ALERT_AT_DEFAULT = 0.8;
 
 interface Props {
-  readonly of: Standing;
+  readonly of: Usage;
   readonly unit: Unit;
   readonly alertAt?: number;
 }
 
-/** The bar only repeats the text above it. */
+/** The bar is decorative: the text above it has the same values. */
 export function Meter({
   of: { limit, used, held = 0 },
   unit,

@@ -9,19 +9,18 @@ import { period } from '../../text/format.js';
 import { Meter } from './meter.js';
 import { subjectKind } from './subject-kind.js';
 
-/** The URL of a budget's screen, or of one subject in it. */
 export function budgetHref(name: string, subject?: string): string {
   return path`/console/budgets/${name}` + (subject === undefined ? '' : path`/${subject}`);
 }
 
 function Line({ budget, subject }: { readonly budget: Budget; readonly subject: string }): VNode {
-  const standing = useResource<Subject>(path`/budgets/${budget.name}?explain=${subject}`);
+  const usage = useResource<Subject>(path`/budgets/${budget.name}?explain=${subject}`);
   return (
     <li>
       <Named sub={period(budget.period)}>
         <a href={budgetHref(budget.name, subject)}>{budget.name}</a>
       </Named>
-      <View of={standing}>
+      <View of={usage}>
         {(data) => <Meter of={data} unit={budget.unit} alertAt={budget.alertAt} />}
       </View>
     </li>

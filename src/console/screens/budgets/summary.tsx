@@ -20,7 +20,6 @@ function noteOf(budget: Budget): string {
   return termsOf(budget) + (count ? ` · ${counted(count, 'team limit')}` : '');
 }
 
-/** One card per budget. */
 export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }): VNode {
   return (
     <div class="columns">
@@ -47,12 +46,12 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
                 </span>
               </p>
               <ul class="list ranking">
-                {top.map((standing) => (
-                  <li key={standing.subject}>
+                {top.map((usage) => (
+                  <li key={usage.subject}>
                     <Named>
-                      <a href={budgetHref(budget.name, standing.subject)}>{standing.subject}</a>
+                      <a href={budgetHref(budget.name, usage.subject)}>{usage.subject}</a>
                     </Named>
-                    <Meter of={standing} unit={budget.unit} alertAt={budget.alertAt} />
+                    <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
                   </li>
                 ))}
               </ul>

@@ -25,7 +25,9 @@ const DEVICE_FIELDS: readonly Field[] = [
   },
 ];
 
-/** Names stay text in both shells. PowerShell also ends a string at typographic single quotes. */
+/**
+ * Quote a name as one shell argument. PowerShell also ends a string at typographic single quotes.
+ */
 const shellWord = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 const powerShellWord = (text: string): string => `'${text.replace(/['\u2018-\u201b]/g, '$&$&')}'`;
 
@@ -96,7 +98,6 @@ export const enrollOwn: Action<EnrollmentToken> = {
   request: () => ({ method: 'POST', url: '/me/enrollment-tokens', body: {} }),
 };
 
-/** Replaces a device's credential. */
 export function rotate({ id, name, user }: Device): Action<{ credential: string }> {
   return {
     title: 'Rotate this device’s credential',

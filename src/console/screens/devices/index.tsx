@@ -1,4 +1,3 @@
-/** Devices: the filtered list, and one device. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path } from '../../api/client.js';

@@ -10,10 +10,9 @@ import { Time } from '../../components/time.js';
 import { UserLink } from '../links.js';
 import { revoke } from './actions.js';
 
-/** The URL of a device's screen. */
 export const deviceHref = (id: string): string => path`/console/devices/${id}`;
 
-/** Revocation is permanent, so it outranks a kill. */
+/** Revocation is permanent, so it takes precedence over a kill. */
 export function DeviceStatus({ device }: { readonly device: Device }): VNode {
   if (device.revokedAt) return <Badge>Revoked</Badge>;
   return device.killed ? <Badge tone="danger">Killed</Badge> : <Badge tone="ok">Active</Badge>;
@@ -27,7 +26,6 @@ interface Props {
 
 const USER: Column<Device> = ['User', ({ user }) => <UserLink user={user} />];
 
-/** Lists devices, each with its revoke button. */
 export function DeviceTable({ of, whose, empty }: Props): VNode {
   const isOwn = whose === 'own';
   const columns: Column<Device>[] = [

@@ -96,7 +96,10 @@ function Release({ of }: { readonly of: NonNullable<Fleet['pointer']> }): VNode 
   );
 }
 
-/** Three cards, so that the device list stays in view. A release takes the place of platforms. */
+/**
+ * At most three cards, so that the device list stays in view. A required release replaces the
+ * platforms.
+ */
 export function Charts({ of }: { readonly of: Fleet }): VNode {
   const { posture, versions, platforms, pointer } = of;
   const postures = (['compliant', 'noncompliant', 'unknown'] as const).map((one) => ({

@@ -48,7 +48,7 @@ const COLUMNS: Column<FleetDevice>[] = [
   ['Last report', ({ reportedAt }) => <Time at={reportedAt} />],
 ];
 
-/** Why the release pointer needs attention, if it does. */
+/** Warns if the release pointer is invalid or cannot be updated. */
 function PointerNotice({ of: { pointer } }: { readonly of: Fleet }): VNode | null {
   if (pointer === undefined) return null;
   const { state, error } = pointer;

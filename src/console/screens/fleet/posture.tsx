@@ -22,7 +22,7 @@ export function PostureBadge({ posture }: Pick<Verdict, 'posture'>): VNode {
   return <Badge tone={POSTURE_TONES[posture]}>{sentenceCase(posture)}</Badge>;
 }
 
-/** What to do, above what is wrong. */
+/** Shows each reason's remediation hint above its detail. */
 function Fixes({ reasons }: Pick<Verdict, 'reasons'>): VNode {
   return (
     <div class="stack tight">
@@ -42,7 +42,6 @@ const FACT_COLUMNS: Column<[string, unknown]>[] = [
   ['Value', ([, value]) => <code>{JSON.stringify(value)}</code>],
 ];
 
-/** The posture of one device, with its last report. */
 export function DevicePostureCard({ id }: { readonly id: string }): VNode {
   const resource = useResource<DevicePosture>(path`/devices/${id}/posture`);
   const query = { kind: 'device', reporter: id };

@@ -1,4 +1,4 @@
-/** Whether the gateways enforce a version of the kill list. Silence never counts as agreement. */
+/** Acknowledgment status of a kill list version. A disconnected gateway counts as unconfirmed. */
 import type { VNode } from 'preact';
 import { withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
@@ -21,16 +21,16 @@ export function isBehind({ connections, ackVersion = -1 }: Gateway, version: num
 
 const names = (gateways: readonly Gateway[]): string => gateways.map(({ name }) => name).join(', ');
 
-function Verdict({
+function AcknowledgmentSummary({
   gateways,
   version,
 }: {
   readonly gateways: readonly Gateway[];
   readonly version: number;
 }): VNode {
-  const away = gateways.filter(({ connections }) => connections === 0);
+  const disconnected = gateways.filter(({ connections }) => connections === 0);
   const waiting = gateways.filter((gateway) => isBehind(gateway, version));
-  const connected = gateways.length - away.length;
+  const connected = gateways.length - disconnected.length;
   return (
     <div class="stack tight" role="status">
       {connected === 0 && (
@@ -52,8 +52,8 @@ function Verdict({
           {counted(connected, 'gateway')} acknowledged version {version} of the kill list.
         </Notice>
       )}
-      {away.length > 0 && (
-        <Notice tone="warning" title={`Not connected: ${names(away)}`}>
+      {disconnected.length > 0 && (
+        <Notice tone="warning" title={`Not connected: ${names(disconnected)}`}>
           A disconnected gateway uses its last kill list until it reconnects.
         </Notice>
       )}
@@ -62,13 +62,13 @@ function Verdict({
 }
 
 interface Props {
-  /** Absent: the current version. */
+  /** Defaults to the current version. */
   readonly of?: ListVersion;
   readonly earlier?: readonly Gateway[];
   readonly cursor?: Gateways['next'];
 }
 
-/** Follows all gateways, one page per nesting level, and shows who has acknowledged. */
+/** Polls all gateways, rendering itself recursively for each further page. */
 export function Acknowledgments({ of, earlier = [], cursor }: Props): VNode {
   const url = withQuery('/gateways', { limit: GATEWAYS_PER_READ, cursor });
   const page: Resource<Gateways> = useResource(url, of && WATCH_MS);
@@ -87,7 +87,7 @@ export function Acknowledgments({ of, earlier = [], cursor }: Props): VNode {
         }
         if (next !== undefined)
           return <Acknowledgments of={wanted} earlier={gateways} cursor={next} />;
-        return <Verdict gateways={gateways} version={wanted.version} />;
+        return <AcknowledgmentSummary gateways={gateways} version={wanted.version} />;
       }}
     </View>
   );

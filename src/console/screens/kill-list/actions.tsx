@@ -1,4 +1,3 @@
-/** Killing and lifting. */
 import { path } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
@@ -91,7 +90,6 @@ export function killOfUnknownKind(id: string): Action<ListVersion> {
   };
 }
 
-/** Removes a target from the kill list. */
 export function lift({ kind, id }: Target, name = id): Action<ListVersion> {
   return {
     title: 'Lift this kill',

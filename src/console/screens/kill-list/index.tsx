@@ -48,7 +48,7 @@ const COLUMNS: readonly Column<KillEntry>[] = [
   ['Actions', (entry) => <ActionButton needs="admin" action={lift(entry)} />, 'actions'],
 ];
 
-/** The API returns the list whole, as gateways need it, so it is filtered and paged here. */
+/** The API returns the whole list, which gateways need, so the console filters and pages it. */
 function pageOf({ entries }: KillList, { q = '', kind, cursor }: Params): Listed<KillEntry> {
   const matches = entries
     .filter((entry) => !kind || entry.kind === kind)

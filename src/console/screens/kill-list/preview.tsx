@@ -1,4 +1,4 @@
-/** What a kill would affect. A failed lookup never holds up the kill. */
+/** Previews the effect of a kill. A failed lookup never delays the kill. */
 import type { VNode } from 'preact';
 import { path, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -10,14 +10,13 @@ import type {
   SearchResult,
   Team,
 } from '../../api/types.js';
-import { useSettled } from '../../components/filters.js';
+import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
 import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, counted } from '../../text/format.js';
 import { subjectKind } from '../budgets/subject-kind.js';
 
-/** What is killed. */
 export interface Target {
   readonly kind: string;
   readonly id: string;
@@ -130,7 +129,7 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
 
 /** Describes the target, warns if Halos has never seen it, and suggests names. */
 export function KillPreview({ kind, id: typed }: Target): VNode {
-  const id = useSettled(typed);
+  const id = useDebounced(typed);
   const found = useResource<Listed<SearchResult>>(
     id === '' ? undefined : withQuery('/search', { q: id, limit: 100 }),
     0,

@@ -1,4 +1,3 @@
-/** The kill state of one target, for the screens of devices, users and agents. */
 import type { VNode } from 'preact';
 import { ActionButton } from '../../components/action.js';
 import { kill, lift } from './actions.js';

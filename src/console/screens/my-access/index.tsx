@@ -80,15 +80,15 @@ function OwnBudgets({ me: { budgets } }: { readonly me: Me }): VNode {
   return (
     <Card title="My budgets">
       {budgets.length === 0 && <Empty title="No budget applies to you" />}
-      {budgets.map((standing) => {
-        const { budget, remaining, resetAt } = standing;
+      {budgets.map((usage) => {
+        const { budget, remaining, resetAt } = usage;
         return (
           <div class="pad" key={budget.name}>
             <p>
               <strong class="figure">{amount(remaining, budget.unit)}</strong>{' '}
               <span class="muted">left in {budget.name}</span>
             </p>
-            <Meter of={standing} unit={budget.unit} alertAt={budget.alertAt} />
+            <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
             {resetAt && (
               <p>
                 Resets <Time at={resetAt} />

@@ -1,4 +1,3 @@
-/** Signing out, deprovisioning and reinstating a user. */
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import type { UserStatus } from '../../api/types.js';
@@ -8,7 +7,7 @@ import { Facts, Notice } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 
-/** What a deprovisioning ended, and what is left to review. */
+/** Counts what a deprovisioning revoked, and lists the credentials that still need rotation. */
 export function Receipt({ of }: { readonly of: UserStatus }): VNode {
   const { user, ended, created, by, at, reason } = of;
   const load = async (): Promise<Blob> =>
@@ -50,7 +49,6 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
   );
 }
 
-/** Ends all of a user's sessions. */
 export function signOut(user: string): Action<{ revoked: number }> {
   return {
     title: 'Sign this user out everywhere',
@@ -64,7 +62,6 @@ export function signOut(user: string): Action<{ revoked: number }> {
   };
 }
 
-/** Ends everything that was issued to a user. */
 export function deprovision(user: string): Action<UserStatus> {
   return {
     title: 'Deprovision this user',
@@ -86,7 +83,6 @@ export function deprovision(user: string): Action<UserStatus> {
   };
 }
 
-/** Lets a deprovisioned user sign in and enroll again. */
 export function reinstate(user: string): Action {
   return {
     title: 'Reinstate this user',

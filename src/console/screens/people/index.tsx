@@ -1,4 +1,4 @@
-/** People: everyone known from the directory, devices or sessions. */
+/** Every user known from the SCIM directory, a device or a session. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path, withQuery } from '../../api/client.js';

@@ -1,4 +1,3 @@
-/** A user's browser sessions. */
 import type { VNode } from 'preact';
 import type { Resource } from '../../api/resource.js';
 import type { Session } from '../../api/types.js';

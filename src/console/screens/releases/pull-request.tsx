@@ -1,4 +1,3 @@
-/** A proposed change to the policy repository. */
 import type { VNode } from 'preact';
 import type { TrialDetails } from '../../api/types.js';
 import { Named } from '../../components/layout.js';
