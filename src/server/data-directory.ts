@@ -37,6 +37,8 @@ export function openDataDirectory(options: ServeOptions, log: Log): void {
     options.checkpointFile,
     options.policyDir,
     options.auditSinksFile,
+    options.scimTokenFile,
+    options.forgeFile,
     options.readyFile,
     options.agents.keyFile,
     options.agents.filesDir,

@@ -23,6 +23,27 @@ export const GUARANTEES = {
 
 export type Guarantee = keyof typeof GUARANTEES;
 
+const JSON_KEYS: Partial<Record<string, string>> = {
+  'only the leader exports': 'one leader acts',
+  'lease terms do not overlap': 'a lease has one holder',
+  'stale leaders are fenced': 'a deposed leader writes nothing',
+  'fencing tokens increase': 'tokens grow',
+  'leases fail over': 'the lease goes on',
+  'audit appends resume': 'the chain goes on',
+  'acknowledged writes persist': 'nothing answered is lost',
+  'revocations are enforced': 'who is revoked stays out',
+  'every request gets a response': 'every call is answered',
+  'every audit record is exported': 'every record is forwarded',
+  'clock skew has no effect': 'clocks of replicas judge nothing',
+  'service recovers automatically': 'service is back by itself',
+  'the audit log verifies': 'the chain verifies',
+};
+
+/** A guarantee's key in `--json` output, which scripts match and which never changes. */
+export function jsonKeyOf(guarantee: string): string {
+  return JSON_KEYS[guarantee] ?? guarantee;
+}
+
 export type Verdict = 'held' | 'broken' | 'inconclusive';
 
 /** One test of a guarantee. `fault` describes the violation, if any. */

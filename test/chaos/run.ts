@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { playChaos } from './chaos.js';
-import { exitCodeOf, GUARANTEES, verdictText } from './guarantees.js';
+import { exitCodeOf, GUARANTEES, jsonKeyOf, verdictText } from './guarantees.js';
 import { ROLLBACK_SCENARIO, SCENARIOS, type ScenarioName } from './scenarios.js';
 
 const EXIT_USAGE = 2;
@@ -69,7 +69,7 @@ function listed(): { text: string; scenarios: unknown; guarantees: unknown } {
   return {
     text: `Scenarios:\n${lines(scenarios)}Guarantees:\n${lines(guarantees)}`,
     scenarios: Object.fromEntries(scenarios),
-    guarantees: GUARANTEES,
+    guarantees: Object.fromEntries(guarantees.map(([name, what]) => [jsonKeyOf(name), what])),
   };
 }
 
@@ -86,7 +86,8 @@ async function run({ seed, rounds, replicas, scenarios }: RunOptions): Promise<n
   const tookSeconds = Math.round((performance.now() - beganMs) / 1_000);
   const text = `${verdictText(judged)}${verdict}; seed ${seed}, ${tookSeconds} s.\n`;
   const held = exitCode === 0;
-  console.log(JSON.stringify({ seed, rounds, replicas, scenarios, held, judged, text }));
+  const keyed = judged.map((one) => ({ ...one, guarantee: jsonKeyOf(one.guarantee) }));
+  console.log(JSON.stringify({ seed, rounds, replicas, scenarios, held, judged: keyed, text }));
   return exitCode;
 }
 

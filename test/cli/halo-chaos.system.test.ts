@@ -36,18 +36,18 @@ t.test('pausing the leader past its lease reports each invariant as held', async
     judged.map(({ guarantee, verdict }: Record<string, string>) => [guarantee, verdict]),
   );
   t.same(verdicts, {
-    'only the leader exports': 'held',
-    'lease terms do not overlap': 'held',
-    'stale leaders are fenced': 'held',
-    'fencing tokens increase': 'held',
-    'leases fail over': 'held',
-    'audit appends resume': 'held',
-    'acknowledged writes persist': 'held',
-    'revocations are enforced': 'held',
-    'every request gets a response': 'held',
-    'every audit record is exported': 'held',
-    'service recovers automatically': 'held',
-    'the audit log verifies': 'held',
+    'one leader acts': 'held',
+    'a lease has one holder': 'held',
+    'a deposed leader writes nothing': 'held',
+    'tokens grow': 'held',
+    'the lease goes on': 'held',
+    'the chain goes on': 'held',
+    'nothing answered is lost': 'held',
+    'who is revoked stays out': 'held',
+    'every call is answered': 'held',
+    'every record is forwarded': 'held',
+    'service is back by itself': 'held',
+    'the chain verifies': 'held',
   });
   t.equal(exitCode, 0);
   const left = readdirSync(temporary).filter((name) => name.startsWith('halo-'));
