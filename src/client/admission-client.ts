@@ -43,7 +43,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     const outcome = await this.calls.post(`/api/v1/decisions/${encodeURIComponent(ref)}/continue`, {
       body: JSON.stringify({ round }),
       withinMs: ATTEMPT_TIMEOUT_MS,
-      isAnswer: ({ covered }) => typeof covered === 'boolean',
+      isValidBody: ({ covered }) => typeof covered === 'boolean',
     });
     return !outcome.isAway && outcome.body['covered'] === true;
   }

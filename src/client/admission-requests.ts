@@ -1,7 +1,7 @@
 /** Sends the admissions of one event-loop iteration in one request. */
 import type { Clock } from '../runtime/time/clock.js';
 import type { Admission, NotAdmitted } from './admission-types.js';
-import type { Answered, ServerCalls, Unavailable } from './server-calls.js';
+import type { ServerCalls, ServerResult, Unavailable } from './server-calls.js';
 
 const PATH = '/api/v1/admissions';
 export const ADMISSIONS_MAX = 100;
@@ -60,7 +60,8 @@ export class AdmissionRequests {
     const outcome = await this.calls.post(PATH, {
       body: `{"admissions":[${batch.map(({ text }) => text).join()}]}`,
       withinMs: Math.min(...batch.map(({ withinMs }) => withinMs)),
-      isAnswer: ({ admissions }) => Array.isArray(admissions) && admissions.length === batch.length,
+      isValidBody: ({ admissions }) =>
+        Array.isArray(admissions) && admissions.length === batch.length,
       needsRoute: true,
     });
     if (!outcome.isAway && outcome.status === 200) {
@@ -75,7 +76,7 @@ export class AdmissionRequests {
   }
 }
 
-function failed(outcome: Answered | Unavailable): Attempt {
+function failed(outcome: ServerResult | Unavailable): Attempt {
   if (outcome.isAway) {
     const result =
       outcome.status === 404

@@ -10,7 +10,7 @@ import { type HoldOutcome, requestHold } from './budget-hold.js';
 import { HoldRequests } from './hold-requests.js';
 import type { FullBudget, HoldItem, HoldRequest } from './hold-types.js';
 import type { ServerAccess } from './server-access.js';
-import { type Answered, ServerCalls } from './server-calls.js';
+import { ServerCalls, type ServerResult } from './server-calls.js';
 import { endsHold, settlesAny } from './settlements.js';
 import type { BudgetAmount, UsageBatch } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
@@ -324,7 +324,7 @@ function resolveTimeoutMs(givenMs: number | undefined, defaultMs: number): numbe
   return Number.isNaN(ms) ? defaultMs : ms;
 }
 
-function parseHoldResponse({ status, body }: Answered): Omit<Hold, 'id' | 'items' | 'isAway'> {
+function parseHoldResponse({ status, body }: ServerResult): Omit<Hold, 'id' | 'items' | 'isAway'> {
   if (status !== 200) return { allowed: false, problem: String(body['code']) };
   const { allowed, expiresAt, refusedBy } = body;
   return {

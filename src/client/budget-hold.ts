@@ -4,14 +4,14 @@ import { type Clock, delay } from '../runtime/time/clock.js';
 import { keepProcessAlive } from '../runtime/time/keep-alive.js';
 import type { HoldRequests } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
-import type { Answered, Unavailable } from './server-calls.js';
+import type { ServerResult, Unavailable } from './server-calls.js';
 
 /** Delay before the first retry. It doubles with each attempt. */
 const PAUSE_MIN_MS = 50;
 
 /** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
 export interface HoldOutcome {
-  readonly outcome: Answered | Unavailable;
+  readonly outcome: ServerResult | Unavailable;
   readonly isInDoubt: boolean;
 }
 

@@ -16,7 +16,7 @@ import { GatewayToken } from './gateway-token.js';
 import { agentFor, withProxyHint } from './http-agent.js';
 import { KillListCopy } from './kill-list-copy.js';
 import type { KillListEvent } from './kill-list-events.js';
-import { type Moment, momentOf, msBetween } from './moment.js';
+import { currentMoment, type Moment, msBetween } from './moment.js';
 import { ReconnectPause } from './reconnect-pause.js';
 import type { HttpAgent } from './server-access.js';
 
@@ -54,16 +54,16 @@ export interface FollowerOptions {
 interface Connection {
   readonly socket: WebSocket;
   /** The underlying TCP socket, set after the upgrade. */
-  wire: Socket | undefined;
+  tcpSocket: Socket | undefined;
   openedAtMs: number | undefined;
   ackedVersion: number;
   /**
    * Bytes received, and when that count last grew, so that a slow frame is not taken for silence.
    */
-  heardBytes: number;
-  heardAtMs: number;
+  receivedBytes: number;
+  receivedAtMs: number;
   /** When the latest probe was sent: first the upgrade request, then numbered pings. */
-  askedAt: Moment;
+  probeSentAt: Moment;
   isAnswered: boolean;
   pings: number;
 }
@@ -96,7 +96,7 @@ export class Follower {
   constructor(private readonly options: FollowerOptions) {
     this.pause = new ReconnectPause(options.random);
     this.token = new GatewayToken(options.token, options.clock);
-    this.lastTickAt = momentOf(options.clock);
+    this.lastTickAt = currentMoment(options.clock);
   }
 
   get isConnected(): boolean {
@@ -154,25 +154,25 @@ export class Follower {
   private attachListeners(socket: WebSocket, url: string): void {
     const { clock } = this.options;
     let disconnect: Disconnect | undefined;
-    const askedAt = momentOf(clock);
+    const askedAt = currentMoment(clock);
     const connection: Connection = {
       socket,
-      wire: undefined,
+      tcpSocket: undefined,
       openedAtMs: undefined,
       ackedVersion: -1,
-      heardBytes: 0,
-      heardAtMs: askedAt.monotonicMs,
-      askedAt,
+      receivedBytes: 0,
+      receivedAtMs: askedAt.monotonicMs,
+      probeSentAt: askedAt,
       isAnswered: false,
       pings: 0,
     };
     this.current = connection;
     socket.on('upgrade', (response) => {
-      connection.wire = response.socket;
+      connection.tcpSocket = response.socket;
     });
     socket.on('open', () => {
       connection.openedAtMs = clock.monotonicMs();
-      connection.heardAtMs = connection.openedAtMs;
+      connection.receivedAtMs = connection.openedAtMs;
       this.emit({ type: 'connected', url });
     });
     socket.on('message', (data, isBinary) => {
@@ -212,7 +212,7 @@ export class Follower {
       return;
     }
     const held = this.copy.version;
-    const outcome = this.copy.take(frame, momentOf(clock));
+    const outcome = this.copy.applyFrame(frame, currentMoment(clock));
     if (outcome === 'gap') {
       this.emit({ type: 'gap', held, version: frame.version });
       this.abandon(connection, 'what arrived does not follow');
@@ -268,17 +268,17 @@ export class Follower {
   /** Frames arrive in order, so everything sent before the response has been received. */
   private answered(connection: Connection): void {
     connection.isAnswered = true;
-    this.copy.answered(connection.askedAt);
+    this.copy.answered(connection.probeSentAt);
   }
 
   private tick(): void {
     const { clock } = this.options;
     const { lastTickAt, current } = this;
-    const now = momentOf(clock);
+    const now = currentMoment(clock);
     this.lastTickAt = now;
     const awakeMs = now.monotonicMs - lastTickAt.monotonicMs;
     if (msBetween(lastTickAt, now) - awakeMs >= SLEPT_MIN_MS) this.wake();
-    else if (current?.wire !== undefined) this.checkLiveness(current, current.wire, now);
+    else if (current?.tcpSocket !== undefined) this.checkLiveness(current, current.tcpSocket, now);
   }
 
   /**
@@ -298,15 +298,15 @@ export class Follower {
   }
 
   private checkLiveness(connection: Connection, { bytesRead }: Socket, now: Moment): void {
-    if (bytesRead !== connection.heardBytes) {
-      connection.heardBytes = bytesRead;
-      connection.heardAtMs = now.monotonicMs;
-    } else if (now.monotonicMs - connection.heardAtMs > SILENT_MAX_MS) {
+    if (bytesRead !== connection.receivedBytes) {
+      connection.receivedBytes = bytesRead;
+      connection.receivedAtMs = now.monotonicMs;
+    } else if (now.monotonicMs - connection.receivedAtMs > SILENT_MAX_MS) {
       connection.socket.terminate();
       return;
     }
-    if (!connection.isAnswered || msBetween(connection.askedAt, now) < PING_PERIOD_MS) return;
-    connection.askedAt = now;
+    if (!connection.isAnswered || msBetween(connection.probeSentAt, now) < PING_PERIOD_MS) return;
+    connection.probeSentAt = now;
     connection.isAnswered = false;
     connection.pings += 1;
     connection.socket.ping(String(connection.pings));

@@ -8,8 +8,13 @@ import { keepProcessAlive } from '../runtime/time/keep-alive.js';
 import { Follower } from './follower.js';
 import type { KillEntry, KillTarget } from './frames.js';
 import type { KillListEvent } from './kill-list-events.js';
-import { momentOf } from './moment.js';
-import { addressesOf, type HttpAgent, type ServerAccess, tokenReader } from './server-access.js';
+import { currentMoment } from './moment.js';
+import {
+  type HttpAgent,
+  parseServerUrls,
+  type ServerAccess,
+  tokenReader,
+} from './server-access.js';
 
 export { type Admissions, openAdmissions } from './admission-client.js';
 export type {
@@ -74,7 +79,7 @@ export interface KillList {
  * invalid URL.
  */
 export function followKillList(options: KillListOptions): KillList {
-  const urls = addressesOf(options.url);
+  const urls = parseServerUrls(options.url);
   const waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];
   const follower = new Follower({
     urls,
@@ -107,7 +112,7 @@ export function followKillList(options: KillListOptions): KillList {
     get version() {
       return follower.copy.version;
     },
-    ageMs: () => follower.copy.ageMs(momentOf(systemClock)),
+    ageMs: () => follower.copy.ageMs(currentMoment(systemClock)),
     get isConnected() {
       return follower.isConnected;
     },

@@ -1,6 +1,6 @@
 /** Batches the holds that a gateway requests in one event-loop iteration into one request. */
 import type { Clock } from '../runtime/time/clock.js';
-import type { Answered, CallOptions, ServerCalls, Unavailable } from './server-calls.js';
+import type { CallOptions, ServerCalls, ServerResult, Unavailable } from './server-calls.js';
 
 /** The server's limit per batch. */
 const HOLDS_MAX = 100;
@@ -15,7 +15,7 @@ interface Waiting {
   /** Already serialized, so that an unserializable hold cannot fail the batch. */
   readonly hold: string;
   readonly withinMs: number;
-  readonly answered: (outcome: Answered | Unavailable) => void;
+  readonly answered: (outcome: ServerResult | Unavailable) => void;
 }
 
 /** Like `ServerCalls`, never rejects. */
@@ -33,19 +33,19 @@ export class HoldRequests {
   }
 
   /** Batches the hold with the others of this event-loop iteration. */
-  sendBatched(hold: string, withinMs: number): Promise<Answered | Unavailable> {
+  sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
     return new Promise((answered) => {
       this.waiting.push({ hold, withinMs, answered });
       if (this.waiting.length === 1) this.clock.afterTurn(() => this.send());
     });
   }
 
-  sendSingle(hold: string, withinMs: number): Promise<Answered | Unavailable> {
-    return this.post('/api/v1/holds', { body: hold, withinMs, isAnswer: isHoldResult });
+  sendSingle(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
+    return this.post('/api/v1/holds', { body: hold, withinMs, isValidBody: isHoldResult });
   }
 
   /** A replica of the previous release rejects `unit`, so it gets the request again without it. */
-  private async post(path: string, options: PostOptions): Promise<Answered | Unavailable> {
+  private async post(path: string, options: PostOptions): Promise<ServerResult | Unavailable> {
     const endMs = this.clock.monotonicMs() + options.withinMs;
     const outcome = await this.calls.post(path, options);
     if (outcome.isAway || !isUnitUnknown(outcome)) return outcome;
@@ -67,9 +67,13 @@ export class HoldRequests {
     if (waiting.length > 1 && startMs >= this.unbatchedUntilMs) {
       const body = `{"holds":[${waiting.map(({ hold }) => hold).join()}]}`;
       const withinMs = Math.min(...waiting.map((one) => one.withinMs));
-      const isAnswer = ({ holds }: Answered['body']): boolean =>
+      const isAnswer = ({ holds }: ServerResult['body']): boolean =>
         Array.isArray(holds) && holds.length === waiting.length && holds.every(isHoldResult);
-      const outcome = await this.post('/api/v1/hold-batches', { body, withinMs, isAnswer });
+      const outcome = await this.post('/api/v1/hold-batches', {
+        body,
+        withinMs,
+        isValidBody: isAnswer,
+      });
       if (appliesToEveryHold(outcome)) {
         const result = outcome.isAway ? undefined : splitBatchResponse(outcome);
         for (const [index, { answered }] of waiting.entries()) answered(result?.[index] ?? outcome);
@@ -85,27 +89,27 @@ export class HoldRequests {
 }
 
 /** False if one hold may have failed the whole batch. The holds are then retried individually. */
-function appliesToEveryHold(outcome: Answered | Unavailable): boolean {
+function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
   return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }
 
 /** The wording is that of the previous release, and differs from that for an invalid unit. */
-function isUnitUnknown({ status, body: { errors } }: Answered): boolean {
+function isUnitUnknown({ status, body: { errors } }: ServerResult): boolean {
   if (status !== 422 || !Array.isArray(errors)) return false;
   return errors.some(
     (error) => /\/unit$/.test(error?.pointer) && /no such field/.test(error?.detail),
   );
 }
 
-function isHoldResult(result: Answered['body'] | null): boolean {
+function isHoldResult(result: ServerResult['body'] | null): boolean {
   return typeof result?.['allowed'] === 'boolean';
 }
 
 /** Splits a batch response into single-hold responses. Undefined for an error response. */
-function splitBatchResponse({ status, body }: Answered): Answered[] | undefined {
+function splitBatchResponse({ status, body }: ServerResult): ServerResult[] | undefined {
   const { holds } = body;
   if (status !== 200 || !Array.isArray(holds)) return undefined;
-  return holds.map((result: Answered['body']) => {
+  return holds.map((result: ServerResult['body']) => {
     const { problem } = result;
     if (problem === undefined) return { isAway: false, status, body: result };
     return { isAway: false, status: 422, body: { code: problem } };

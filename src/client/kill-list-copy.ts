@@ -39,7 +39,7 @@ export class KillListCopy {
     return this.version < 0 ? undefined : `${this.epoch}.${this.version}`;
   }
 
-  take(frame: Frame, now: Moment): Outcome {
+  applyFrame(frame: Frame, now: Moment): Outcome {
     switch (frame.type) {
       case 'snapshot':
         return this.snapshot(frame, now);

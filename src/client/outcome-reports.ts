@@ -96,7 +96,7 @@ export class OutcomeReports {
       {
         body: JSON.stringify({ instance, sequence, arms }),
         withinMs: CALL_TIMEOUT_MS,
-        isAnswer: ({ applied }) => typeof applied === 'boolean',
+        isValidBody: ({ applied }) => typeof applied === 'boolean',
       },
     );
     if (result.isAway) return { why: result.reason, affectsAll: true };

@@ -149,7 +149,7 @@ export class ReleasesClient implements Releases {
       withinMs: CALL_TIMEOUT_MS,
       signal: stop.signal,
       headers: entityTag === undefined ? {} : { 'if-none-match': entityTag },
-      isAnswer: ({ items }) => Array.isArray(items),
+      isValidBody: ({ items }) => Array.isArray(items),
     });
     if (stop.signal.aborted) return;
     const isNew = !result.isAway && result.status === 200;

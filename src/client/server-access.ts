@@ -29,7 +29,7 @@ export interface ServerAccess {
 }
 
 /** Accepts undefined, which JavaScript callers pass for an unset variable, and throws for it. */
-export function addressesOf(url: string | readonly string[] | undefined): readonly string[] {
+export function parseServerUrls(url: string | readonly string[] | undefined): readonly string[] {
   const urls = typeof url === 'string' ? [url] : (url ?? []);
   const isAddress = (text: unknown): boolean =>
     typeof text === 'string' && /^https?:\/\/[^\s/?#]+\/?$/.test(text);

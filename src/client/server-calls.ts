@@ -9,7 +9,7 @@ import { type ServerResponse, ServerTransport, type Unavailable } from './server
 export type { Unavailable };
 
 /** The server's result: a JSON body, which has a `code` if the status is 4xx. */
-export interface Answered {
+export interface ServerResult {
   readonly isAway: false;
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
@@ -23,7 +23,7 @@ export interface CallOptions {
   /** Includes reading the token. */
   readonly withinMs: number;
   /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
-  readonly isAnswer: (body: Answered['body']) => boolean;
+  readonly isValidBody: (body: ServerResult['body']) => boolean;
   /** A 404 counts as no response, so that the next call goes to another, maybe newer, server. */
   readonly needsRoute?: boolean;
   /** Ends the call early. */
@@ -63,16 +63,20 @@ export class ServerCalls {
     return this.transport.addresses;
   }
 
-  post(path: string, options: CallOptions): Promise<Answered | Unavailable> {
+  post(path: string, options: CallOptions): Promise<ServerResult | Unavailable> {
     return this.call('POST', path, options);
   }
 
   /** A rejected token is read again, and the call is repeated once if it has changed. */
-  async call(method: string, path: string, options: CallOptions): Promise<Answered | Unavailable> {
+  async call(
+    method: string,
+    path: string,
+    options: CallOptions,
+  ): Promise<ServerResult | Unavailable> {
     const { clock } = this;
     const { body, signal } = options;
     const endMs = clock.monotonicMs() + options.withinMs;
-    const send = (token: string): Promise<Answered | Unavailable> => {
+    const send = (token: string): Promise<ServerResult | Unavailable> => {
       const headers: Record<string, string> = { authorization: `Bearer ${token}` };
       if (body !== undefined) headers['content-type'] = 'application/json';
       Object.assign(headers, options.headers);
@@ -105,9 +109,9 @@ export class ServerCalls {
 
 function parseOutcome(
   { status, headers, text }: ServerResponse,
-  { isAnswer, needsRoute }: CallOptions,
+  { isValidBody: isAnswer, needsRoute }: CallOptions,
   clock: Clock,
-): Answered | Unavailable {
+): ServerResult | Unavailable {
   const body = objectIn(text);
   const code = body?.['code'];
   const isRejection = status >= 400 && status < 500 && typeof code === 'string';

@@ -9,7 +9,7 @@ import {
 import { request as tlsRequest } from 'node:https';
 import type { Clock } from '../runtime/time/clock.js';
 import { agentFor, withProxyHint } from './http-agent.js';
-import { addressesOf, type ServerAccess } from './server-access.js';
+import { parseServerUrls, type ServerAccess } from './server-access.js';
 
 /** Far above any response of the API; another program at that URL cannot exhaust memory. */
 const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
@@ -64,7 +64,7 @@ export class ServerTransport {
     private readonly access: Pick<ServerAccess, 'url' | 'agent'>,
     private readonly clock: Clock,
   ) {
-    this.urls = addressesOf(access.url);
+    this.urls = parseServerUrls(access.url);
   }
 
   get addresses(): number {

@@ -31,7 +31,7 @@ export class UsageAcknowledgments {
     await this.calls.post('/api/v1/usage/acknowledgments', {
       body: JSON.stringify({ batchIds: this.waiting.splice(0) }),
       withinMs: TIMEOUT_MS,
-      isAnswer: () => true,
+      isValidBody: () => true,
       signal: this.closing.signal,
     });
     this.isSending = false;

@@ -58,7 +58,7 @@ export function beganAtMs({ id }: UsageBatch): number {
 }
 
 /** How often the records were rejected and requeued in a new batch. */
-export function timesRefused({ id }: UsageBatch): number {
+export function rejectionCount({ id }: UsageBatch): number {
   return Number(BATCH_ID.exec(id)?.[3] ?? 0);
 }
 
@@ -66,14 +66,14 @@ export function timesRefused({ id }: UsageBatch): number {
  * Builds the retry batch for rejected records. Its ID derives from the original's, so a process
  * that crashes midway and starts over produces the same batch.
  */
-export function refusedPartOf(
+export function createRetryBatch(
   batch: UsageBatch,
   records: string[],
   { refusedAtMs, dueAtMs }: { readonly refusedAtMs: number; readonly dueAtMs: number },
 ): UsageBatch {
   const [root] = batch.id.split('.');
   return {
-    id: `${root}.${timesRefused(batch) + 1}`,
+    id: `${root}.${rejectionCount(batch) + 1}`,
     records,
     bytes: bytesOf(records),
     refusedSinceMs: batch.refusedSinceMs ?? refusedAtMs,

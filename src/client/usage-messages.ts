@@ -1,9 +1,9 @@
 /** Serializes usage records and parses the server's responses to them. */
-import type { Answered } from './server-calls.js';
+import type { ServerResult } from './server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 
 /** Undefined for a record that would make the server reject its whole batch. */
-export function jsonOf(record: UsageRecord): string | undefined {
+export function serializeRecord(record: UsageRecord): string | undefined {
   try {
     const text = JSON.stringify(record);
     // A nested object may have keys for which the server rejects the whole body.
@@ -24,13 +24,13 @@ interface RecordError {
 }
 
 /** Whether a 200 response is the result of a usage request. */
-export function isReceipt(body: Answered['body']): boolean {
+export function isReceipt(body: ServerResult['body']): boolean {
   const isRecordError = (one: RecordError | null): boolean => Number.isInteger(one?.index);
   return typeof body['applied'] === 'boolean' && recordErrorsIn(body).every(isRecordError);
 }
 
 /** The records that the server did not count. */
-export function recordErrorsIn({ refused }: Answered['body']): readonly RecordError[] {
+export function recordErrorsIn({ refused }: ServerResult['body']): readonly RecordError[] {
   return Array.isArray(refused) ? (refused as RecordError[]) : [];
 }
 
@@ -38,9 +38,9 @@ export function recordErrorsIn({ refused }: Answered['body']): readonly RecordEr
  * Marks every record as rejected, except for `usage_mismatch`: then the batch was already counted,
  * and this copy was truncated by a full disk or a power failure.
  */
-export function refusalOfAll(
+export function rejectAllRecords(
   { records }: UsageBatch,
-  { code }: Answered['body'],
+  { code }: ServerResult['body'],
 ): readonly RecordError[] {
   if (code === 'usage_mismatch') return [];
   return records.map((_, index) => ({ index, code: String(code) }));

@@ -13,9 +13,9 @@ import type { Clock, Timer } from '../runtime/time/clock.js';
 import { keepProcessAlive } from '../runtime/time/keep-alive.js';
 import { ReconnectPause } from './reconnect-pause.js';
 import {
-  type Answered,
   mayBlameToken,
   type ServerCalls,
+  type ServerResult,
   type Unavailable,
 } from './server-calls.js';
 import { UsageAcknowledgments } from './usage-acknowledgments.js';
@@ -24,13 +24,13 @@ import {
   BATCH_RECORDS_MAX,
   beganAtMs,
   bytesOf,
-  refusedPartOf,
-  timesRefused,
+  createRetryBatch,
+  rejectionCount,
   type UsageBatch,
   type UsageRecord,
 } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
-import { isReceipt, jsonOf, recordErrorsIn, refusalOfAll } from './usage-messages.js';
+import { isReceipt, recordErrorsIn, rejectAllRecords, serializeRecord } from './usage-messages.js';
 
 /** How long a batch stays open for more records. */
 const BATCH_AGE_MS = 1_000;
@@ -112,7 +112,7 @@ export class UsageQueue {
 
   /** Never throws, even for an invalid record. */
   add(record: UsageRecord): void {
-    const text = jsonOf(record);
+    const text = serializeRecord(record);
     if (text === undefined) {
       this.count.refused += 1;
       this.emit({ type: 'refused', code: 'record_invalid', record });
@@ -267,7 +267,7 @@ export class UsageQueue {
     const outcome = await calls.post('/api/v1/usage', {
       body,
       withinMs: RESPONSE_TIMEOUT_MS,
-      isAnswer: isReceipt,
+      isValidBody: isReceipt,
       signal: controller.signal,
     });
     if (this.isClosed) return;
@@ -279,7 +279,7 @@ export class UsageQueue {
     }
   }
 
-  private postpone(batch: UsageBatch, outcome: Unavailable | Answered): void {
+  private postpone(batch: UsageBatch, outcome: Unavailable | ServerResult): void {
     const { clock } = this.options;
     const { status } = outcome;
     const serverAskedMs = outcome.isAway ? outcome.retryAfterMs : undefined;
@@ -313,9 +313,9 @@ export class UsageQueue {
     }, TOKEN_POLL_MS);
   }
 
-  private handleResponse(batch: UsageBatch, { status, body }: Answered): void {
+  private handleResponse(batch: UsageBatch, { status, body }: ServerResult): void {
     const { clock, spool } = this.options;
-    const refused = status === 200 ? recordErrorsIn(body) : refusalOfAll(batch, body);
+    const refused = status === 200 ? recordErrorsIn(body) : rejectAllRecords(batch, body);
     const sinceMs = batch.refusedSinceMs ?? clock.wallMs();
     const shouldRetry = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, refused);
     const toRetry: string[] = [];
@@ -334,8 +334,8 @@ export class UsageQueue {
     this.count.counted += counted;
     if (toRetry.length > 0) {
       const bounds = { backoffMinMs: UNKNOWN_PAUSE_MIN_MS, backoffMaxMs: UNKNOWN_PAUSE_MAX_MS };
-      const dueAtMs = clock.monotonicMs() + backoffMs(timesRefused(batch) + 1, bounds);
-      const part = refusedPartOf(batch, toRetry, { refusedAtMs: sinceMs, dueAtMs });
+      const dueAtMs = clock.monotonicMs() + backoffMs(rejectionCount(batch) + 1, bounds);
+      const part = createRetryBatch(batch, toRetry, { refusedAtMs: sinceMs, dueAtMs });
       // Saved before the original is removed. After a crash, both are sent and each counts once.
       if (![...this.batches].some(({ id }) => id === part.id)) {
         spool?.add(part, part.records);

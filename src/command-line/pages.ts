@@ -28,7 +28,7 @@ export interface ListQuery {
 }
 
 /** Up to `limit` items, over as many pages as that takes. */
-export async function itemsOf<Schema extends ResponseSchema>(
+export async function fetchItems<Schema extends ResponseSchema>(
   api: Api,
   path: string,
   schema: Schema,

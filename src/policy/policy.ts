@@ -5,10 +5,10 @@ import type { Clock } from '../runtime/time/clock.js';
 import { isGuarded } from './analysis/guarded-arguments.js';
 import type { Reach } from './analysis/reachability.js';
 import { applicablePolicies } from './analysis/scopes.js';
-import { type Cedar, CedarDied, callCedar, newCedar } from './engine/cedar.js';
+import { type Cedar, CedarCrash, callCedar, newCedar } from './engine/cedar.js';
 import { RequestClasses } from './engine/request-classes.js';
 import {
-  EngineDied,
+  EngineCrash,
   type EngineEnvironment,
   EngineMissing,
   NO_ENVIRONMENT,
@@ -143,7 +143,7 @@ export function openPolicy(
       return refused(fileIssue(SCHEMA_FILE, answer.errors[0]?.message ?? 'it cannot be read'));
     }
   } catch (error) {
-    if (error instanceof CedarDied) return refused(error.issue);
+    if (error instanceof CedarCrash) return refused(error.issue);
     throw error;
   }
   const lasting = new RestartingEngine(cedar, ready, environment);
@@ -264,7 +264,7 @@ class CedarPolicy implements Policy {
     } catch (error) {
       if (error instanceof EngineMissing) return undefined;
       // To be remembered: the same request again would end the next engine too.
-      if (error instanceof EngineDied) return ENGINE_DIED;
+      if (error instanceof EngineCrash) return ENGINE_DIED;
       throw error;
     }
   }
@@ -272,7 +272,7 @@ class CedarPolicy implements Policy {
   private judge(question: PolicyQuery): PolicyVerdict {
     if (this.policies === 0) return NO_POLICY;
     const { principal, action, resource, context } = question;
-    if (principal.id === resource.id && this.entities.speaksOfPrincipal(question)) {
+    if (principal.id === resource.id && this.entities.setsPrincipalAttributes(question)) {
       return { decision: 'deny', reasons: ['request_invalid: attributes of the principal'] };
     }
     const missing = this.entities.missing(question);

@@ -249,9 +249,9 @@ export class FrontServer {
   }
 
   /** Handles an actor's broadcast, which arrives in order with that actor's responses. */
-  hear(actor: string, message: unknown): void {
+  onBroadcast(actor: string, message: unknown): void {
     const forwardAuth = this.forwardAuths.get(actor);
-    if (forwardAuth === undefined) this.push.hear(actor, message);
+    if (forwardAuth === undefined) this.push.onBroadcast(actor, message);
     else forwardAuth.onBroadcast(message as ForgetCredentials);
   }
 
@@ -314,7 +314,7 @@ export class FrontServer {
             services
               .ask(sessions)
               [isBackground ? 'authenticatePoll' : 'authenticate'](secretDigest, sink),
-          personIn: callerIn,
+          parseCaller: callerIn,
           sessionOver: sessionProblems.session_over,
         },
         options.signIn.publicUrl ?? undefined,

@@ -51,7 +51,7 @@ const { name, data } = threadStart<FrontThreadData>();
 const log = openLog(name, data.logLevel);
 const settings = new AcceptedSettings(data.options.agents.hasPolicy);
 const actors = new FrontActors(systemClock, isActorWrite, (actor, broadcast) =>
-  server.hear(actor, broadcast),
+  server.onBroadcast(actor, broadcast),
 );
 const pool = openCpuPool(programFile('actors/identity/devices/cpu-tasks.js'), PROOF_WORKERS_MAX);
 let status: StatusDocument | undefined;

@@ -44,7 +44,7 @@ import type { ReadyFacts } from '../service/ready-file.js';
 import type { ServerStorage } from '../service/storage.js';
 import { type ReadinessHooks, ThreadedService } from '../service/threaded-service.js';
 import { auditExportLease, CONTROLLER_LEASE } from '../writes/lease-names.js';
-import { AdminTokenEvidence } from './audit/admin-token-events.js';
+import { AdminTokenAuditor } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
 import { bannerText } from './banner.js';
@@ -67,7 +67,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private leadership: Leadership | undefined;
   private readonly tokens = new TokenFiles();
   private front: ChosenFront = { kind: 'native', why: '', sharesPort: true };
-  private tokenAuditor: AdminTokenEvidence | undefined;
+  private tokenAuditor: AdminTokenAuditor | undefined;
   private actors: readonly PlacedActor[] = [];
   private forge: ForgeSettings | undefined;
   private auditSinks: readonly SinkSettings[] = [];
@@ -159,7 +159,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     const found = await resolveFrontResources(options, evidence.keyring);
     const supervisor = this.makeSupervisor(storage, leadership, evidence.data, counts, found);
     this.supervisor = supervisor;
-    this.tokenAuditor = new AdminTokenEvidence(this.tokens.known.adminTokens, (change) =>
+    this.tokenAuditor = new AdminTokenAuditor(this.tokens.known.adminTokens, (change) =>
       supervisor.ask(auditChainer.name, 'noteTokens', change),
     );
     await supervisor.start();
@@ -224,7 +224,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       },
       publish: async (readiness) => {
         const { known } = this.tokens;
-        void this.tokenAuditor?.look(known.adminTokens);
+        void this.tokenAuditor?.recordChanges(known.adminTokens);
         const status = this.statusOf(this.actors);
         const isShared = this.options.backend.kind !== 'file';
         if (isShared) this.publisher.update(replicaStatusOf(status, readiness));

@@ -18,7 +18,7 @@ export interface ReadinessSources {
   /** The listening address, which is logged with readiness failures. */
   readonly url: string;
   /** Called after every check, even if nothing changed. */
-  readonly onLook: (readiness: Readiness) => Promise<void>;
+  readonly onCheck: (readiness: Readiness) => Promise<void>;
 }
 
 /** With the probe's 2 s timeout, unwritable storage is reported within 3 s. */
@@ -91,7 +91,7 @@ export class ReadinessWatch {
     const isStarting = !this.seenReady && this.clock.monotonicMs() - this.sinceMs < START_MAX_MS;
     if (!isStarting && !this.draining) this.logReadiness(readiness);
     this.seenReady ||= readiness.ready;
-    await this.sources.onLook(readiness);
+    await this.sources.onCheck(readiness);
   }
 
   private logReadiness({ ready, reasons }: Readiness): void {

@@ -136,7 +136,7 @@ export abstract class ThreadedService<
   /** Starts the periodic readiness check, and writes the ready file after its first success. */
   protected watchReadiness(facts: ReadyFacts, hooks: ReadinessHooks): void {
     let isAnnounced = false;
-    const onLook = async (readiness: Readiness): Promise<void> => {
+    const onCheck = async (readiness: Readiness): Promise<void> => {
       await hooks.publish(readiness);
       if (!readiness.ready || isAnnounced) return;
       isAnnounced = true;
@@ -144,7 +144,7 @@ export abstract class ThreadedService<
       hooks.onReady(facts);
     };
     const probe = async (): Promise<void> => this.storage?.probe();
-    const sources = { log: this.log, url: facts.url, probe, problems: hooks.problems, onLook };
+    const sources = { log: this.log, url: facts.url, probe, problems: hooks.problems, onCheck };
     this.readinessWatch = new ReadinessWatch(sources, clock);
     this.readinessWatch.start();
   }

@@ -27,7 +27,7 @@ export async function positionAfter(store: Store, pair: string): Promise<string>
   throw new CodedError('pair_unknown', 'no pair with this ID exists; it may have expired');
 }
 
-export interface WantedPairs {
+export interface PairFilter {
   readonly candidate?: string;
   /** Only pairs after this position. */
   readonly after?: string;
@@ -42,7 +42,7 @@ export interface FoundPair {
 /** Yields all matching pairs, oldest first. */
 export async function* storedPairs(
   list: ListPairs,
-  { candidate, after = '' }: WantedPairs = {},
+  { candidate, after = '' }: PairFilter = {},
 ): AsyncGenerator<FoundPair> {
   for (let last = after; ; ) {
     const page = await list(last, SUMMARIES_PER_PAGE);
@@ -56,7 +56,7 @@ export async function* storedPairs(
 }
 
 /** Lines of an export, oldest first. */
-export async function* exportedLines(store: Store, wanted?: WantedPairs): AsyncGenerator<string> {
+export async function* exportedLines(store: Store, wanted?: PairFilter): AsyncGenerator<string> {
   const linesOf = async (ids: readonly string[]): Promise<string[]> => {
     const pairs = await pairsOf(store, ids);
     return ids.flatMap((id) => {
@@ -80,7 +80,7 @@ export function lineOf(id: string, pair: Sealed): string {
 }
 
 /** Decrypts an export line. Throws `CodedError`, which gives the line number but no content. */
-export function openedLine(line: string, number: number, keys: readonly PairKey[]): string {
+export function decryptLine(line: string, number: number, keys: readonly PairKey[]): string {
   const { id, ...pair } = parsedLine(line, number);
   try {
     return unseal(keys, id, pair);

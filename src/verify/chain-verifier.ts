@@ -198,7 +198,7 @@ export class ChainVerifier {
     if (checkpoint === undefined || finding === undefined) return undefined;
     const isBeyond = finding.status === 'incomplete' && checkpoint.seq >= this.nextSeq();
     if (!isBeyond && finding.check !== 'pinned_checkpoint') return undefined;
-    return this.witness?.speak(this.firstSeq === 0);
+    return this.witness?.diagnose(this.firstSeq === 0);
   }
 
   private isPinned(): boolean {
@@ -257,7 +257,7 @@ export class ChainVerifier {
     this.keyId = id;
     this.publicKey = publicKey;
     if (publicKey === undefined) return;
-    this.witness?.nameKey(id, publicKey);
+    this.witness?.addKey(id, publicKey);
     if (publicKey === this.pins.key?.publicKey) this.isKeySeen = true;
   }
 

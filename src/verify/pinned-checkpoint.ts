@@ -29,7 +29,7 @@ export class CheckpointWitness {
   constructor(private readonly pin: PinnedCheckpoint) {}
 
   /** Called for each key that the log introduces. */
-  nameKey(id: string, publicKey: string): void {
+  addKey(id: string, publicKey: string): void {
     if (id === this.pin.keyId) this.publicKey = publicKey;
   }
 
@@ -40,7 +40,7 @@ export class CheckpointWitness {
   }
 
   /** `areKeysKnown`: the log was read from its first key on. */
-  speak(areKeysKnown: boolean): UnmetCheckpoint {
+  diagnose(areKeysKnown: boolean): UnmetCheckpoint {
     const { restoreSeq } = this;
     const isSigned = this.publicKey === undefined ? undefined : this.isSignedBy(this.publicKey);
     return {

@@ -6,7 +6,7 @@ import { answering, openProvider } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { type RanInProcess, runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
-import { installShadow, requestStateOf, sendJob } from '../fixtures/programs/shadow-workers.js';
+import { installShadow, sendJob, shadowBudgetOf } from '../fixtures/programs/shadow-workers.js';
 import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 import { unlistedNames } from '../fixtures/stored-names.js';
 
@@ -20,7 +20,7 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
   const dataDir = join(shadow.folder, 'data');
   const worker = await shadow.start(['--data-dir', dataDir]);
   for (const id of ['a', 'b', 'c']) await sendJob(worker, id);
-  await eventually(async () => (await requestStateOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
   await worker.stop();
 
   const seen = async (...place: string[]): Promise<RanInProcess[]> => {

@@ -6,13 +6,13 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import {
   eventually,
-  type HaloAnswer,
+  type HaloResponse,
   HaloServer,
   newInstallation,
 } from '../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
 import { unlistedNames } from '../fixtures/stored-names.js';
-import { fullOptions, makeEverything, readEverything } from './fixtures/full-installation.js';
+import { fullOptions, readEverything, seedEverything } from './fixtures/full-installation.js';
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -27,7 +27,7 @@ const VOLATILE_FIELDS = new Set([
 ]);
 
 /** A response without volatile fields or audit records newer than the import. */
-function stablePart({ status, text, json }: HaloAnswer, lastSeq: number): unknown {
+function stablePart({ status, text, json }: HaloResponse, lastSeq: number): unknown {
   if (json === undefined) return { status, lines: text.split('\n').slice(0, lastSeq + 1) };
   const kept = JSON.parse(text, (key, value) => {
     if (VOLATILE_FIELDS.has(key)) return undefined;
@@ -45,7 +45,7 @@ t.test('all data from files reads the same after an import into a database', asy
   const options = fullOptions(installation);
   const before = await HaloServer.start(installation, ['--data-dir', dataDir, '--dev'], options);
   t.teardown(() => before.stop());
-  const made = await makeEverything(before);
+  const made = await seedEverything(before);
   const lastSeq = (await before.admin('GET', '/api/v1/audit?tail=1')).json.items[0].seq;
   const answers = await readEverything(before, made);
   const database = await databases.database();

@@ -75,7 +75,7 @@ t.test('every hold is settled or released, and counts once', async (t) => {
   await server.stop('SIGKILL');
   await eventually(() => seen.size === 3, 20_000, 'holds without an answer');
   server = await HaloServer.start(installation, storage);
-  proxy.leadTo(targetOf(server));
+  proxy.retarget(targetOf(server));
   await Promise.all(calls);
   proxy.heal();
   for (const gateway of gateways) t.equal(await gateway.close(), 0);

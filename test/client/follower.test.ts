@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { Follower } from '../../src/client/follower.js';
 import { followKillList } from '../../src/client/gateway.js';
-import { momentOf } from '../../src/client/moment.js';
+import { currentMoment } from '../../src/client/moment.js';
 import { PAUSE_MAX_MS, PAUSE_MIN_MS, ReconnectPause } from '../../src/client/reconnect-pause.js';
 import { unusedProxy } from '../../src/runtime/proxy-environment.js';
 import { seededRandom } from '../../src/runtime/random.js';
@@ -193,7 +193,10 @@ t.test('after a system sleep it reconnects immediately, despite any backoff', as
   await until(() => first.acked.length > 0);
   first.socket.pause();
   sleptMs += 3_600_000;
-  t.ok((follower.copy.ageMs(momentOf(clock)) ?? 0) >= 3_600_000, 'the list is as old as it is');
+  t.ok(
+    (follower.copy.ageMs(currentMoment(clock)) ?? 0) >= 3_600_000,
+    'the list is as old as it is',
+  );
   const second = await server.connection(1);
   const event = events.find(({ type }) => type === 'disconnected');
   t.match(event, { reason: 'the machine resumed from sleep', retryInMs: 0 });
@@ -208,7 +211,7 @@ t.test('delayed frames do not reduce the list’s age', async (t) => {
   const first = await server.connection(0);
   first.send(snapshot(7, []));
   await until(() => first.acked.length > 0);
-  const age = () => follower.copy.ageMs(momentOf(clock)) ?? Infinity;
+  const age = () => follower.copy.ageMs(currentMoment(clock)) ?? Infinity;
   clock.advance(6_000);
   first.send(heartbeat(7));
   await until(() => age() < 5_000);

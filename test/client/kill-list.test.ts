@@ -11,7 +11,7 @@ const at = (nowMs: number, wallMs = WALL + nowMs) => ({ monotonicMs: nowMs, wall
 
 function take(copy: KillListCopy, frame: object, nowMs = NOW): string {
   const parsed = parseFrame(JSON.stringify(frame));
-  return parsed === undefined ? 'no frame' : copy.take(parsed, at(nowMs));
+  return parsed === undefined ? 'no frame' : copy.applyFrame(parsed, at(nowMs));
 }
 
 const ids = (copy: KillListCopy, nowMs = NOW, wallMs = WALL): string[] =>

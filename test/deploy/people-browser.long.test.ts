@@ -7,7 +7,7 @@ import t from 'tap';
 import { type Chromium, hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
-import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../fixtures/programs/halo-server.js';
@@ -20,12 +20,12 @@ const USER = 'ann@example.com';
 
 let halo: HaloCluster;
 let provider: IdentityProvider;
-let application: Neighbour;
+let application: MockUpstream;
 let chromium: Chromium;
 
 /** An application whose pages show a link and the authenticated user. */
-async function startApplication(): Promise<Neighbour> {
-  return Neighbour.start((response, { headers }) => {
+async function startApplication(): Promise<MockUpstream> {
+  return MockUpstream.start((response, { headers }) => {
     response.writeHead(200, { 'content-type': 'text/html' });
     response.end(`<a href="/next">next</a><p id="user">${headers['x-halo-user']}</p>`);
   });

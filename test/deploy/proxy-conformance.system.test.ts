@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { hasNginx } from '../fixtures/http/nginx.js';
-import { answering, closing, Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { answering, closing, MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 import { nginxProxy, PROXIES, plainProxy, type RunningProxy, send } from './fixtures/proxies.js';
@@ -61,8 +61,8 @@ async function checkUnusual(
   }
 }
 
-async function upstream(t: Test, headers: Record<string, string> = {}): Promise<Neighbour> {
-  const started = await Neighbour.start(answering(200, headers));
+async function upstream(t: Test, headers: Record<string, string> = {}): Promise<MockUpstream> {
+  const started = await MockUpstream.start(answering(200, headers));
   t.teardown(() => started.stop());
   return started;
 }
@@ -82,7 +82,7 @@ for (const [name, isInstalled, start] of PROXIES) {
     t.test(`${name} protects an application for ${site}`, async (t) => {
       const [halos, application] = [await upstream(t, IDENTITY[site]), await upstream(t)];
       const proxy = await start(t, site, { halos: halos.port, application: application.port });
-      const seen = (by: Neighbour, names: RegExp): unknown =>
+      const seen = (by: MockUpstream, names: RegExp): unknown =>
         by.noted
           .at(-1)
           ?.headers.filter(([one]) => names.test(one))

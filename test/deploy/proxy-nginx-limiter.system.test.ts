@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
-import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 
@@ -12,7 +12,7 @@ t.test('an address gets ten failed attempts in total, and no other is blocked', 
   if (!requireInstalled(t, 'nginx', hasNginx())) return;
   const halo = await startHaloCluster(2, {}, ['--trusted-proxies', '127.0.0.1/32']);
   t.teardown(() => halo.stop());
-  const application = await Neighbour.start();
+  const application = await MockUpstream.start();
   t.teardown(() => application.stop());
   const replicas = halo.servers.map(({ url }) => Number(new URL(url).port));
   const nginx = await startNginx({ replicas, application: application.port });

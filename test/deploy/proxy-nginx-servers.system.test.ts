@@ -3,7 +3,7 @@ import { Agent } from 'node:https';
 import t, { type Test } from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { hasNginx, type Nginx, startNginx, visit } from '../fixtures/http/nginx.js';
-import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
@@ -16,14 +16,14 @@ const REQUEST_PAUSE_MS = 10;
 interface Site {
   readonly halo: HaloCluster;
   readonly nginx: Nginx;
-  readonly application: Neighbour;
+  readonly application: MockUpstream;
   readonly ports: readonly number[];
 }
 
 async function startSite(t: Test): Promise<Site> {
   const halo = await startHaloCluster(2, {}, BEHIND_NGINX);
   t.teardown(() => halo.stop());
-  const application = await Neighbour.start();
+  const application = await MockUpstream.start();
   t.teardown(() => application.stop());
   const ports = halo.servers.map(({ url }) => Number(new URL(url).port));
   const nginx = await startNginx({ replicas: ports, application: application.port });

@@ -11,7 +11,7 @@ import {
   startNginx,
   visit,
 } from '../fixtures/http/nginx.js';
-import { answering, closing, Neighbour, silent } from '../fixtures/http/proxy-upstreams.js';
+import { answering, closing, MockUpstream, silent } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 
 const IDENTITY = { 'x-halo-device': 'dev_1', 'x-halo-user': 'ann' };
@@ -19,8 +19,8 @@ const allowing = answering(200, IDENTITY);
 
 interface Site {
   readonly nginx: Nginx;
-  readonly halos: readonly Neighbour[];
-  readonly application: Neighbour;
+  readonly halos: readonly MockUpstream[];
+  readonly application: MockUpstream;
 }
 
 async function startSite(
@@ -28,10 +28,10 @@ async function startSite(
   replicas = 1,
   extra: Omit<NginxOptions, 'replicas' | 'application'> = {},
 ): Promise<Site> {
-  const application = await Neighbour.start();
+  const application = await MockUpstream.start();
   t.teardown(() => application.stop());
   const halos = await Promise.all(
-    Array.from({ length: replicas }, () => Neighbour.start(allowing)),
+    Array.from({ length: replicas }, () => MockUpstream.start(allowing)),
   );
   t.teardown(() => Promise.all(halos.map((one) => one.stop())));
   const ports = halos.map(({ port }) => port);

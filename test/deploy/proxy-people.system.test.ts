@@ -5,7 +5,7 @@ import { Browser } from '../fixtures/http/browser.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import { type Front, freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
-import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { startSignIn } from '../fixtures/http/sign-in-fronts.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
@@ -18,14 +18,14 @@ type Get = (path: string, headers: Record<string, string>, method?: string) => P
 interface Site {
   readonly front: Front;
   readonly sessions: ScriptedSessions;
-  readonly application: Neighbour;
+  readonly application: MockUpstream;
 }
 
 async function open(t: Test): Promise<Site> {
   const sessions = new ScriptedSessions();
   const front = await startFront({ actors: { sessions } });
   t.teardown(() => front.close());
-  const application = await Neighbour.start();
+  const application = await MockUpstream.start();
   t.teardown(() => application.stop());
   return { front, sessions, application };
 }
@@ -197,7 +197,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const origin = `http://127.0.0.1:${port}`;
     const settings = { publicUrl: origin, origin };
     const { fronts } = await startSignIn(t, { provider: { origin }, settings });
-    const application = await Neighbour.start();
+    const application = await MockUpstream.start();
     t.teardown(() => application.stop());
     const proxy = await start(fronts[0]!.port, application.port, port);
     t.teardown(() => proxy.stop());

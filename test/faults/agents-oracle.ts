@@ -7,7 +7,7 @@ import {
   type Issuer,
   TOOLS,
 } from '../fixtures/agents/issuer.js';
-import type { HaloAnswer } from '../fixtures/programs/halo-server.js';
+import type { HaloResponse } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 import type { Replica } from './site.js';
@@ -65,7 +65,7 @@ export class AgentsOracle implements Oracle {
     world: World,
     replica: Replica,
     chain: Chain,
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     const answer = await post(world, replica, chain.form);
     if (answer?.status === 200) world.fail(`${replica.name} accepted a replayed workload token`);
     return answer;
@@ -86,7 +86,7 @@ export class AgentsOracle implements Oracle {
     replica: Replica,
     chain: Chain,
     token: string,
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     const before = chain.state;
     const answer = await world.call(replica, 'GET', `/api/v1/auth/agent?audience=${TOOLS}`, {
       token,
@@ -109,6 +109,6 @@ export class AgentsOracle implements Oracle {
   }
 }
 
-function post(world: World, replica: Replica, form: Form): Promise<HaloAnswer | undefined> {
+function post(world: World, replica: Replica, form: Form): Promise<HaloResponse | undefined> {
   return world.call(replica, 'POST', '/oauth/token', { body: new URLSearchParams(form) });
 }

@@ -2,7 +2,7 @@
  * Every acknowledged write is visible on every replica. Sends writes of every kind to random
  * replicas, and reads each one back after the round.
  */
-import type { HaloAnswer } from '../fixtures/programs/halo-server.js';
+import type { HaloResponse } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 import type { Replica } from './site.js';
@@ -13,8 +13,8 @@ interface Resource {
   /** The valid states: two while a write is in flight or its outcome is unknown. */
   may: readonly string[];
   /** Fetches the resource. `word` maps the response to a state. */
-  read(replica: Replica): Promise<HaloAnswer | undefined>;
-  word(answer: HaloAnswer): string;
+  read(replica: Replica): Promise<HaloResponse | undefined>;
+  word(answer: HaloResponse): string;
   /**
    * Cleans up once it is no longer tracked, so that long runs stay below gateway and kill limits.
    */
@@ -24,8 +24,8 @@ interface Resource {
 /** One write to a resource, and the state that it produces. */
 interface Step {
   readonly becomes: string;
-  readonly write: () => Promise<HaloAnswer | undefined>;
-  readonly answered?: (answer: HaloAnswer) => void;
+  readonly write: () => Promise<HaloResponse | undefined>;
+  readonly answered?: (answer: HaloResponse) => void;
 }
 
 /** Resources from earlier rounds that are checked again, since a later fault could lose them. */
@@ -41,7 +41,7 @@ const CALL = {
   resource: { type: 'Tool', id: 'deploy' },
 };
 
-function checkState(world: World, what: string, resource: Resource, answer: HaloAnswer): void {
+function checkState(world: World, what: string, resource: Resource, answer: HaloResponse): void {
   const word = resource.word(answer);
   if (resource.may.includes(word)) return;
   const guarantee = word === IN ? 'revocations are enforced' : 'acknowledged writes persist';
@@ -88,7 +88,7 @@ export class AnswersOracle implements Oracle {
   private async readBack(world: World, replica: Replica, resource: Resource): Promise<void> {
     const what = `${resource.name} at ${replica.name}`;
     let may: readonly string[];
-    let answer: HaloAnswer | undefined;
+    let answer: HaloResponse | undefined;
     do {
       may = resource.may;
       answer = await world.retryUntilAvailable(what, () => resource.read(replica));

@@ -3,7 +3,7 @@
  * abandoned holds. An exhausted subject is replaced, so that faults hit granted holds as well as
  * denials.
  */
-import { eventually, type HaloAnswer, pause } from '../fixtures/programs/halo-server.js';
+import { eventually, type HaloResponse, pause } from '../fixtures/programs/halo-server.js';
 import { newGateway } from '../fixtures/programs/push-cluster.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
@@ -165,7 +165,7 @@ class Gateway {
     this.world.count(applied === 0 ? 'batches with a lost response' : 'batches applied');
   }
 
-  private async deliver(method: string, path: string, body?: object): Promise<HaloAnswer[]> {
+  private async deliver(method: string, path: string, body?: object): Promise<HaloResponse[]> {
     const endMs = Date.now() + ANSWERED_WITHIN_MS;
     while (Date.now() < endMs) {
       const answers = (await this.send(method, path, body)).filter((one) => one !== undefined);
@@ -176,7 +176,7 @@ class Gateway {
   }
 
   /** An undefined element is a call whose outcome is unknown. */
-  private send(method: string, path: string, body?: object): Promise<(HaloAnswer | undefined)[]> {
+  private send(method: string, path: string, body?: object): Promise<(HaloResponse | undefined)[]> {
     const { world, dice, token } = this;
     const options = { token, ...(body === undefined ? {} : { body }) };
     const calls = Array.from({ length: dice.chance(0.2) ? 2 : 1 }, async () => {

@@ -1,7 +1,7 @@
 /** Devices: a token enrolls only one, enrollments are durable, and revocations are enforced. */
 
 import { visit } from '../fixtures/http/nginx.js';
-import type { HaloAnswer } from '../fixtures/programs/halo-server.js';
+import type { HaloResponse } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
 import type { Replica } from './site.js';
@@ -101,7 +101,7 @@ export class DeviceOracle implements Oracle {
     world: World,
     replica: Replica,
     device: KnownDevice,
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     const before = device.state;
     const answer = await world.call(replica, 'GET', '/api/v1/auth/device', {
       token: device.credential,

@@ -121,7 +121,7 @@ const unanswered: Fault = {
           if (chunk.includes('COMMIT')) committing.add(link);
           return 'pass';
         });
-        proxy.watchAnswers((_chunk, link) =>
+        proxy.watchResponses((_chunk, link) =>
           committing.delete(link) && dice.chance(0.3) ? 'cut' : 'pass',
         );
       },

@@ -1,5 +1,9 @@
 /** The kill list: killed devices are denied, and all gateways converge on the same list. */
-import { eventually, type HaloAnswer, type HaloServer } from '../fixtures/programs/halo-server.js';
+import {
+  eventually,
+  type HaloResponse,
+  type HaloServer,
+} from '../fixtures/programs/halo-server.js';
 import { Follower, newGateway } from '../fixtures/programs/push-cluster.js';
 import type { Dice } from '../simulation/dice.js';
 import type { Oracle, World } from './oracle.js';
@@ -76,7 +80,7 @@ export class KillListOracle implements Oracle {
     world: World,
     replica: Replica,
     target: Target,
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     const { state, changes } = target;
     const answer = await world.call(replica, 'GET', '/api/v1/auth/device', {
       token: target.credential,

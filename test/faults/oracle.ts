@@ -3,7 +3,7 @@ import { fromAnotherAddress } from '../fixtures/http/another-address.js';
 import {
   ADMIN_TOKEN,
   type CallOptions,
-  type HaloAnswer,
+  type HaloResponse,
   pause,
 } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';
@@ -104,7 +104,7 @@ export class World {
     method: string,
     path: string,
     options: CallOptions = {},
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     if (this.hasEnded) throw new Error('The run is over.');
     const { excused, server } = replica;
     const wasExcused = replica.isExcused;
@@ -140,7 +140,7 @@ export class World {
     method: string,
     path: string,
     body?: unknown,
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     return this.call(replica, method, path, {
       token: ADMIN_TOKEN,
       ...(body === undefined ? {} : { body }),
@@ -150,8 +150,8 @@ export class World {
   /** Retries until the response is not a 503. Use only while no fault is active. */
   async retryUntilAvailable(
     what: string,
-    call: () => Promise<HaloAnswer | undefined>,
-  ): Promise<HaloAnswer | undefined> {
+    call: () => Promise<HaloResponse | undefined>,
+  ): Promise<HaloResponse | undefined> {
     const endMs = Date.now() + RETRY_WITHIN_MS;
     for (;;) {
       const answer = await call();

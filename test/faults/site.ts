@@ -4,7 +4,7 @@
  */
 import { TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
 import { type Nginx, startNginx } from '../fixtures/http/nginx.js';
-import { Neighbour } from '../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { startCluster, type TestCluster } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, type Pgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
@@ -140,10 +140,10 @@ class Pooler {
       this.otherCluster = await startCluster();
       await this.otherCluster.database();
     }
-    this.upstream.leadTo(this.otherCluster.server);
+    this.upstream.retarget(this.otherCluster.server);
     this.upstream.cut();
     await pause(holdMs);
-    this.upstream.leadTo(this.target);
+    this.upstream.retarget(this.target);
   }
 
   async stop(): Promise<void> {
@@ -166,7 +166,7 @@ export class Site {
     readonly halo: HaloCluster,
     readonly replicas: readonly Replica[],
     readonly nginx: Nginx | undefined,
-    private readonly application: Neighbour | undefined,
+    private readonly application: MockUpstream | undefined,
   ) {
     this.primary = halo.cluster.server;
   }
@@ -187,7 +187,7 @@ export class Site {
         started.push(await Replica.start(name, halo, isPooled, options));
       }
       if (!nginx) return new Site(halo, started, undefined, undefined);
-      const application = await Neighbour.start();
+      const application = await MockUpstream.start();
       const ports = started.map(({ server }) => Number(new URL(server.url).port));
       const forwardAuth = await startNginx({ replicas: ports, application: application.port });
       return new Site(halo, started, forwardAuth, application);
@@ -228,7 +228,7 @@ export class Site {
     await this.old?.stop();
     this.isFailingOver = true;
     await standby.sql('SELECT pg_promote()');
-    for (const { proxy } of this.replicas) proxy.leadTo(standby);
+    for (const { proxy } of this.replicas) proxy.retarget(standby);
     this.old = old;
     this.primary = standby;
     const isLeft = async (): Promise<boolean> => {

@@ -134,7 +134,7 @@ t.test('a call that awaits its hold during a kill is never forwarded', async (t)
   const delayed = await site.gateway(t, { serverUrls: [url] });
   const { user, credential } = await site.device();
   let deliver: (() => void) | undefined;
-  proxy.watchAnswers((chunk, { client }) => {
+  proxy.watchResponses((chunk, { client }) => {
     if (!chunk.includes('"hold"')) return 'pass';
     deliver = () => client.write(chunk);
     return 'drop';
@@ -142,7 +142,7 @@ t.test('a call that awaits its hold during a kill is never forwarded', async (t)
   const calls = provider.calls.length;
   const calling = delayed.call(credential);
   await eventually(() => deliver !== undefined, WITHIN_MS);
-  proxy.watchAnswers(undefined);
+  proxy.watchResponses(undefined);
   await site.kill(t, 'user', user);
   deliver!();
   t.equal((await calling).outcome, '403 killed');

@@ -181,7 +181,7 @@ t.test('a retry after a lost response holds and redeems nothing twice', async (t
   const { token } = await member('eve');
   await approve(await gateway.call(token));
   let lost = 0;
-  proxy.watchAnswers((chunk) => (chunk.includes('"hold"') && ++lost ? 'cut' : 'pass'));
+  proxy.watchResponses((chunk) => (chunk.includes('"hold"') && ++lost ? 'cut' : 'pass'));
   t.equal((await gateway.call(token)).outcome, '200');
   t.equal(lost, 1);
   await gateway.settled();
@@ -237,7 +237,7 @@ t.test('a team’s kill ends its members’ calls, also one that is being admitt
   const calls = site.provider.calls.length;
   // The response is delivered by hand, after the kill.
   const delivery = new Promise<() => void>((resolve) =>
-    proxy.watchAnswers((chunk, { client }) => {
+    proxy.watchResponses((chunk, { client }) => {
       if (!chunk.includes('"hold"')) return 'pass';
       resolve(() => client.write(chunk));
       return 'drop';

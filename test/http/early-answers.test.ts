@@ -9,7 +9,7 @@ import t from 'tap';
 import { MetricsListener } from '../../src/http/metrics/exposition.js';
 import { FrontMetrics } from '../../src/http/metrics/front-metrics.js';
 import { IncomingBody } from '../../src/http/request/incoming-body.js';
-import { hasWholeAnswer } from '../fixtures/http/http-client.js';
+import { hasCompleteResponse } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
   CapturedLog,
@@ -32,7 +32,7 @@ function sendThenRead(port: number, head: string, piece: string, end: string): P
     let sent = 0;
     socket.on('data', (chunk) => {
       text += chunk.toString('latin1');
-      if (hasWholeAnswer(text)) socket.destroy();
+      if (hasCompleteResponse(text)) socket.destroy();
     });
     socket.on('error', (error) => {
       text = error.message;
@@ -73,7 +73,7 @@ t.test('a response reaches a client that sends its whole body before reading', a
     const send = async (how: string, sent: string, end: string): Promise<void> => {
       const text = await sendThenRead(front.port, `${head}${how}\r\n\r\n`, sent, end);
       t.match(text, new RegExp(`^HTTP/1\\.1 ${status} `), `${line}, ${how}`);
-      t.ok(hasWholeAnswer(text));
+      t.ok(hasCompleteResponse(text));
       t.doesNotThrow(() => JSON.parse(text.slice(text.indexOf('\r\n\r\n'))));
     };
     return [
@@ -125,7 +125,7 @@ t.test('Expect: 100-continue is honored in any letter case', async (t) => {
         socket.on('data', (chunk) => {
           if (text === '') socket.write('{"user":"ann"}');
           text += chunk.toString('latin1');
-          if (text.includes('\r\n\r\nHTTP') && hasWholeAnswer(text)) resolve();
+          if (text.includes('\r\n\r\nHTTP') && hasCompleteResponse(text)) resolve();
         });
       });
       t.match(text, new RegExp(`^HTTP/1\\.1 100 Continue\r\n\r\nHTTP/1\\.1 ${status} `), expect);

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { CLIENT_FRAME_BYTES_MAX, CLOSE } from '../../src/actors/control/gateways/push/frames.js';
-import { call, hasWholeAnswer, rawRequest } from '../fixtures/http/http-client.js';
+import { call, hasCompleteResponse, rawRequest } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
   CREDENTIAL,
@@ -48,7 +48,7 @@ function inPieces(port: number, pieces: readonly string[], apartMs = APART_MS): 
     socket.on('close', () => resolve(text.split('\r\n')[0] ?? ''));
     socket.on('data', (chunk) => {
       text += chunk.toString('latin1');
-      if (hasWholeAnswer(text)) socket.destroy();
+      if (hasCompleteResponse(text)) socket.destroy();
     });
     const rest = [...pieces];
     const next = (): void => {

@@ -3,16 +3,16 @@ import t, { type Test } from 'tap';
 import { packAllowed } from '../../src/actors/identity/devices/contract.js';
 import { SESSION_COOKIE } from '../../src/http/callers/user-callers.js';
 import {
+  ACCEPT_WINDOW_MS,
+  ALLOWANCE_MAX,
+  ALLOWANCE_MIN,
   BURST_MS,
   BURST_REQUESTS,
   CALM_MS,
   LoadShedding,
   type LoadSheddingHost,
   ROUTE_WEIGHT,
-  TURN_SERVES_MS,
-  TURN_TAKES_LEAST,
-  TURN_TAKES_MIN,
-  TURN_TAKES_MS,
+  SERVING_TARGET_MS,
 } from '../../src/http/front/load-shedding.js';
 import type { Clock } from '../../src/runtime/time/clock.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
@@ -72,7 +72,7 @@ class HeldClock implements Clock {
 
 /** Takes the thread past a burst, so that the next long iteration rejects requests. */
 function exhaustBurst(shedding: LoadShedding, clock: HeldClock): void {
-  for (let steps = 0; shedding.take(TURN_TAKES_MIN); steps += 1) {
+  for (let steps = 0; shedding.take(ALLOWANCE_MAX); steps += 1) {
     if (steps > 100) throw new Error('no request was rejected');
     clock.pass(10);
     clock.move(10);
@@ -112,8 +112,8 @@ async function take(front: Front, count: number): Promise<Received[]> {
 
 /** Sends requests until the current iteration rejects one. */
 async function spend(front: Front, clock: HeldClock): Promise<Received> {
-  await take(front, TURN_TAKES_MIN);
-  clock.pass(TURN_TAKES_MS + 1);
+  await take(front, ALLOWANCE_MAX);
+  clock.pass(ACCEPT_WINDOW_MS + 1);
   for (let more = 0; more < 100; more += 1) {
     const response = await authenticate(front);
     if (response.status === 503) return response;
@@ -133,7 +133,7 @@ t.test('a long iteration with many requests rejects the rest immediately', async
     'x-request-id': rejected.json.requestId,
   });
   const taken = front.actor.asked.length - callCount;
-  t.ok(taken >= TURN_TAKES_MIN && taken < TURN_TAKES_MIN + 20, `${taken} were taken`);
+  t.ok(taken >= ALLOWANCE_MAX && taken < ALLOWANCE_MAX + 20, `${taken} were taken`);
   const own = await authenticate(front, { 'x-request-id': 'mine-1' });
   t.same([own.status, own.json.requestId], [503, 'mine-1'], 'the caller’s own id is repeated');
   const odd = await authenticate(front, { 'x-request-id': 'a b"c' });
@@ -166,15 +166,15 @@ t.test('a few requests are never rejected, however long the iteration', async (t
   await take(front, 1);
   // Short enough that the actor's responses do not become stale.
   clock.pass(500);
-  t.ok(TURN_TAKES_MIN >= 256, 'a client with many connections is never refused');
-  const responses = await take(front, TURN_TAKES_MIN - 1);
+  t.ok(ALLOWANCE_MAX >= 256, 'a client with many connections is never refused');
+  const responses = await take(front, ALLOWANCE_MAX - 1);
   t.ok(responses.every(({ status }) => status === 200));
 });
 
 t.test('many requests in a short iteration are all accepted', async (t) => {
   const { front, clock } = await start(t);
   clock.stand();
-  const responses = await take(front, TURN_TAKES_MIN * 2);
+  const responses = await take(front, ALLOWANCE_MAX * 2);
   t.ok(responses.every(({ status }) => status === 200));
 });
 
@@ -235,10 +235,10 @@ t.test('a request costlier than an authentication has a higher weight', async (t
   clock.stand();
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  for (let at = 0; at < TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) {
+  for (let at = 0; at < ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) {
     if ((await getDevice()).status !== 200) t.fail('taken within the share of such requests');
   }
-  clock.move(TURN_TAKES_MS + 1);
+  clock.move(ACCEPT_WINDOW_MS + 1);
   const statuses = [(await getDevice()).status, (await getDevice()).status];
   t.same(statuses.at(-1), 503, 'and no more than that');
 });
@@ -281,7 +281,7 @@ t.test('a burst is served however long it takes', async (t) => {
 t.test('a short burst is served however large it is', async (t) => {
   const clock = new HeldClock();
   clock.stand();
-  t.equal(turn(clock, false)(3 * BURST, TURN_TAKES_MS + 1), 3 * BURST);
+  t.equal(turn(clock, false)(3 * BURST, ACCEPT_WINDOW_MS + 1), 3 * BURST);
 });
 
 t.test('repeated bursts with idle time between them are not an overload', async (t) => {
@@ -315,11 +315,11 @@ t.test('idle time ends an overload, and does not count as serving time', async (
   const clock = new HeldClock();
   clock.stand();
   const runIteration = turn(clock);
-  for (let turns = 0; turns < 30; turns += 1) runIteration(BURST, 10 * TURN_SERVES_MS);
-  t.ok(runIteration(BURST, 10 * TURN_SERVES_MS) < 2 * TURN_TAKES_LEAST);
+  for (let turns = 0; turns < 30; turns += 1) runIteration(BURST, 10 * SERVING_TARGET_MS);
+  t.ok(runIteration(BURST, 10 * SERVING_TARGET_MS) < 2 * ALLOWANCE_MIN);
   const taken = Array.from({ length: 5 }, () => {
-    clock.idle(4 * TURN_SERVES_MS);
-    return runIteration(BURST, TURN_TAKES_MS + 1);
+    clock.idle(4 * SERVING_TARGET_MS);
+    return runIteration(BURST, ACCEPT_WINDOW_MS + 1);
   });
   t.ok(taken[4]! > taken[0]! && taken[4]! < BURST, `the allowance grows: ${taken}`);
   clock.idle(CALM_MS);
@@ -330,25 +330,25 @@ t.test('the allowance shrinks while shedding iterations stay slow', async (t) =>
   const clock = new HeldClock();
   clock.stand();
   const runIteration = turn(clock);
-  const many = 2 * TURN_TAKES_MIN;
-  const longMs = 1.5 * TURN_SERVES_MS;
+  const many = 2 * ALLOWANCE_MAX;
+  const longMs = 1.5 * SERVING_TARGET_MS;
   const taken = Array.from({ length: 12 }, () => runIteration(many, longMs));
-  t.ok(taken[0]! >= TURN_TAKES_MIN && taken[0]! > taken[1]! && taken[1]! > taken[2]!, `${taken}`);
+  t.ok(taken[0]! >= ALLOWANCE_MAX && taken[0]! > taken[1]! && taken[1]! > taken[2]!, `${taken}`);
   const least = runIteration(many, longMs);
-  t.ok(least >= TURN_TAKES_LEAST && least < TURN_TAKES_LEAST + 20, `at the least ${least}`);
+  t.ok(least >= ALLOWANCE_MIN && least < ALLOWANCE_MIN + 20, `at the least ${least}`);
   for (let turns = 0; turns < 30; turns += 1) runIteration(1, 0);
-  t.ok(runIteration(many, longMs) >= TURN_TAKES_MIN, 'and as many as ever once it is over');
+  t.ok(runIteration(many, longMs) >= ALLOWANCE_MAX, 'and as many as ever once it is over');
   for (let turns = 0; turns < 12; turns += 1) runIteration(many, longMs);
-  t.equal(runIteration(TURN_TAKES_LEAST, longMs), TURN_TAKES_LEAST, 'few are taken all the same');
+  t.equal(runIteration(ALLOWANCE_MIN, longMs), ALLOWANCE_MIN, 'few are taken all the same');
 });
 
 t.test('time spent rejecting does not reduce the allowance', async (t) => {
   const clock = new HeldClock();
   clock.stand();
   const runIteration = turn(clock);
-  const many = 10 * TURN_TAKES_MIN;
-  const taken = Array.from({ length: 5 }, () => runIteration(many, TURN_TAKES_MS + 1, 0.01));
-  t.ok(Math.min(...taken) >= TURN_TAKES_MIN, `${taken}`);
+  const many = 10 * ALLOWANCE_MAX;
+  const taken = Array.from({ length: 5 }, () => runIteration(many, ACCEPT_WINDOW_MS + 1, 0.01));
+  t.ok(Math.min(...taken) >= ALLOWANCE_MAX, `${taken}`);
 });
 
 t.test('a device with a cached authentication is served even while shedding', async (t) => {
@@ -361,8 +361,8 @@ t.test('a device with a cached authentication is served even while shedding', as
   await take(front, 3);
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  for (let at = 0; at <= TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await getDevice();
-  clock.pass(TURN_TAKES_MS + 1);
+  for (let at = 0; at <= ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) await getDevice();
+  clock.pass(ACCEPT_WINDOW_MS + 1);
   for (let at = 0; at < 20; at += 1) await getDevice();
   t.equal((await getDevice()).status, 503);
   t.equal((await authenticate(front)).status, 200);
@@ -379,14 +379,14 @@ t.test('small holds of a known gateway are all served and displace no other requ
     return (await call(front.url, 'POST', '/api/v1/holds', { bearer, body })).status;
   };
   t.equal(await hold(32), 200);
-  clock.pass(TURN_TAKES_MS + 1);
+  clock.pass(ACCEPT_WINDOW_MS + 1);
   const statuses = new Set<number>();
-  for (let at = 0; at < 2 * (TURN_TAKES_MIN / ROUTE_WEIGHT); at += 1) statuses.add(await hold(3));
+  for (let at = 0; at < 2 * (ALLOWANCE_MAX / ROUTE_WEIGHT); at += 1) statuses.add(await hold(3));
   t.same([...statuses], [200]);
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   t.equal((await getDevice()).status, 200, 'the turn has room for others');
-  for (let at = 0; at < TURN_TAKES_MIN / ROUTE_WEIGHT; at += 1) await getDevice();
+  for (let at = 0; at < ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) await getDevice();
   t.equal(await hold(3), 200, 'also in a turn that refuses');
   t.equal(await hold(32), 503, 'but not a large one');
   t.equal(await hold(3, freshSecret('gateway')), 503, 'nor that of a stranger');

@@ -13,11 +13,11 @@ import type { FrontOptions } from '../../src/server/services.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
-  type Asked,
   DEVICE_ID,
   type Front,
   freshSecret,
-  NEIGHBOUR_SECRET,
+  type MockCall,
+  NEIGHBOR_SECRET,
   ROOT,
   respondAsDevices,
   respondAsSessions,
@@ -201,7 +201,7 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   const good = SESSIONS.get('admin') ?? '';
   const over = { status: 401, json: { code: 'session_over', detail: /Sign in again/ } };
   t.match(await getDevice(freshSecret('session')), over, 'an ended one');
-  t.match(await getDevice(NEIGHBOUR_SECRET), over, 'one for neighbours');
+  t.match(await getDevice(NEIGHBOR_SECRET), over, 'one for neighbours');
   t.match(
     await getDevice(''),
     { status: 401, json: { code: 'credential_missing' } },
@@ -231,7 +231,7 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
 t.test('a completed write is reported as successful, however long it took', async (t) => {
   let lateMs = 0;
   const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + lateMs };
-  const respond = (call: Asked) => {
+  const respond = (call: MockCall) => {
     lateMs += 2_000;
     return respondAsDevices(call);
   };

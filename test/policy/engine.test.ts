@@ -7,7 +7,7 @@ import { ENGINE_PERIOD_MS } from '../../src/policy/engine/restarting-engine.js';
 import { openPolicy } from '../../src/policy/policy.js';
 import { type CheckedPolicy, checkPolicy } from '../../src/policy/validation/check-policy.js';
 import { policyFiles } from '../fixtures/policy-files.js';
-import type { Answers, Ask } from './fixtures/deciding-thread.js';
+import type { ThreadRequest, ThreadResults } from './fixtures/deciding-thread.js';
 
 const gateway = { type: 'gateway', id: 'gw_1' };
 const IS_X = 'principal == Agent::"x"';
@@ -79,7 +79,7 @@ t.test('a long chain is accepted if it is grouped in parentheses', async (t) => 
 });
 
 /** Uses a worker thread, as a server does. The main thread throws before the engine breaks. */
-async function decideOnThread(asks: readonly Ask[]): Promise<Answers> {
+async function decideOnThread(asks: readonly ThreadRequest[]): Promise<ThreadResults> {
   const checkedWith = checked(IS_X, 'deadly');
   const policies = checkedWith.ready?.policies.map((one) => ({
     ...one,
@@ -91,7 +91,7 @@ async function decideOnThread(asks: readonly Ask[]): Promise<Answers> {
   });
   // A thread's last message and its exit can arrive in one event-loop iteration.
   const [[answers]] = await Promise.all([once(thread, 'message'), once(thread, 'exit')]);
-  return answers as Answers;
+  return answers as ThreadResults;
 }
 
 const ALLOWED = { decision: 'allow', reasons: ['agents-call-tools'] };

@@ -14,8 +14,8 @@ import { checkPolicy } from '../../src/policy/validation/check-policy.js';
 import type { PolicyFile } from '../../src/policy/validation/issue.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import {
-  asking,
   type DecidingReplicas,
+  decisionCall,
   openDecidingReplicas,
 } from '../fixtures/replicas/decision-replica.js';
 import { Dice } from '../simulation/dice.js';
@@ -168,7 +168,7 @@ async function answers(
   const decided = questions.map(({ principal, action, resource, attrs, context }) => {
     const of = { ...randomSpelling(resource, dice), attrs: inCallerForm(attrs, dice) };
     const request = { principal: randomSpelling(principal, dice), action, resource: of };
-    return one.decisions.decide(asking({ ...request, context: inCallerForm(context, dice) }));
+    return one.decisions.decide(decisionCall({ ...request, context: inCallerForm(context, dice) }));
   });
   return (await Promise.all(decided)).map(({ decision, reasons }) => {
     return {

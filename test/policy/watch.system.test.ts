@@ -7,7 +7,7 @@ import { checkPolicy } from '../../src/policy/validation/check-policy.js';
 import type { PolicyFile } from '../../src/policy/validation/issue.js';
 import type { CpuPool } from '../../src/runtime/threads/cpu-pool.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
-import { lookAtPolicyDirectory } from '../../src/server/policy/policy-directory.js';
+import { fingerprintPolicyDirectory } from '../../src/server/policy/policy-directory.js';
 import { checkDirectory } from '../../src/server/policy/policy-tasks.js';
 import { PolicyWatch, policyPool } from '../../src/server/policy/policy-watch.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
@@ -126,7 +126,7 @@ t.test('old files are accepted at the first poll after start-up', async (t) => {
 t.test('a directory that changes while it is read is not loaded', async (t) => {
   const { path, write } = watched(t, policyPool());
   write(policyFiles());
-  const { stamp } = await lookAtPolicyDirectory(path);
+  const { stamp } = await fingerprintPolicyDirectory(path);
   t.ok((await checkDirectory({ path, stamp }))?.ready);
   write(policyFiles({ 'agents.cedar': `${POLICIES}// More.\n` }));
   t.equal(await checkDirectory({ path, stamp }), undefined);

@@ -10,7 +10,7 @@ import { delay } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { CapturedLog } from '../fixtures/http/http-front.js';
-import { asked, Gate, openToy } from '../fixtures/replicas/toy-actor.js';
+import { callActor, Gate, openToy } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { ModelStore } from '../simulation/model/model-store.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
@@ -72,7 +72,7 @@ async function open(t: Test, behavior: Partial<Behavior>) {
   const ask = async (kind: string, ...payloads: unknown[]): Promise<unknown[]> => {
     const answers: unknown[] = [];
     for (const payload of payloads) {
-      void asked(ref, kind, payload).then((answer) => answers.push(answer));
+      void callActor(ref, kind, payload).then((answer) => answers.push(answer));
     }
     await clock.runUntil(() => answers.length === payloads.length, 1_000);
     return answers;
@@ -119,7 +119,7 @@ t.test('a drain waits for an asynchronous read', async (t) => {
   const gate = new Gate();
   const { host, ref } = await openToy({ read: () => gate.opened.then(() => 'late') });
   t.teardown(() => host.close());
-  const answer = asked(ref, 'slow', 0);
+  const answer = callActor(ref, 'slow', 0);
   let drained = false;
   const draining = host.drained().then(() => {
     drained = true;

@@ -10,7 +10,7 @@ import type {
 } from '../../src/runtime/actors/protocol.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { asked, Gate, openToy, type Toy, until } from '../fixtures/replicas/toy-actor.js';
+import { callActor, Gate, openToy, type Toy, until } from '../fixtures/replicas/toy-actor.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 keepAlive(t);
@@ -37,10 +37,10 @@ t.test('requests of one event-loop iteration share one message per kind', async 
   const { channel, messages } = connect(t, await openToy());
   const ref = channel.ref('toy');
   const answers = await Promise.all([
-    asked(ref, 'read', 1),
-    asked(ref, 'write', 2),
-    asked(ref, 'read', 3),
-    asked(ref, 'read', 4),
+    callActor(ref, 'read', 1),
+    callActor(ref, 'write', 2),
+    callActor(ref, 'read', 3),
+    callActor(ref, 'read', 4),
   ]);
   t.same(answers, [1, 2, 3, 4]);
   t.same(
@@ -57,10 +57,10 @@ t.test('identical queries in one iteration are sent once and share the response'
   const toy = await openToy({ read: () => toy.events.length });
   const { channel, messages } = connect(t, toy);
   const ref = channel.ref('toy');
-  const ask = (): Promise<unknown> => asked(ref, 'read', {}, { shared: true });
+  const ask = (): Promise<unknown> => callActor(ref, 'read', {}, { shared: true });
   const early = [ask(), ask()];
   channel.sendNow();
-  const late = [ask(), ask(), asked(ref, 'read', 1)];
+  const late = [ask(), ask(), callActor(ref, 'read', 1)];
   const answers = await Promise.all([...early, ...late]);
   t.same(
     messages.map(({ payloads }) => payloads),
@@ -103,9 +103,9 @@ t.test('a broadcast never overtakes earlier responses', async (t) => {
 t.test('queued requests can be flushed before the iteration ends', async (t) => {
   const { channel, messages } = connect(t, await openToy());
   const ref = channel.ref('toy');
-  const early = [asked(ref, 'read', 1), asked(ref, 'read', 2)];
+  const early = [callActor(ref, 'read', 1), callActor(ref, 'read', 2)];
   channel.sendNow();
-  const late = asked(ref, 'read', 3);
+  const late = callActor(ref, 'read', 3);
   t.same(await Promise.all([...early, late]), [1, 2, 3]);
   t.same(
     messages.map(({ payloads }) => payloads),
@@ -126,7 +126,7 @@ t.test('responses to one group may arrive separately and out of order', async (t
   const ref = channel.ref('toy');
   const order: unknown[] = [];
   const all = ['slower', 'quick', 'slow'].map((payload) =>
-    asked(ref, 'read', payload).then((answer) => order.push(answer)),
+    callActor(ref, 'read', payload).then((answer) => order.push(answer)),
   );
   await all[1];
   gates.get('slow')!.open();
@@ -141,15 +141,15 @@ t.test('a closed port fails reads, and leaves sent writes with an unknown outcom
   const toy = await openToy({ refresh: () => gate.opened, write: () => gate.opened as never });
   const { channel } = connect(t, toy);
   const ref = channel.ref('toy');
-  const read = asked(ref, 'read', 1);
-  const write = asked(ref, 'write', 1);
+  const read = callActor(ref, 'read', 1);
+  const write = callActor(ref, 'write', 1);
   await until(() => toy.events.includes('write 1'));
-  const unsent = asked(ref, 'write', 2);
+  const unsent = callActor(ref, 'write', 2);
   channel.detach();
   t.match(await read, { failure: 'actor_restarted' });
   t.match(await write, { failure: 'outcome_unknown' });
   t.match(await unsent, { failure: 'actor_restarted' }, 'it never left');
-  t.match(await asked(ref, 'read', 2), { failure: 'actor_restarted' }, 'and none is taken now');
+  t.match(await callActor(ref, 'read', 2), { failure: 'actor_restarted' }, 'and none is taken now');
   t.equal(channel.pendingCount, 0);
   gate.open();
 });
@@ -162,7 +162,7 @@ t.test('a request to an unresponsive actor thread fails at its deadline', async 
   const ref = channel.ref('toy');
   const answers: unknown[] = [];
   for (const kind of ['write', 'read']) {
-    void asked(ref, kind, 1).then((answer) => answers.push(answer));
+    void callActor(ref, kind, 1).then((answer) => answers.push(answer));
   }
   await clock.runUntil(() => false, READ_DEADLINE_MS);
   t.same(answers, [], 'not before');
@@ -212,7 +212,7 @@ t.test('a full queue in the same thread rejects asynchronously', async (t) => {
   const bounds = { readLane: { depthMax: 1, operatorReserve: 0 } };
   const toy = await openToy({}, bounds);
   t.teardown(() => toy.host.close());
-  const first = asked(toy.ref, 'read', 1);
+  const first = callActor(toy.ref, 'read', 1);
   const refused = sendAndObserve(toy.ref);
   t.equal(await first, 1);
   await until(() => refused.answer !== undefined);

@@ -11,7 +11,7 @@ import { Lane, type Message } from '../../src/runtime/actors/lane.js';
 import { CodedError, isFailure } from '../../src/runtime/failure.js';
 import { delay } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { asked, Gate, openToy, until } from '../fixtures/replicas/toy-actor.js';
+import { callActor, Gate, openToy, until } from '../fixtures/replicas/toy-actor.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 keepAlive(t);
@@ -22,9 +22,9 @@ t.test('reads that arrive during a catch-up share the next one', async (t) => {
   const gates = [new Gate(), new Gate()];
   let refreshes = 0;
   toy.handlers = { refresh: () => gates[refreshes++]!.opened };
-  const first = asked(toy.ref, 'read', 'a');
+  const first = callActor(toy.ref, 'read', 'a');
   await until(() => refreshes === 1);
-  const later = Promise.all(['b', 'c', 'd'].map((payload) => asked(toy.ref, 'read', payload)));
+  const later = Promise.all(['b', 'c', 'd'].map((payload) => callActor(toy.ref, 'read', payload)));
   gates[0]!.open();
   t.equal(await first, 'a');
   await until(() => refreshes === 2);
@@ -43,10 +43,10 @@ t.test('writes that arrive during a commit share the next one; reads do not wait
       return batch.map((ask) => ask.payload);
     },
   };
-  const first = asked(toy.ref, 'write', 1);
+  const first = callActor(toy.ref, 'write', 1);
   await until(() => toy.events.includes('write 1'));
-  const rest = Promise.all([2, 3, 4].map((payload) => asked(toy.ref, 'write', payload)));
-  t.equal(await asked(toy.ref, 'read', 'r'), 'r', 'answered while the commit runs');
+  const rest = Promise.all([2, 3, 4].map((payload) => callActor(toy.ref, 'write', payload)));
+  t.equal(await callActor(toy.ref, 'read', 'r'), 'r', 'answered while the commit runs');
   gate.open();
   t.equal(await first, 1);
   t.same(await rest, [2, 3, 4]);
@@ -78,12 +78,14 @@ t.test('a full queue rejects immediately, except for the operator reserve', asyn
       return batch.map((ask) => ask.payload);
     },
   };
-  const running = asked(toy.ref, 'write', 0);
+  const running = callActor(toy.ref, 'write', 0);
   await until(() => toy.events.includes('write 1'));
-  const waiting = [asked(toy.ref, 'write', 1), asked(toy.ref, 'write', 2)];
-  t.match(await asked(toy.ref, 'write', 3), { failure: 'overloaded', retryAfterSeconds: 1 });
-  const operator = asked(toy.ref, 'write', 'kill', { operator: true });
-  t.match(await asked(toy.ref, 'write', 'kill too', { operator: true }), { failure: 'overloaded' });
+  const waiting = [callActor(toy.ref, 'write', 1), callActor(toy.ref, 'write', 2)];
+  t.match(await callActor(toy.ref, 'write', 3), { failure: 'overloaded', retryAfterSeconds: 1 });
+  const operator = callActor(toy.ref, 'write', 'kill', { operator: true });
+  t.match(await callActor(toy.ref, 'write', 'kill too', { operator: true }), {
+    failure: 'overloaded',
+  });
   gate.open();
   t.same(await Promise.all([running, ...waiting, operator]), [0, 1, 2, 'kill']);
 });
@@ -113,7 +115,7 @@ t.test('a request that would wait too long at the current pace is rejected early
   const answers: unknown[] = [];
   const ask = (count: number, options = {}): void => {
     for (let index = 0; index < count; index += 1) {
-      void asked(toy.ref, 'write', 'done', options).then((answer) => answers.push(answer));
+      void callActor(toy.ref, 'write', 'done', options).then((answer) => answers.push(answer));
     }
   };
   ask(200);
@@ -150,7 +152,7 @@ t.test('a request that expires in the queue fails and never runs', async (t) => 
   };
   const answers: unknown[] = [];
   const ask = (payload: number): void => {
-    void asked(toy.ref, 'write', payload).then((answer) => answers.push(answer));
+    void callActor(toy.ref, 'write', payload).then((answer) => answers.push(answer));
   };
   ask(1);
   await clock.runUntil(() => ran.length === 1, 1);
@@ -167,7 +169,7 @@ t.test('a request that expires in the queue fails and never runs', async (t) => 
 t.test('a write that misses its deadline under the lock counts as expired', async (t) => {
   const toy = await openToy({ write: async () => [DEADLINE_EXCEEDED, 'done'] });
   t.teardown(() => toy.host.close());
-  await Promise.all([1, 2].map((payload) => asked(toy.ref, 'write', payload)));
+  await Promise.all([1, 2].map((payload) => callActor(toy.ref, 'write', payload)));
   t.match(toy.host.snapshots(), [{ expired: 1 }]);
 });
 
@@ -175,9 +177,9 @@ t.test('a failed catch-up fails only its own batch', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = { refresh: () => Promise.reject(new CodedError('store_unavailable', 'gone')) };
-  t.match(await asked(toy.ref, 'read', 1), { failure: 'store_unavailable' });
+  t.match(await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
   toy.handlers = {};
-  t.equal(await asked(toy.ref, 'read', 2), 2);
+  t.equal(await callActor(toy.ref, 'read', 2), 2);
   t.same(toy.events.filter((event) => event === 'open').length, 1, 'no restart');
 });
 
@@ -190,13 +192,13 @@ t.test('a bug in a handler fails pending requests and restarts the actor', async
       return payload;
     },
   };
-  const answers = await Promise.all(['a', 'bug', 'b'].map((p) => asked(toy.ref, 'read', p)));
+  const answers = await Promise.all(['a', 'bug', 'b'].map((p) => callActor(toy.ref, 'read', p)));
   t.equal(answers[0], 'a', 'answered before the bug');
   t.match(answers[1], { failure: 'actor_restarted' });
   t.match(answers[2], { failure: 'actor_restarted' });
   await until(() => toy.events.filter((event) => event === 'open').length === 2);
   await until(() => toy.host.snapshots()[0]!.state === 'running');
-  t.equal(await asked(toy.ref, 'read', 'c'), 'c');
+  t.equal(await callActor(toy.ref, 'read', 'c'), 'c');
   t.equal(toy.host.snapshots()[0]!.restarts, 1);
 });
 
@@ -204,7 +206,7 @@ t.test('a bug while a commit runs leaves its outcome unknown', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = { write: () => Promise.reject(new TypeError('a bug')) };
-  t.match(await asked(toy.ref, 'write', 1), { failure: 'outcome_unknown' });
+  t.match(await callActor(toy.ref, 'write', 1), { failure: 'outcome_unknown' });
 });
 
 t.test('too many crashes in the window are reported once, and the actor stays down', async (t) => {
@@ -217,7 +219,7 @@ t.test('too many crashes in the window are reported once, and the actor stays do
   };
   for (let crash = 0; crash < 6; crash += 1) {
     await until(() => toy.host.snapshots()[0]!.state === 'running');
-    t.match(await asked(toy.ref, 'read', crash), { failure: 'actor_restarted' });
+    t.match(await callActor(toy.ref, 'read', crash), { failure: 'actor_restarted' });
   }
   t.same(toy.exhausted, ['toy']);
   t.equal(toy.host.snapshots()[0]!.state, 'stopped');
@@ -231,19 +233,19 @@ t.test('requests get store_unavailable while a view is being reopened', async (t
     refresh: () => Promise.reject(new MustReopen('another history', undefined)),
     open: () => gate.opened,
   };
-  t.match(await asked(toy.ref, 'read', 1), { failure: 'store_unavailable' });
-  t.match(await asked(toy.ref, 'write', 1), { failure: 'store_unavailable' });
+  t.match(await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
+  t.match(await callActor(toy.ref, 'write', 1), { failure: 'store_unavailable' });
   toy.handlers = {};
   gate.open();
   await until(() => toy.host.snapshots()[0]!.state === 'running');
-  t.equal(await asked(toy.ref, 'read', 2), 2);
+  t.equal(await callActor(toy.ref, 'read', 2), 2);
   t.equal(toy.host.snapshots()[0]!.restarts, 0, 'not a crash');
 });
 
 t.test('a read that needs a write continues in the write queue', async (t) => {
   const toy = await openToy({ read: (_, payload) => new Escalate('write it', payload) });
   t.teardown(() => toy.host.close());
-  t.equal(await asked(toy.ref, 'read', 'x'), 'x');
+  t.equal(await callActor(toy.ref, 'read', 'x'), 'x');
   t.ok(toy.events.includes('write 1'));
 });
 
@@ -251,7 +253,7 @@ t.test('drained waits for running work; close is idempotent and fails later call
   const toy = await openToy();
   const gate = new Gate();
   toy.handlers = { refresh: () => gate.opened };
-  const reading = asked(toy.ref, 'read', 1);
+  const reading = callActor(toy.ref, 'read', 1);
   await until(() => toy.events.includes('refresh'));
   let drained = false;
   const waiting = toy.host.drained().then(() => (drained = true));
@@ -261,6 +263,6 @@ t.test('drained waits for running work; close is idempotent and fails later call
   t.equal(await reading, 1);
   await waiting;
   await Promise.all([toy.host.close(), toy.host.close()]);
-  t.match(await asked(toy.ref, 'read', 2), { failure: 'actor_restarted' });
+  t.match(await callActor(toy.ref, 'read', 2), { failure: 'actor_restarted' });
   t.equal(toy.events.filter((event) => event === 'close').length, 1);
 });

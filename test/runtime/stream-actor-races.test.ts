@@ -9,7 +9,7 @@ import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
-import { alone, Gate } from '../fixtures/replicas/toy-actor.js';
+import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { type ModelHooks, ModelStore } from '../simulation/model/model-store.js';
 
@@ -49,7 +49,7 @@ async function open(hooks: ModelHooks = {}, paged = false) {
   const random = seededRandom(1);
   const database = new (paged ? PagedDatabase : ModelDatabase)(manualClock(), random);
   const actors = [new ModelStore(database, hooks), new ModelStore(database)].map(
-    (store) => new StreamActor('values', values, store, silentLog, alone),
+    (store) => new StreamActor('values', values, store, silentLog, silentContext),
   );
   for (const actor of actors) await actor.open();
   return { database, actor: actors[0]!, other: actors[1]! };
@@ -126,11 +126,11 @@ t.test('a changed history is noticed on a later page, too', async (t) => {
 t.test('a write that gets its lock after its deadline does not undo a later one', async (t) => {
   const connected = new Gate();
   let nowMs = 0;
-  const clock = { ...alone.clock, monotonicMs: () => nowMs };
+  const clock = { ...silentContext.clock, monotonicMs: () => nowMs };
   const { database, other } = await open();
   const before = (operation: string) => (operation === 'commit' ? connected.opened : undefined);
   const store = new ModelStore(database, { before });
-  const slow = new StreamActor('values', values, store, silentLog, { ...alone, clock });
+  const slow = new StreamActor('values', values, store, silentLog, { ...silentContext, clock });
   await slow.open();
   const writing = slow.write([
     { kind: 'set', payload: ['a', 'lifted'], deadlineMs: 100 },

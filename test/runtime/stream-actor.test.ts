@@ -11,7 +11,7 @@ import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
-import { alone, Gate } from '../fixtures/replicas/toy-actor.js';
+import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { type ModelHooks, ModelStore } from '../simulation/model/model-store.js';
 
@@ -56,7 +56,7 @@ async function open(hooks: ModelHooks = {}) {
   const another = new ModelStore(database);
   await another.kv.put('taken', '', null);
   const actors = [store, another].map(
-    (own) => new StreamActor<string[], StorageTypes>('words', words, own, silentLog, alone),
+    (own) => new StreamActor<string[], StorageTypes>('words', words, own, silentLog, silentContext),
   );
   for (const actor of actors) await actor.open();
   return { database, actor: actors[0]!, other: actors[1]! };

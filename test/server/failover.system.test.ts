@@ -39,7 +39,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
   t.equal(await all((server) => server.authenticate(lost.credential)), 'in');
 
   await standby.sql('SELECT pg_promote()');
-  name.leadTo(standby);
+  name.retarget(standby);
   const revoke = `/api/v1/devices/${lost.id}/revoke`;
   const revoked = async (): Promise<boolean> =>
     (await a.admin('POST', revoke, { reason: 'lost' })).status === 200;
@@ -57,14 +57,14 @@ t.test('after a failover every replica moves to the new primary and stays there'
   );
   t.same(rows, [{ n: replicas.length }], 'they write there too');
 
-  name.leadTo(old);
+  name.retarget(old);
   await eventually(async () => (await readiness()) === '503', NOTICED_WITHIN_MS);
   t.match((await a.call('GET', '/readyz')).text, /old primary/);
   name.cut();
   const refused = (): Promise<string> => all((server) => server.authenticate(kept.credential));
   await eventually(async () => (await refused()) === 'store_unavailable', NOTICED_WITHIN_MS);
   t.equal(await refused(), 'store_unavailable', 'rather than what the old one knows');
-  name.leadTo(standby);
+  name.retarget(standby);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS);
   t.ok(await isBlocked());
 });

@@ -5,7 +5,7 @@ import { fromAnotherAddress, TRUST_LOOPBACK } from '../fixtures/http/another-add
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
-  type HaloAnswer,
+  type HaloResponse,
   type HaloServer,
   pause,
 } from '../fixtures/programs/halo-server.js';
@@ -52,7 +52,7 @@ class Round {
     body?: unknown,
     token: string | undefined = ADMIN_TOKEN,
     headers: Record<string, string> = {},
-  ): Promise<HaloAnswer | undefined> {
+  ): Promise<HaloResponse | undefined> {
     const answer = await server
       .call(method, path, {
         headers: { ...fromAnotherAddress(), ...headers },

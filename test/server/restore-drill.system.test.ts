@@ -92,7 +92,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
     files.map((file) => halo.add(['--checkpoint-file', file], moved(halo.database.url))),
   )) as [HaloServer, HaloServer];
 
-  address.leadTo(addressOf(unasked));
+  address.retarget(addressOf(unasked));
   await eventually(() => gateway.epoch !== before, SOON_MS, 'the gateway comes over');
   t.same(killed(gateway), ['early'], 'it has the list of that moment');
   t.equal(await unasked.authenticate(lost.credential), 'in', 'as it was then');

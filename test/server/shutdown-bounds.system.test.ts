@@ -13,12 +13,12 @@ const LONG_GRACE_MS = 30_000;
 
 t.test('buffered log lines are flushed on shutdown, including the last ones', async (t) => {
   const { server } = await startFaulty(t, LONG_GRACE_MS);
-  server.readNoMore();
+  server.pauseOutput();
   for (let round = 0; round < 100; round += 1) {
     const calls = Array.from({ length: 16 }, () => server.call('GET', '/api/v1/devices'));
     await Promise.all(calls);
   }
-  server.readOn();
+  server.resumeOutput();
   t.equal(await server.stop(), 0);
   const lines = server.output.split('\n').filter((line) => line !== '');
   const parsed = lines.map((line) => JSON.parse(line) as { status?: number; msg: string });

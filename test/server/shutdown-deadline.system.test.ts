@@ -17,7 +17,7 @@ async function timed<Value>(work: Promise<Value>): Promise<{ value: Value; tookM
 
 t.test('a log that is not read blocks neither responses nor the shutdown', async (t) => {
   const { server } = await startFaulty(t, GRACE_MS);
-  server.readNoMore();
+  server.pauseOutput();
   // Each request logs a line; together they exceed the pipe's buffer several times.
   for (let round = 0; round < 100; round += 1) {
     const calls = Array.from({ length: 16 }, () => server.call('GET', '/api/v1/devices'));

@@ -43,7 +43,7 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
     const clients = Array.from({ length: CLIENTS }, client);
     await pause(100);
     let stoppedAtMs = 0;
-    proxy.watchAnswers(() => {
+    proxy.watchResponses(() => {
       if (stoppedAtMs === 0) stopped.signal('SIGSTOP');
       stoppedAtMs ||= performance.now();
       return 'pass';
@@ -52,7 +52,7 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
     const path = `/api/v1/devices/${device.id}/revoke`;
     t.equal((await other.admin('POST', path, { reason: 'lost' })).status, 200);
     await pause(STALE_AFTER_MS + 200 - (performance.now() - stoppedAtMs));
-    proxy.watchAnswers(undefined);
+    proxy.watchResponses(undefined);
     continued = true;
     stopped.signal('SIGCONT');
     await eventually(() => late.has('device_revoked'), 10_000);
@@ -86,7 +86,7 @@ async function stopWithLock(
     if (chunk.includes(lock)) holding ??= link;
     return 'pass';
   });
-  proxy.watchAnswers((_chunk, link) => {
+  proxy.watchResponses((_chunk, link) => {
     if (link !== holding || stoppedAtMs > 0) return 'pass';
     stopped.signal('SIGSTOP');
     stoppedAtMs = performance.now();
@@ -108,7 +108,7 @@ async function stopWithLock(
   ]);
   const tookMs = Math.round(performance.now() - stoppedAtMs);
   proxy.watch(undefined);
-  proxy.watchAnswers(undefined);
+  proxy.watchResponses(undefined);
   proxy.heal();
   stopped.signal('SIGCONT');
   const { status, json } = await revoking;

@@ -7,7 +7,7 @@ import { policyFiles } from '../fixtures/policy-files.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   eventually,
-  type HaloAnswer,
+  type HaloResponse,
   HaloServer,
   newInstallation,
   pause,
@@ -30,8 +30,8 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   await cluster.server.kill();
   // Outlasts the read lease of the request above.
   await pause(COMMIT_WAIT_MS);
-  const seen: HaloAnswer[] = [];
-  const ask = async (): Promise<HaloAnswer> => {
+  const seen: HaloResponse[] = [];
+  const ask = async (): Promise<HaloResponse> => {
     const answer = await server.call('GET', '/api/v1/auth/device', { token: credential });
     seen.push(answer);
     return answer;

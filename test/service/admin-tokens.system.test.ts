@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { TokensChange } from '../../src/actors/audit/chain/contract.js';
 import { digestOf } from '../../src/credentials/secrets.js';
-import { AdminTokenEvidence } from '../../src/server/audit/admin-token-events.js';
+import { AdminTokenAuditor } from '../../src/server/audit/admin-token-events.js';
 import { parseAdminTokens } from '../../src/service/admin-tokens.js';
 import {
   ADMIN_TOKEN,
@@ -57,18 +57,18 @@ t.test('token changes that cannot be recorded are all recorded later', async (t)
   const first = at(`a:${tokenOf(1)}`);
   const recorded: TokensChange[] = [];
   let isAway = true;
-  const evidence = new AdminTokenEvidence(first, (change) => {
+  const evidence = new AdminTokenAuditor(first, (change) => {
     if (isAway) return Promise.reject(new Error('the store is away'));
     recorded.push(change);
     return Promise.resolve();
   });
-  await evidence.look(first);
-  await evidence.look(at(`a:${tokenOf(1)}\nb:${tokenOf(2)}`));
+  await evidence.recordChanges(first);
+  await evidence.recordChanges(at(`a:${tokenOf(1)}\nb:${tokenOf(2)}`));
   isAway = false;
   const last = at(`a:${tokenOf(3)}\nb:${tokenOf(2)}`);
-  await evidence.look(last);
-  await evidence.look(last);
+  await evidence.recordChanges(last);
+  await evidence.recordChanges(last);
   t.strictSame(recorded, [{ added: ['b'], replaced: ['a'], removed: [] }]);
-  await evidence.look(at(`a:${tokenOf(3)}\nb:viewer:${tokenOf(2)}`));
+  await evidence.recordChanges(at(`a:${tokenOf(3)}\nb:viewer:${tokenOf(2)}`));
   t.strictSame(recorded.at(-1), { added: [], replaced: ['b'], removed: [] }, 'another role');
 });

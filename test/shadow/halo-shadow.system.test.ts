@@ -11,8 +11,8 @@ import {
   JOB_TOKEN,
   jobBody,
   PROVIDER_KEY,
-  requestStateOf,
   sendJob,
+  shadowBudgetOf,
 } from '../fixtures/programs/shadow-workers.js';
 
 const LIMIT = 1_000;
@@ -45,21 +45,21 @@ t.test('spending survives a worker restart, and a new scope starts at zero', asy
   };
   await eventually(isFull, 30_000, 'a full budget');
   await eventually(
-    async () => (await requestStateOf(worker))[1] === held,
+    async () => (await shadowBudgetOf(worker))[1] === held,
     30_000,
     'quick ones settled',
   );
-  const [used] = await requestStateOf(worker);
+  const [used] = await shadowBudgetOf(worker);
   t.ok(used > held && used <= LIMIT, `${used} of ${LIMIT}, ${held} held`);
   const metrics = await (await fetch(`${worker.metricsUrl}/metrics`)).text();
   t.match(metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
   t.match(metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
   t.equal(await worker.stop(), 0, 'a call that never ends does not hold the shutdown');
   const next = await shadow.start(data);
-  t.same(await requestStateOf(next), [used, 0], 'ended calls stay charged in full');
+  t.same(await shadowBudgetOf(next), [used, 0], 'ended calls stay charged in full');
   await next.stop();
   const fresh = await shadow.start(data, ['--budget-scope', 'second']);
-  t.same(await requestStateOf(fresh), [0, 0]);
+  t.same(await shadowBudgetOf(fresh), [0, 0]);
   await fresh.stop();
   for (const { output } of [worker, next, fresh]) {
     t.notMatch(output, PROVIDER_KEY);
@@ -105,7 +105,7 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   const data = ['--data-dir', join(shadow.folder, 'data')];
   const worker = await shadow.start(data);
   for (const id of ['a', 'b']) await sendJob(worker, id);
-  await eventually(async () => (await requestStateOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
   const held = await command('compare', ...data);
   t.match(held, { code: 3, err: /another process|in use|held/i });
   await worker.stop();

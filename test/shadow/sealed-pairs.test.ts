@@ -8,7 +8,7 @@ import {
   seal,
   unseal,
 } from '../../src/shadow/pair-keys.js';
-import { lineOf, openedLine } from '../../src/shadow/stored-pairs.js';
+import { decryptLine, lineOf } from '../../src/shadow/stored-pairs.js';
 
 const newKey = (): string => Buffer.from(systemRandom.bytes(32)).toString('base64');
 const keyOf = (text: string): PairKey => parsePairKeys(text)[0]!;
@@ -88,9 +88,9 @@ t.test('an exported line round-trips, sealed or not', async (t) => {
     const line = lineOf('pair-1', seal(used, 'pair-1', TEXT, systemRandom));
     const fields = used === undefined ? ['id', 'v', 'plain'] : ['id', 'v', 'keyId', 'sealed'];
     t.same(Object.keys(JSON.parse(line)), fields);
-    t.equal(openedLine(line, 1, [key]), TEXT);
+    t.equal(decryptLine(line, 1, [key]), TEXT);
   }
   for (const line of ['{', '[]', '{"id":"a","v":2,"plain":"x"}', '{"id":"a","v":1}']) {
-    t.throws(() => openedLine(line, 7, [key]), { code: 'pair_unreadable', message: /^line 7 / });
+    t.throws(() => decryptLine(line, 7, [key]), { code: 'pair_unreadable', message: /^line 7 / });
   }
 });

@@ -6,7 +6,7 @@ import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { answering, openProvider, type Script, silent } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
-import { installShadow, requestStateOf, sendJob } from '../fixtures/programs/shadow-workers.js';
+import { installShadow, sendJob, shadowBudgetOf } from '../fixtures/programs/shadow-workers.js';
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -23,10 +23,10 @@ t.test('a killed worker’s call is made once and charged once', async (t) => {
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   await one.stop('SIGKILL');
   const { reserved } = first.pairs[0];
-  t.same(await requestStateOf(two), [reserved, reserved]);
+  t.same(await shadowBudgetOf(two), [reserved, reserved]);
   const again = await sendJob(two, 'job');
   t.same([again.status, again.pairs], [202, first.pairs], 'the same answer from another worker');
-  t.same(await requestStateOf(two), [reserved, reserved]);
+  t.same(await shadowBudgetOf(two), [reserved, reserved]);
   t.equal(provider.calls.length, 1);
 });
 
@@ -50,8 +50,8 @@ t.test('in a storage outage, no provider is called and the worker reports it', a
   t.equal(provider.calls.length, 0);
   proxy.heal();
   await eventually(async () => (await sendJob(worker, 'job')).status === 202, 20_000, 'a booking');
-  await eventually(async () => (await requestStateOf(worker))[1] === 0, 30_000, 'settled');
-  t.same(await requestStateOf(worker), [15, 0]);
+  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'settled');
+  t.same(await shadowBudgetOf(worker), [15, 0]);
   t.equal(provider.calls.length, 1);
 });
 
@@ -93,7 +93,7 @@ t.test('a model killed on a server with the same database gets no more calls', a
     'killed',
   );
   // A job that was accepted before the kill arrived may still be calling the provider.
-  await eventually(async () => (await requestStateOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
   const { calls } = provider;
   const before = calls.length;
   await submitJob();

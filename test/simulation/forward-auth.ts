@@ -131,9 +131,9 @@ export class ForwardAuth {
       () => ({}),
       clock,
     );
-    repeat(clock, CACHED_MAX_MS / 2, () => this.agentTokens.age());
+    repeat(clock, CACHED_MAX_MS / 2, () => this.agentTokens.rotate());
     this.remembered = new CredentialCache(this.devices, answer, clock);
-    repeat(clock, CACHED_MAX_MS / 2, () => this.remembered.age());
+    repeat(clock, CACHED_MAX_MS / 2, () => this.remembered.rotate());
     this.kills = clientOf(killList, channel.ref(killList.name));
     this.limiter = clientOf(limiter, channel.ref(limiter.name));
   }
@@ -191,8 +191,8 @@ export class ForwardAuth {
 
   /** Handles an actor's broadcast, which is ordered with its responses. */
   hear(actor: string, broadcast: unknown): void {
-    if (actor === devices.name) this.remembered.hear(broadcast as ForgetCredentials);
-    if (actor === agents.name) this.agentTokens.hear(broadcast as ForgetCredentials);
+    if (actor === devices.name) this.remembered.evict(broadcast as ForgetCredentials);
+    if (actor === agents.name) this.agentTokens.evict(broadcast as ForgetCredentials);
   }
 
   private async value(

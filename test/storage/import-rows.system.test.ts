@@ -137,7 +137,7 @@ t.test('a retry detects an import whose commit response was lost', async (t) => 
   const { ownerUrl: url } = await databases.database();
   const proxy = await TcpProxy.start(databases.server);
   t.teardown(() => proxy.stop());
-  proxy.watchAnswers((chunk) => (chunk.includes('COMMIT') ? 'cut' : 'pass'));
+  proxy.watchResponses((chunk) => (chunk.includes('COMMIT') ? 'cut' : 'pass'));
   t.equal(await codeOf(() => importStore({ url: proxy.urlOf(url) }, source)), 'outcome_unknown');
   t.equal(await codeOf(() => importStore({ url }, source)), 'database_not_empty');
 });

@@ -34,7 +34,7 @@ async function startProxy(t: Test): Promise<TcpProxy> {
 for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
   t.test(`${what}, in the same packet as the handshake, fails that connection`, async (t) => {
     const proxy = await startProxy(t);
-    proxy.watchAnswers((chunk, { client }) => {
+    proxy.watchResponses((chunk, { client }) => {
       if (!chunk.includes(READY)) return 'pass';
       client.end(Buffer.concat([chunk, bytes]));
       return 'drop';

@@ -101,7 +101,7 @@ t.test('a connection that breaks during a drain loses and duplicates nothing', a
     await evidence.head();
     const watch = (chunk: Buffer): 'cut' | 'pass' => (chunk.includes(cutAt) ? 'cut' : 'pass');
     if (side === 'asked') proxy.watch(watch);
-    else proxy.watchAnswers(watch);
+    else proxy.watchResponses(watch);
     t.equal(await codeOf(() => evidence.drain(10)), code, moment);
     const waits = moment === 'after the commit' ? 0 : 3;
     t.equal(await one.store.evidence.pending(), waits, `${moment}: all or none`);

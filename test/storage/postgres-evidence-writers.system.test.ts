@@ -80,7 +80,7 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
     const watch = (chunk: Buffer) =>
       (chunk.includes('COMMIT\0') ? 'cut' : 'pass') as 'cut' | 'pass';
     if (side === 'asked') proxy.watch(watch);
-    else proxy.watchAnswers(watch);
+    else proxy.watchResponses(watch);
     const unknown = one.event('unknown');
     t.equal(await codeOf(() => recordIn(store, [unknown])), 'outcome_unknown', side);
     proxy.heal();

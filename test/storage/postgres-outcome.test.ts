@@ -34,7 +34,7 @@ t.test('a commit that never reached the server is unknown, and has no effect', a
 
 t.test('a commit whose response was lost is unknown, and takes effect', async (t) => {
   const { proxy, view } = await throughProxy(t);
-  proxy.watchAnswers((chunk) => (chunk.includes('COMMIT\0') ? 'cut' : 'pass'));
+  proxy.watchResponses((chunk) => (chunk.includes('COMMIT\0') ? 'cut' : 'pass'));
   const before = view.position;
   t.equal(await codeOf(() => view.append(unkeyed('a', 'done'))), 'outcome_unknown');
   t.equal(view.position, before, 'the cursor stays where it was');
@@ -48,7 +48,7 @@ t.test('a connection that is lost before the commit was sent means nothing was d
   proxy.watch((chunk) => (chunk.includes('BEGIN') ? 'cut' : 'pass'));
   t.equal(await codeOf(() => view.append(unkeyed('a', 'lost'))), 'store_unavailable');
   proxy.heal();
-  proxy.watchAnswers((chunk) => (chunk.includes('BEGIN') ? 'cut' : 'pass'));
+  proxy.watchResponses((chunk) => (chunk.includes('BEGIN') ? 'cut' : 'pass'));
   let decided = false;
   const code = await codeOf(() =>
     view.commit({}, () => {

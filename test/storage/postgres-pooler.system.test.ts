@@ -104,7 +104,7 @@ if (hasPgbouncer()) {
         if (chunk.includes(`INSERT INTO ${table}`)) writing.add(link);
         return 'pass';
       });
-      way.watchAnswers((chunk, link) => {
+      way.watchResponses((chunk, link) => {
         if (!writing.has(link)) return 'pass';
         return chunk.includes('COMMIT\0') ? 'cut' : 'drop';
       });
@@ -151,7 +151,7 @@ if (hasPgbouncer()) {
       await client.query('COMMIT');
       await client.end();
     }
-    way.leadTo(home.server);
+    way.retarget(home.server);
     await new PostgresProbe(options).compare();
   });
 } else {

@@ -69,7 +69,7 @@ t.test('fragmented responses are reassembled', async (t) => {
   await reader.catchUp();
   const applied: StoredRecord[] = [];
   for (const bytes of [1, 2, 7, 40, 1_000]) {
-    proxy.crumble(bytes);
+    proxy.fragmentResponses(bytes);
     const bodies = Array.from({ length: 9 }, (_, n) => `${bytes} ${n} äöü`);
     await writer.append(...bodies.map((text) => unkeyed('a', text)));
     applied.push(...(await reader.catchUp()));

@@ -104,7 +104,7 @@ t.test('an optimistic commit from another history writes nothing', async (t) => 
 
 t.test('a lost response to an optimistic commit is an unknown outcome', async (t) => {
   const { site, record, chained } = await setUp(t);
-  site.proxy.watchAnswers(() => 'cut');
+  site.proxy.watchResponses(() => 'cut');
   t.equal(await codeOf(() => record('lost')), 'outcome_unknown');
   site.proxy.heal();
   await record('next');

@@ -98,7 +98,7 @@ function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
 t.test('a server signs its verification even if the first segments are archived', async (t) => {
   const { records } = new ChainBuilder().addSome(30);
   const verifiedUpTo = (rest: readonly ChainedRecord[], key: SigningKey): Promise<number> =>
-    watched(t, key, rest).prefix.look();
+    watched(t, key, rest).prefix.refresh();
   const left = records.slice(10);
   const forged = left.map((record) =>
     record.seq === 20 ? { ...record, text: record.text.replace(/(?<="sig":")./, turned) } : record,
@@ -123,17 +123,17 @@ t.test('only a modified record raises an alarm', async (t) => {
   const look = async (): Promise<void> => {
     for (let looks = 0; looks < 500 && prefix.upTo < 600; looks += 1) {
       chain.records = records.slice(0, Math.min(chain.records.length + 5, 601));
-      await prefix.look().catch(() => undefined);
+      await prefix.refresh().catch(() => undefined);
     }
   };
   await Promise.all([look(), look(), look()]);
   pool.run = run;
   t.comment('the segments of what was verified are moved away');
   chain.records = records.slice(610);
-  t.equal(await prefix.look(), 650);
+  t.equal(await prefix.refresh(), 650);
   t.same(logged, []);
   chain.records = records.slice(0, 600);
-  t.equal(await prefix.look(), 63, 'it begins again');
+  t.equal(await prefix.refresh(), 63, 'it begins again');
   t.match(logged, [/records have changed/]);
 });
 

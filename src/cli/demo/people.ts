@@ -37,7 +37,7 @@ export async function signInLink(
 }
 
 /** Provisions the users and their teams through SCIM. */
-export const peopleSample: Sample = {
+export const userSample: Sample = {
   policy: {
     'roles.yaml': ROLES.map(
       (role, index) => `${role}:\n  groups: [halos-${role}s]\n  users: [${userAt(index)}]\n`,

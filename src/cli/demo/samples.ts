@@ -5,13 +5,13 @@ import type { Sample } from './demo.js';
 import { fleetSample } from './fleet.js';
 import { gatewaySample } from './gateways.js';
 import { mandateSample } from './mandates.js';
-import { accessSample, deviceSample, peopleSample } from './people.js';
+import { accessSample, deviceSample, userSample } from './people.js';
 import { releaseSample } from './releases.js';
 import { spendingSample } from './spending.js';
 
 /** Seeded in this order. */
 export const SAMPLES: readonly Sample[] = [
-  peopleSample,
+  userSample,
   deviceSample,
   fleetSample,
   gatewaySample,

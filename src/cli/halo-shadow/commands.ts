@@ -14,8 +14,8 @@ import { readShadowConfig } from '../../shadow/config.js';
 import { CONFIG_OPTION, readScope, SCOPE_OPTION } from '../../shadow/options.js';
 import { readPairKeys } from '../../shadow/pair-keys.js';
 import {
+  decryptLine,
   exportedLines,
-  openedLine,
   pairsIn,
   positionAfter,
   storedPairs,
@@ -82,7 +82,7 @@ export async function decryptLines(
   for await (const line of createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })) {
     number += 1;
     if (line.trim() === '') continue;
-    if (!(await writeOut(console, `${openedLine(line, number, keys)}\n`))) return;
+    if (!(await writeOut(console, `${decryptLine(line, number, keys)}\n`))) return;
   }
 }
 

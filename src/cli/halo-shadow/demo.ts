@@ -18,7 +18,7 @@ import { openMockProvider } from '../../shadow/mock-provider.js';
 import type { ShadowOptions } from '../../shadow/options.js';
 import { readPairKeys } from '../../shadow/pair-keys.js';
 import { ShadowService } from '../../shadow/shadow-service.js';
-import { exportedLines, openedLine } from '../../shadow/stored-pairs.js';
+import { decryptLine, exportedLines } from '../../shadow/stored-pairs.js';
 
 /** Allows for startup on a busy machine, plus the slowest response. */
 const WITHIN_MS = 50_000;
@@ -114,7 +114,7 @@ async function samplePairText(folder: string, { pairKeyFile }: ShadowOptions): P
   const { store, close } = await openData({ dataDir: join(folder, 'data') });
   try {
     for await (const line of exportedLines(store)) {
-      const lines = [line, openedLine(line, 1, keys)].map(
+      const lines = [line, decryptLine(line, 1, keys)].map(
         (text) => `  ${text.slice(0, SHOWN_CHARACTERS)}…\n`,
       );
       return `A pair as stored, and decrypted with its key:\n${lines.join('')}`;

@@ -8,7 +8,7 @@ import { isFailure } from '../../runtime/failure.js';
 import type { Problem } from '../../runtime/problem.js';
 import { HttpProblem, type ProblemExtras } from '../problems/problem-details.js';
 import { httpProblems, problemOfCode } from '../problems/problems.js';
-import { addressCounted } from '../request/client-address.js';
+import { rateLimitKey } from '../request/client-address.js';
 import { FAILURE_CLASSES, type FailedAttempt, type FailureClass } from './failure-classes.js';
 
 /** Counts failed attempts, and responds with a failure once an address exceeds its limit. */
@@ -54,7 +54,7 @@ export function countFailure(
   response: ProblemResponse,
   respond: (response: ProblemResponse) => void,
 ): void {
-  const attempt = { class: failureClass, address: addressCounted(client) };
+  const attempt = { class: failureClass, address: rateLimitKey(client) };
   counter.failed(attempt, {
     answered: (counted) => {
       if (!isFailure(counted)) return respond(response);

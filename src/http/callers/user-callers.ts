@@ -21,10 +21,10 @@ export const SESSION_COOKIE = '__Host-halo_session';
 export const SESSION_COOKIE_ON_LOOPBACK = 'halo_session';
 
 export interface SessionAuthenticator {
-  /** Responds with the packed session that `personIn` parses, or with a failure. */
+  /** Responds with the packed session that `parseCaller` parses, or with a failure. */
   ask(secretDigest: string, sink: AnswerSink, isBackground: boolean): void;
   /** Undefined for a secret that identifies a user but does not authorize API calls. */
-  personIn(answer: string): UserCaller | undefined;
+  parseCaller(answer: string): UserCaller | undefined;
   /** The error for a cookie that is not a valid session. */
   readonly sessionOver: Problem;
 }
@@ -46,7 +46,7 @@ export class UserCallers {
    * The digest of the session cookie's secret, or undefined if there is no cookie. Throws
    * `cross_site_request`, or `sessionOver` for a malformed secret.
    */
-  secretOf(exchange: Exchange, route: Route): string | undefined {
+  sessionDigest(exchange: Exchange, route: Route): string | undefined {
     const cookies = cookiesIn(exchange.headers);
     const secret = this.names.map((name) => cookies.get(name)).find((value) => value);
     if (secret === undefined) return undefined;
@@ -80,7 +80,7 @@ export class UserCallers {
       const sink: AnswerSink = {
         answered: (answer, freshSinceMs) => {
           if (isFailure(answer)) return reject(toError(answer));
-          const caller = this.authenticator.personIn(answer as string);
+          const caller = this.authenticator.parseCaller(answer as string);
           if (caller === undefined) reject(this.sessionEnded());
           else resolve({ caller, freshSinceMs });
         },

@@ -151,7 +151,7 @@ export class CredentialCache<Answer> {
   }
 
   /** Applies the actor's eviction broadcast, which arrives in order with its responses. */
-  hear({ credentials }: ForgetCredentials): void {
+  evict({ credentials }: ForgetCredentials): void {
     if (credentials === 'all') this.clear();
     else {
       for (const digest of credentials) {
@@ -162,7 +162,7 @@ export class CredentialCache<Answer> {
   }
 
   /** Rotates the generations. Call this every `CACHED_MAX_MS / 2`. */
-  age(): void {
+  rotate(): void {
     this.old = this.young;
     this.young = new Map();
     this.youngLength = 0;

@@ -24,7 +24,7 @@ export interface Credentials<Answer extends Allowed, Asked> {
   asked(method: string, req: HttpRequest): Asked;
 
   /** The error for a request whose `digest` was ''. */
-  refusal(): ProblemResponse;
+  missingCredentialError(): ProblemResponse;
 
   /** Builds the response from the actor's packed result. */
   allowed(packed: string): Answer;
@@ -35,8 +35,8 @@ export interface Credentials<Answer extends Allowed, Asked> {
   /**
    * Denies an authenticated caller. Without `asked`, it evaluates the current handler's request.
    */
-  objection?(allowed: Answer, asked?: Asked): ProblemResponse | undefined;
+  authorize?(allowed: Answer, asked?: Asked): ProblemResponse | undefined;
 
   /** A URL to redirect to instead of sending the error. */
-  elsewhere?(asked: Asked, problem: Problem): string | undefined;
+  redirectUrl?(asked: Asked, problem: Problem): string | undefined;
 }

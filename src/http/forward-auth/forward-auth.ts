@@ -33,8 +33,8 @@ import {
   type PendingAuthentication,
 } from './credential-cache.js';
 import type { Credentials } from './credentials.js';
-import { redirection, rejection } from './rejection.js';
-import { noted, readHeaders } from './request.js';
+import { errorResponse, redirection } from './rejection.js';
+import { currentHeaders, readHeaders } from './request.js';
 import { type Allowed, corkAllowed, writeAllowed } from './response.js';
 
 /** Data shared by all requests with the same path and method. */
@@ -50,9 +50,9 @@ interface Endpoint {
 /** A request that is waiting for its response. */
 class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
   /** The response was sent or the client disconnected, so nothing more may be written. */
-  over = false;
+  isDone = false;
   isCached = false;
-  readonly accept = noted.accept;
+  readonly accept = currentHeaders.accept;
 
   constructor(
     private readonly forwardAuth: ForwardAuth<Answer, Asked>,
@@ -104,7 +104,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   /** Starts expiring cache entries. */
   start(): void {
     const { clock } = this.host;
-    this.agingTimer = repeat(clock, CACHED_MAX_MS / 2, () => this.cache.age());
+    this.agingTimer = repeat(clock, CACHED_MAX_MS / 2, () => this.cache.rotate());
   }
 
   /** Idempotent, and safe before `start`. */
@@ -114,7 +114,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
   /** Handles the actor's broadcast, which arrives in order with its responses. */
   onBroadcast(broadcast: ForgetCredentials): void {
-    this.cache.hear(broadcast);
+    this.cache.evict(broadcast);
   }
 
   /** Registers one handler per method, which saves a native call to read the method. */
@@ -150,15 +150,15 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
       readHeaders(req);
       const digest = credentials.digest(req, cache);
       const known = this.mayRespondNow() ? cache.now(digest) : undefined;
-      if (known !== undefined && credentials.objection?.(known) === undefined) {
+      if (known !== undefined && credentials.authorize?.(known) === undefined) {
         this.allowNow(endpoint, res, known);
         return;
       }
       // Requests with a body are too rare to need the fast rejection path.
       const isCached = cache.has(digest);
-      if (!isCached && !this.host.shedding.take(1) && !endpoint.head && !noted.hasBody) {
+      if (!isCached && !this.host.shedding.take(1) && !endpoint.head && !currentHeaders.hasBody) {
         endpoint.shed.count += 1;
-        this.host.shedding.refuse(res, noted.requestId, this.host.draining);
+        this.host.shedding.reject(res, currentHeaders.requestId, this.host.draining);
         return;
       }
       const pending = new Pending(
@@ -168,21 +168,23 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
         this.clock.nowMs(),
         credentials.asked(endpoint.method, req),
         digest,
-        noted.requestId,
-        noted.traceparent,
-        noted.forwarded,
-        noted.xForwardedFor,
-        noted.hasBody ? new IncomingBody(res, this.host, req.getHeader('expect')) : undefined,
+        currentHeaders.requestId,
+        currentHeaders.traceparent,
+        currentHeaders.forwarded,
+        currentHeaders.xForwardedFor,
+        currentHeaders.hasBody
+          ? new IncomingBody(res, this.host, req.getHeader('expect'))
+          : undefined,
       );
       res.onAborted(() => this.abort(pending));
       this.host.metrics.inFlight += 1;
-      if (noted.lengths > 1) {
+      if (currentHeaders.lengths > 1) {
         // A proxy may disagree about where the next request starts (RFC 9112 §6.3).
         res.close();
       } else if (known !== undefined) {
         this.allow(pending, known);
       } else if (digest === '') {
-        this.deny(pending, credentials.refusal());
+        this.deny(pending, credentials.missingCredentialError());
       } else {
         pending.isCached = isCached;
         cache.ask(pending);
@@ -194,7 +196,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
   /** Handles the actor's response. */
   answer(pending: Pending<Answer, Asked>, answer: unknown, freshSinceMs: number): void {
-    if (pending.over) return;
+    if (pending.isDone) return;
     try {
       if (isFailure(answer) || (!pending.isCached && typeof answer !== 'string')) {
         this.onActorDenial(pending, isFailure(answer) ? answer : { failure: 'internal_error' });
@@ -231,19 +233,19 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   /** Whether the request qualifies for the fast path. */
   private mayRespondNow(): boolean {
     const { logAllowed, draining } = this.host;
-    return noted.lengths <= 1 && !noted.hasBody && !logAllowed && !draining;
+    return currentHeaders.lengths <= 1 && !currentHeaders.hasBody && !logAllowed && !draining;
   }
 
   /** Must run inside the request's handler, where the library has corked the response. */
   private allowNow(endpoint: Endpoint, res: HttpResponse, allowed: Answer): void {
-    const headers = allowed.headers + this.host.requestIds.for(noted.requestId);
+    const headers = allowed.headers + this.host.requestIds.for(currentHeaders.requestId);
     writeAllowed(res, headers, allowed.body, endpoint.head, false);
     endpoint.allowed.count += 1;
     endpoint.durationMs.observe(0);
   }
 
   private allow(pending: Pending<Answer, Asked>, allowed: Answer): void {
-    const objection = this.credentials.objection?.(allowed, pending.asked);
+    const objection = this.credentials.authorize?.(allowed, pending.asked);
     if (objection !== undefined) {
       this.deny(pending, objection);
       return;
@@ -273,7 +275,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
       return;
     }
     countFailure(this.failures, failureClass, this.clientOf(pending), denial, (counted) => {
-      if (pending.over) return;
+      if (pending.isDone) return;
       try {
         this.writeDenial(pending, counted);
       } catch (error) {
@@ -286,10 +288,10 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     const { code } = denial.problem;
     const { endpoint, res, incoming, asked } = pending;
     const requestId = this.requestIdOf(pending);
-    const location = this.credentials.elsewhere?.(asked, denial.problem);
+    const location = this.credentials.redirectUrl?.(asked, denial.problem);
     const response = {
       ...(location === undefined
-        ? rejection(denial, requestId, pending.accept)
+        ? errorResponse(denial, requestId, pending.accept)
         : redirection(location, requestId)),
       head: endpoint.head,
       close: this.host.draining,
@@ -307,13 +309,13 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
   private abort(pending: Pending<Answer, Asked>): void {
     pending.incoming?.abort();
-    if (pending.over) return;
+    if (pending.isDone) return;
     this.settle(pending);
     this.host.metrics.aborted += 1;
   }
 
   private settle(pending: Pending<Answer, Asked>): void {
-    pending.over = true;
+    pending.isDone = true;
     this.host.metrics.inFlight -= 1;
   }
 

@@ -7,7 +7,7 @@ import { headerText, type Response } from '../response/response.js';
 type Written = Pick<Response, 'status' | 'headers' | 'body'>;
 
 /** Problem details, or an error page if `accept` comes from a browser navigation. */
-export function rejection(
+export function errorResponse(
   { problem, extras }: ProblemResponse,
   requestId: string,
   accept: string,

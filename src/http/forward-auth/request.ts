@@ -3,7 +3,7 @@ import type { HttpRequest } from '../front/front-library.js';
 import { announcesBody } from '../request/incoming-body.js';
 
 /** The current request's headers, filled by `readHeaders`. Valid only until its handler returns. */
-export const noted = {
+export const currentHeaders = {
   authorization: '',
   authorizations: 0,
   /** HTTP/2 clients may send several (RFC 9113 §8.2.3). They are joined into one. */
@@ -22,34 +22,36 @@ function noteHeader(name: string, value: string): void {
   switch (name.length) {
     case 13:
       if (name === 'authorization') {
-        noted.authorization = value;
-        noted.authorizations += 1;
+        currentHeaders.authorization = value;
+        currentHeaders.authorizations += 1;
       }
       break;
     case 6:
-      if (name === 'cookie') noted.cookie = joined(noted.cookie, '; ', value);
-      else if (name === 'accept') noted.accept = value;
+      if (name === 'cookie') currentHeaders.cookie = joined(currentHeaders.cookie, '; ', value);
+      else if (name === 'accept') currentHeaders.accept = value;
       break;
     case 14:
       if (name === 'content-length') {
-        noted.lengths += 1;
-        noted.hasBody ||= announcesBody(value, '');
+        currentHeaders.lengths += 1;
+        currentHeaders.hasBody ||= announcesBody(value, '');
       }
       break;
     case 17:
-      if (name === 'transfer-encoding') noted.hasBody = true;
+      if (name === 'transfer-encoding') currentHeaders.hasBody = true;
       break;
     case 12:
-      if (name === 'x-request-id') noted.requestId = value;
+      if (name === 'x-request-id') currentHeaders.requestId = value;
       break;
     case 11:
-      if (name === 'traceparent') noted.traceparent = value;
+      if (name === 'traceparent') currentHeaders.traceparent = value;
       break;
     case 15:
-      if (name === 'x-forwarded-for') noted.xForwardedFor = joined(noted.xForwardedFor, ',', value);
+      if (name === 'x-forwarded-for')
+        currentHeaders.xForwardedFor = joined(currentHeaders.xForwardedFor, ',', value);
       break;
     case 9:
-      if (name === 'forwarded') noted.forwarded = joined(noted.forwarded, ',', value);
+      if (name === 'forwarded')
+        currentHeaders.forwarded = joined(currentHeaders.forwarded, ',', value);
       break;
   }
 }
@@ -60,15 +62,15 @@ function joined(before: string, separator: string, value: string): string {
 }
 
 export function readHeaders(req: HttpRequest): void {
-  noted.authorization = '';
-  noted.authorizations = 0;
-  noted.cookie = '';
-  noted.accept = '';
-  noted.lengths = 0;
-  noted.hasBody = false;
-  noted.requestId = '';
-  noted.traceparent = '';
-  noted.forwarded = '';
-  noted.xForwardedFor = '';
+  currentHeaders.authorization = '';
+  currentHeaders.authorizations = 0;
+  currentHeaders.cookie = '';
+  currentHeaders.accept = '';
+  currentHeaders.lengths = 0;
+  currentHeaders.hasBody = false;
+  currentHeaders.requestId = '';
+  currentHeaders.traceparent = '';
+  currentHeaders.forwarded = '';
+  currentHeaders.xForwardedFor = '';
   req.forEach(noteHeader);
 }

@@ -27,16 +27,16 @@ import { isValidRequestId, type RequestIds } from '../request/request-id.js';
 import type { HttpResponse } from './front-library.js';
 
 /** How long an iteration accepts requests; it shrinks in proportion with the allowance. */
-export const TURN_TAKES_MS = 1;
+export const ACCEPT_WINDOW_MS = 1;
 /**
  * The full allowance, in authentications: 3 to 4 ms of work. An iteration that is slow with fewer
  * requests was delayed by something else, such as a busy machine.
  */
-export const TURN_TAKES_MIN = 384;
+export const ALLOWANCE_MAX = 384;
 /** The smallest allowance: a dozen API requests. */
-export const TURN_TAKES_LEAST = 48;
+export const ALLOWANCE_MIN = 48;
 /** The target for the time that a rejecting iteration spends on everything but rejections. */
-export const TURN_SERVES_MS = 5;
+export const SERVING_TARGET_MS = 5;
 /** The allowance at most halves after a long iteration, and grows by a step after a short one. */
 const SHRINK_MAX = 0.5;
 const GROWTH = 16;
@@ -70,7 +70,7 @@ export interface LoadSheddingHost {
 
 /** One per HTTP thread. */
 export class LoadShedding {
-  private allowance = TURN_TAKES_MIN;
+  private allowance = ALLOWANCE_MAX;
   // The current iteration.
   private taken = 0;
   private isRejecting = false;
@@ -94,7 +94,7 @@ export class LoadShedding {
     const { clock } = this.host;
     if (this.taken === 0) {
       const nowMs = clock.monotonicMs();
-      this.acceptsUntilMs = nowMs + (TURN_TAKES_MS * this.allowance) / TURN_TAKES_MIN;
+      this.acceptsUntilMs = nowMs + (ACCEPT_WINDOW_MS * this.allowance) / ALLOWANCE_MAX;
       if (!this.followsRejections) this.beganAtBusyMs = nowMs - this.idleMs();
       clock.afterTurn(this.endIteration);
     }
@@ -126,7 +126,7 @@ export class LoadShedding {
     if (this.behindMs <= 0 || restedMs > BURST_MS) {
       this.behindMs = 0;
       this.takenWhileBehind = this.taken;
-      this.allowance = TURN_TAKES_MIN;
+      this.allowance = ALLOWANCE_MAX;
     }
     return this.behindMs > BURST_MS && this.takenWhileBehind > BURST_REQUESTS * ROUTE_WEIGHT;
   }
@@ -143,11 +143,11 @@ export class LoadShedding {
       // More requests are waiting, so the next iteration starts now.
       this.beganAtBusyMs = busyMs;
     }
-    const shrunk = Math.floor(this.allowance * Math.max(SHRINK_MAX, TURN_SERVES_MS / servedMs));
+    const shrunk = Math.floor(this.allowance * Math.max(SHRINK_MAX, SERVING_TARGET_MS / servedMs));
     this.allowance =
-      servedMs > TURN_SERVES_MS
-        ? Math.max(TURN_TAKES_LEAST, shrunk)
-        : Math.min(TURN_TAKES_MIN, this.allowance + GROWTH);
+      servedMs > SERVING_TARGET_MS
+        ? Math.max(ALLOWANCE_MIN, shrunk)
+        : Math.min(ALLOWANCE_MAX, this.allowance + GROWTH);
     this.followsRejections = this.isRejecting;
     this.taken = 0;
     this.rejectingMs = 0;
@@ -166,7 +166,7 @@ export class LoadShedding {
   }
 
   /** Sends a precomputed 503. Call within the request's handler, where the response is corked. */
-  refuse(res: HttpResponse, requestId: string, close: boolean): void {
+  reject(res: HttpResponse, requestId: string, close: boolean): void {
     const id = isValidRequestId(requestId) ? requestId : this.host.requestIds.next();
     res.writeStatus(HEAD + id);
     res.end(BODY_BEGIN + id + BODY_END, close);

@@ -74,7 +74,7 @@ const IPV6_BYTES_COUNTED = 8;
  * The rate limiting key for a result of `ClientAddresses.of`: an IPv4 address, or the /64 of an
  * IPv6 address. Any other text is returned unchanged.
  */
-export function addressCounted(client: string): string {
+export function rateLimitKey(client: string): string {
   if (!client.includes(':') || !ipaddr.IPv6.isValid(client)) return client;
   const address = unmapped(ipaddr.parse(client));
   if (address.kind() === 'ipv4') return address.toString();

@@ -157,7 +157,7 @@ export class Exchange {
   }
 
   /** The comma-separated values of all headers with this name, in lowercase. */
-  words(name: string): string[] {
+  headerTokens(name: string): string[] {
     return this.headers
       .filter(([candidate]) => candidate === name)
       .flatMap(([, value]) => value.toLowerCase().split(','))
@@ -175,19 +175,19 @@ export class Exchange {
     this.settle(0, 'aborted');
   }
 
-  get isOver(): boolean {
+  get hasEnded(): boolean {
     return this.ended;
   }
 
   /** Rejects with `overloaded`. The request is counted, but not logged individually. */
-  refuseShed(): void {
+  rejectOverloaded(): void {
     this.shed = true;
     this.host.shedding.countRejection();
-    this.refuse({ problem: httpProblems.overloaded, extras: {} });
+    this.reject({ problem: httpProblems.overloaded, extras: {} });
   }
 
   /** Ends the exchange without a response, because the connection was upgraded to WebSocket. */
-  switched(): void {
+  markUpgraded(): void {
     if (this.ended) return;
     this.ended = true;
     // The library does not report the close of an upgraded connection.
@@ -251,7 +251,7 @@ export class Exchange {
   }
 
   /** Responds with a problem. `error` is its cause, for the log. */
-  refuse({ problem, extras, about }: ProblemResponse, error?: unknown): void {
+  reject({ problem, extras, about }: ProblemResponse, error?: unknown): void {
     this.about = about;
     const { code } = problem;
     if (problem === httpProblems.internal_error) {

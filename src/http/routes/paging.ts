@@ -35,7 +35,7 @@ export interface KeyPage {
 }
 
 /** A position within one storage epoch. Cursors from another epoch must be rejected. */
-export const IN_HISTORY: CursorFormat<Cursor> = {
+export const BY_EPOCH_POSITION: CursorFormat<Cursor> = {
   lengthMax: CURSOR_LENGTH_MAX,
   write: cursorText,
   read: parseCursor,
@@ -53,7 +53,7 @@ export interface Paging<Position> {
   };
   readonly next: { readonly next: Struct<string | undefined, Leaf> };
   /** Returns the page size and start position. Throws `cursor_invalid`. */
-  asked(query: PageQuery): { readonly limit: number; readonly after: Position | undefined };
+  parse(query: PageQuery): { readonly limit: number; readonly after: Position | undefined };
   /** The `next` cursor for the page's last position. Pass undefined on the final page. */
   nextOf(last: Position | undefined): string | undefined;
   /** `found` must come from a query for `limit + 1` items, which reveals whether more exist. */
@@ -81,7 +81,7 @@ export function paging<Position>(
     next: {
       next: optional(opaque(lengthMax, 'The cursor of the next page; absent on the last page.')),
     },
-    asked: ({ limit = standard, cursor }) => {
+    parse: ({ limit = standard, cursor }) => {
       const after = cursor === undefined ? undefined : read(cursor);
       if (cursor !== undefined && after === undefined) throw cursorInvalid();
       return { limit, after };

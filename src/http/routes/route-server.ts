@@ -88,7 +88,7 @@ export class RouteServer {
       return;
     }
     this.shed.count += 1;
-    shedding.refuse(res, req.getHeader('x-request-id'), draining);
+    shedding.reject(res, req.getHeader('x-request-id'), draining);
   }
 
   /** `isTaken` is the load shedding decision, if it has already been made. */
@@ -109,7 +109,7 @@ export class RouteServer {
       const hasCapacity =
         isBoundedByMailbox(accepted) || (isTaken ?? host.shedding.take(ROUTE_WEIGHT));
       if (hasCapacity || mayEndOverload(accepted)) this.receive(accepted);
-      else exchange.refuseShed();
+      else exchange.rejectOverloaded();
     } catch (error) {
       // An invalid request uses up the iteration's capacity like any other.
       if (accepted === undefined && isTaken === undefined) host.shedding.take(ROUTE_WEIGHT);
@@ -140,7 +140,7 @@ export class RouteServer {
     // A cookie counts only when there is no `Authorization` header.
     const authorization = exchange.header('authorization') ?? '';
     const mayUseCookie = authorization === '' && acceptsSessions(route.callers);
-    const session = mayUseCookie ? sessions?.secretOf(exchange, route) : undefined;
+    const session = mayUseCookie ? sessions?.sessionDigest(exchange, route) : undefined;
     const needsBearer = session === undefined && needsCredential(route.callers);
     const bearer = needsBearer ? authenticateBearer(bearers, authorization, route) : undefined;
     return { call: new RouteCall(exchange, route, matched, hmacKey), bearer, session };
@@ -176,7 +176,7 @@ export class RouteServer {
       else if (bearer !== undefined) call.caller = bearer;
       const context = this.contextOf(call);
       const answer = await route.handle(call as unknown as Call<never, never, never>, context);
-      if (exchange.isOver) return;
+      if (exchange.hasEnded) return;
       if (freshSinceMs !== 0 && isStale(freshSinceMs, host.clock.monotonicMs())) {
         throw new HttpProblem(httpProblems.stale);
       }
@@ -202,7 +202,7 @@ export class RouteServer {
     const { host, failures } = this.options;
     const send = (response: ProblemResponse): void => {
       try {
-        exchange.refuse(response, error);
+        exchange.reject(response, error);
       } catch (fault) {
         host.log.error({ error: describe(fault) }, 'Failed to send an error response.');
       }

@@ -20,7 +20,7 @@ import {
 /** Plain data. */
 export interface ActionFacts {
   /** The attributes that each type of entities must have; enumerations are not among them. */
-  readonly demands: ReadonlyMap<string, readonly string[]>;
+  readonly requiredAttributes: ReadonlyMap<string, readonly string[]>;
   /** What the server says in the context of an action, by its `entityKey`. */
   readonly serverNames: ReadonlyMap<string, readonly ServerName[]>;
   /** `entityKey` of actions whose `context.agent` the server supplies. */
@@ -113,8 +113,11 @@ function ancestorTypesOf(schema: SchemaJson<string>): Map<string, Set<string>> {
 function entityTypesOf(
   schema: SchemaJson<string>,
   types: SchemaTypes,
-): Pick<ActionFacts, 'demands' | 'plainTypes' | 'inAttributes' | 'granted' | 'postured'> {
-  const demands = new Map<string, readonly string[]>();
+): Pick<
+  ActionFacts,
+  'requiredAttributes' | 'plainTypes' | 'inAttributes' | 'granted' | 'postured'
+> {
+  const requiredAttributes = new Map<string, readonly string[]>();
   const plainTypes = new Set<string>();
   const granted = new Set<string>();
   const postured = new Set<string>();
@@ -122,7 +125,7 @@ function entityTypesOf(
   for (const [namespace, { entityTypes }] of Object.entries(schema)) {
     for (const [name, type] of Object.entries(entityTypes)) {
       if ('enum' in type) continue;
-      const shape = types.behind((type.shape as SchemaType | undefined) ?? NO_ATTRIBUTES);
+      const shape = types.resolve((type.shape as SchemaType | undefined) ?? NO_ATTRIBUTES);
       const full = inNamespace(namespace, name);
       const attributes = Object.entries(shape.attributes ?? {});
       const isGranted = declaresGrants(types, shape);
@@ -131,7 +134,7 @@ function entityTypesOf(
       const required = attributes.filter(
         ([attribute, { required }]) => required !== false && !(isGranted && attribute === GRANTS),
       );
-      demands.set(
+      requiredAttributes.set(
         full,
         required.map(([attribute]) => attribute),
       );
@@ -140,5 +143,5 @@ function entityTypesOf(
       if (places !== undefined) inAttributes.set(full, places);
     }
   }
-  return { demands, plainTypes, inAttributes, granted, postured };
+  return { requiredAttributes, plainTypes, inAttributes, granted, postured };
 }

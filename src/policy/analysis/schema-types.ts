@@ -35,14 +35,14 @@ export class SchemaTypes {
   }
 
   /** What stands behind a name; every other type is itself. */
-  behind(type: SchemaType): SchemaType {
+  resolve(type: SchemaType): SchemaType {
     const found = this.common.get(type.type ?? '');
-    return found === undefined ? type : this.behind(found);
+    return found === undefined ? type : this.resolve(found);
   }
 
   /** The type with every alias in it replaced, and built-in names without their prefix. */
   expanded(type: SchemaType): SchemaType {
-    const { type: name = '', element, attributes, ...others } = this.behind(type);
+    const { type: name = '', element, attributes, ...others } = this.resolve(type);
     const members = Object.entries(attributes ?? {}).map(([key, one]) => [key, this.expanded(one)]);
     return {
       ...others,
@@ -55,12 +55,12 @@ export class SchemaTypes {
 
   /** Whether that is a built-in type of that name. */
   is(type: SchemaType | undefined, name: string): boolean {
-    return type !== undefined && this.behind(type).type?.replace(BUILT_IN, '') === name;
+    return type !== undefined && this.resolve(type).type?.replace(BUILT_IN, '') === name;
   }
 
   /** Undefined: there are none. */
   entityPlaces(type: SchemaType): EntityPaths | undefined {
-    const { type: name, element } = this.behind(type);
+    const { type: name, element } = this.resolve(type);
     if (name === 'Entity') return 'here';
     if (name === 'Set' && element !== undefined) {
       const each = this.entityPlaces(element);
@@ -72,7 +72,7 @@ export class SchemaTypes {
   /** `entityPlaces` of a record. */
   entityPlacesWithin(record: SchemaType): ReadonlyMap<string, EntityPaths> | undefined {
     const places = new Map<string, EntityPaths>();
-    for (const [name, type] of Object.entries(this.behind(record).attributes ?? {})) {
+    for (const [name, type] of Object.entries(this.resolve(record).attributes ?? {})) {
       const within = this.entityPlaces(type);
       if (within !== undefined) places.set(name, within);
     }
@@ -85,7 +85,7 @@ export class SchemaTypes {
    * own, and change how a value is read. What a record has under `others` does not count.
    */
   isPlain(type: SchemaType, others: readonly string[] = []): boolean {
-    const { type: name = '', element, attributes = {} } = this.behind(type);
+    const { type: name = '', element, attributes = {} } = this.resolve(type);
     if (PLAIN_TYPES.includes(name.replace(BUILT_IN, ''))) return true;
     if (name === 'Set') return element !== undefined && this.isPlain(element);
     return (

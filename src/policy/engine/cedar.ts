@@ -21,7 +21,7 @@ export function newCedar(): Cedar {
 }
 
 /** The engine died of a text, and is of no use any more. */
-export class CedarDied extends Error {
+export class CedarCrash extends Error {
   override readonly name = 'CedarDied';
 
   constructor(
@@ -40,7 +40,7 @@ export function callCedar<Answer>(place: () => SourceLocation, ask: () => Answer
   try {
     return ask();
   } catch (cause) {
-    throw new CedarDied(tooDeep(place()), cause);
+    throw new CedarCrash(tooDeep(place()), cause);
   }
 }
 

@@ -118,7 +118,7 @@ export class RequestClasses {
   private idIfNamed(uid: EntityUid): string | null | undefined {
     const { actions, mentioned } = this.ready;
     if (mentioned.has(entityKey(uid))) return uid.id;
-    return actions.demands.has(uid.type) ? null : undefined;
+    return actions.requiredAttributes.has(uid.type) ? null : undefined;
   }
 
   private looksAt(kind: string, question: PolicyQuery): readonly Look[] | null {

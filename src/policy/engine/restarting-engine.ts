@@ -28,7 +28,7 @@ export interface EngineEnvironment {
 export const NO_ENVIRONMENT: EngineEnvironment = { clock: systemClock, log: silentLog };
 
 /** The engine died of this question, and nobody knows its answer. */
-export class EngineDied extends Error {
+export class EngineCrash extends Error {
   override readonly name = 'EngineDied';
 }
 
@@ -43,7 +43,7 @@ interface Living {
   readonly slices: Slices;
 }
 
-/** Both of its questions throw `EngineDied` and `EngineMissing`. */
+/** Both of its questions throw `EngineCrash` and `EngineMissing`. */
 export class RestartingEngine {
   private living: Living | undefined;
   private madeAtMs = Number.NEGATIVE_INFINITY;
@@ -80,7 +80,7 @@ export class RestartingEngine {
         { cause: `${name}: ${message}` },
         'A request crashed the policy engine. The request is denied and the engine is restarted.',
       );
-      throw new EngineDied('The policy engine crashed.', { cause });
+      throw new EngineCrash('The policy engine crashed.', { cause });
     }
   }
 

@@ -25,10 +25,10 @@ export function isAgentType(type: string): boolean {
 
 /** Whether a context declares `agent` with the type of `AgentContext`. */
 export function declaresAgent(types: SchemaTypes, context: SchemaType): boolean {
-  const agent = types.behind(context).attributes?.['agent'];
+  const agent = types.resolve(context).attributes?.['agent'];
   if (agent === undefined) return false;
-  const declared = Object.entries(types.behind(agent).attributes ?? {}).map(([name, type]) => {
-    const isSet = types.is(type, 'Set') && types.is(types.behind(type).element, 'String');
+  const declared = Object.entries(types.resolve(agent).attributes ?? {}).map(([name, type]) => {
+    const isSet = types.is(type, 'Set') && types.is(types.resolve(type).element, 'String');
     const kind = isSet ? 'Set' : ['String', 'Long'].find((one) => types.is(type, one));
     return `${name}${type.required === false ? '?' : ''}:${kind}`;
   });
@@ -37,8 +37,8 @@ export function declaresAgent(types: SchemaTypes, context: SchemaType): boolean 
 
 /** Whether a context declares `agent` with only members of `AgentContext`, so probably means it. */
 export function resemblesAgent(types: SchemaTypes, context: SchemaType): boolean {
-  const agent = types.behind(context).attributes?.['agent'] ?? {};
-  const names = Object.keys(types.behind(agent).attributes ?? {});
+  const agent = types.resolve(context).attributes?.['agent'] ?? {};
+  const names = Object.keys(types.resolve(agent).attributes ?? {});
   const builtIn: readonly string[] = DECLARATION.match(/\w+(?=\??:)/g) ?? [];
   return names.length > 0 && names.every((name) => builtIn.includes(name));
 }

@@ -24,7 +24,7 @@ export function checkedArguments(sent: JsonObject): JsonObject {
 
 /** A context's `arguments` record without aliases; undefined if it declares no such record. */
 export function declaredArguments(types: SchemaTypes, context: SchemaType): SchemaType | undefined {
-  const record = types.behind(context).attributes?.['arguments'];
+  const record = types.resolve(context).attributes?.['arguments'];
   return record !== undefined && types.is(record, 'Record') ? types.expanded(record) : undefined;
 }
 

@@ -19,11 +19,11 @@ export const GRANTS = 'grants';
  * of that name and another type is the policy's own affair.
  */
 export function declaresGrants(types: SchemaTypes, shape: SchemaType): boolean {
-  const grants = types.behind(shape).attributes?.[GRANTS];
+  const grants = types.resolve(shape).attributes?.[GRANTS];
   if (grants === undefined) return false;
-  const { element } = types.behind(grants);
+  const { element } = types.resolve(grants);
   if (!types.is(grants, 'Set') || element === undefined) return false;
-  const { attributes = {} } = types.behind(element);
+  const { attributes = {} } = types.resolve(element);
   const { kind, item, ...others } = attributes;
   const isRight = [kind, item].every((one) => types.is(one, 'String') && one?.required !== false);
   return isRight && Object.keys(others).length === 0;

@@ -9,5 +9,5 @@ export const POSTURE_FILE = 'posture.yaml';
 
 /** Whether entities of that shape declare `posture` as a string. */
 export function declaresPosture(types: SchemaTypes, shape: SchemaType): boolean {
-  return types.is(types.behind(shape).attributes?.['posture'], 'String');
+  return types.is(types.resolve(shape).attributes?.['posture'], 'String');
 }

@@ -82,7 +82,7 @@ export class RequestEntities {
    * Whether the caller gives attributes to its own principal, as a resource that is the same. To
    * leave them out instead would pass a forbid that looks at them.
    */
-  speaksOfPrincipal({ principal, resource, attrs }: PolicyQuery): boolean {
+  setsPrincipalAttributes({ principal, resource, attrs }: PolicyQuery): boolean {
     if (principal.type !== resource.type) return false;
     const declared = this.declared.get(entityKey(principal))?.attrs ?? {};
     return Object.keys(attrs).some((name) => !Object.hasOwn(declared, name));
@@ -91,7 +91,7 @@ export class RequestEntities {
   /** What the type of the principal or of the resource demands, and nobody says. */
   missing(question: PolicyQuery): string | undefined {
     for (const party of ['principal', 'resource'] as const) {
-      const demanded = this.ready.actions.demands.get(question[party].type) ?? [];
+      const demanded = this.ready.actions.requiredAttributes.get(question[party].type) ?? [];
       if (demanded.length === 0) continue;
       const known = this.attrsOf(question)(entityKey(question[party]));
       const name = demanded.find((one) => !Object.hasOwn(known, one));
@@ -128,7 +128,7 @@ export class RequestEntities {
    * principal or a resource that may be no member of its enumeration.
    */
   forEngine(question: PolicyQuery, reach: Reach): EntityJson[] {
-    const { demands } = this.ready.actions;
+    const { requiredAttributes } = this.ready.actions;
     const attrsOf = this.attrsOf(question);
     const parties = [uidOf(question.principal), uidOf(question.resource)];
     const from = [...parties, question.context, ...reach.named.map(uidOf)];
@@ -138,7 +138,7 @@ export class RequestEntities {
       const parents = this.ancestorsOf(question, key).map(uidOf);
       const isKnown = parents.length > 0 || Object.keys(attrs).length > 0;
       const isParty = parties.some((one) => one.type === type && one.id === id);
-      if (isKnown || (isParty && !demands.has(type))) {
+      if (isKnown || (isParty && !requiredAttributes.has(type))) {
         entities.push({ uid: { type, id }, attrs, parents });
       }
     }

@@ -97,7 +97,7 @@ export class RequestFaults {
   }
 
   private inRecord(path: string, type: SchemaType, record: JsonObject): string | undefined {
-    const { attributes = {} } = this.types.behind(type);
+    const { attributes = {} } = this.types.resolve(type);
     for (const [name, value] of Object.entries(record)) {
       const at = IDENTIFIER.test(name) ? `${path}.${name}` : `${path}[${JSON.stringify(name)}]`;
       const declared = Object.hasOwn(attributes, name) ? attributes[name] : undefined;
@@ -113,7 +113,7 @@ export class RequestFaults {
 
   private inValue(at: string, declared: SchemaType, value: Json): string | undefined {
     if (value === null) return `${at} must not be null: leave it out`;
-    const type = this.types.behind(declared);
+    const type = this.types.resolve(declared);
     const name = type.type?.replace(BUILT_IN, '') ?? '';
     const form = formOf(type);
     if (form?.isOf(value) === false) return `${at} must be ${form.as}`;

@@ -18,7 +18,7 @@ const DECLARATIONS: Readonly<Record<ServerName, Declaration>> = {
   caller: {
     as: '{type: String, id: String}',
     fits: (types, type) => {
-      const { type: callerType, id } = types.behind(type).attributes ?? {};
+      const { type: callerType, id } = types.resolve(type).attributes ?? {};
       return types.is(callerType, 'String') && types.is(id, 'String');
     },
   },
@@ -32,7 +32,7 @@ export function serverNamesOf(
   types: SchemaTypes,
   context: SchemaType,
 ): { readonly declared: readonly ServerName[]; readonly faults: ReadonlyMap<ServerName, string> } {
-  const attributes = types.behind(context).attributes ?? {};
+  const attributes = types.resolve(context).attributes ?? {};
   const declared = NAMES.filter((name) => Object.hasOwn(attributes, name));
   const wrong = declared.filter((name) => {
     const type = attributes[name];

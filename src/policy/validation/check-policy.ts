@@ -13,7 +13,7 @@ import { observationsOf, readsArgumentsOrTime } from '../analysis/observations.j
 import { reachOf } from '../analysis/reachability.js';
 import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
-import { type Cedar, CedarDied, callCedar, newCedar } from '../engine/cedar.js';
+import { type Cedar, CedarCrash, callCedar, newCedar } from '../engine/cedar.js';
 import { loadPolicies, type ScopedPolicy, textOf } from '../engine/slices.js';
 import { entitiesIn, entityKey } from '../entity-uid.js';
 import { agentOwnersOf } from '../files/agent-owners.js';
@@ -98,7 +98,7 @@ export function checkPolicy(
     ready = readyPolicy(checking, files, settingsFiles, issues);
   } catch (error) {
     checking = undefined;
-    if (!(error instanceof CedarDied)) throw error;
+    if (!(error instanceof CedarCrash)) throw error;
     issues.push(error.issue);
   }
   const inOrder = [...issues.filter(isError), ...issues.filter((issue) => !isError(issue))];
@@ -113,7 +113,7 @@ export function uncheckedPolicy(message: string): CheckedPolicy {
 /** Of a directory in which only streams have files: nothing is decided by it. */
 const NO_SCHEMA: PolicyFile = { name: SCHEMA_FILE, text: '' };
 
-/** Undefined where there is an error among the issues. Throws `CedarDied`. */
+/** Undefined where there is an error among the issues. Throws `CedarCrash`. */
 function readyPolicy(
   cedar: Cedar,
   files: readonly PolicyFile[],
@@ -183,7 +183,7 @@ function readyPolicy(
 
 /**
  * Has the engine read them once as it does for decisions, so that none that decides dies of reading
- * them. Throws `CedarDied`.
+ * them. Throws `CedarCrash`.
  */
 function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): ScopedPolicy[] {
   const scoped = policies.map(({ id, text, json }) => {

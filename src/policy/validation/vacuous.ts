@@ -123,8 +123,8 @@ class Requests {
       root === 'context' ? this.contexts : this.partyTypes(policy, root),
     );
     return values.some((one) => {
-      const found = this.types.behind(one);
-      return this.types.behind(found.element ?? found).name === type;
+      const found = this.types.resolve(one);
+      return this.types.resolve(found.element ?? found).name === type;
     });
   }
 
@@ -135,8 +135,8 @@ class Requests {
   }
 
   private membersOf(type: SchemaType): Readonly<Record<string, SchemaType>> {
-    const found = this.types.behind(type);
+    const found = this.types.resolve(type);
     const shape = found.name === undefined ? found : this.shapes.get(found.name);
-    return (shape && this.types.behind(shape).attributes) ?? {};
+    return (shape && this.types.resolve(shape).attributes) ?? {};
   }
 }

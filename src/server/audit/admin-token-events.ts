@@ -6,7 +6,7 @@ import type { TokensChange } from '../../actors/audit/chain/contract.js';
 import type { AdminToken } from '../../http/callers/authorization.js';
 
 /** One per replica. Compares the active tokens with the last audited set. */
-export class AdminTokenEvidence {
+export class AdminTokenAuditor {
   private isRecording = false;
 
   constructor(
@@ -17,7 +17,7 @@ export class AdminTokenEvidence {
   ) {}
 
   /** Records the changes since the last successful call. Never rejects. */
-  async look(active: readonly AdminToken[]): Promise<void> {
+  async recordChanges(active: readonly AdminToken[]): Promise<void> {
     if (this.isRecording || active === this.known) return;
     this.isRecording = true;
     try {

@@ -40,7 +40,7 @@ export interface DirectoryFingerprint {
 }
 
 /** Rejects with an `Error` that names what cannot be read. */
-export async function lookAtPolicyDirectory(path: string): Promise<DirectoryFingerprint> {
+export async function fingerprintPolicyDirectory(path: string): Promise<DirectoryFingerprint> {
   const { directory, names } = await listEntries(path);
   const files = [...names]
     .filter(

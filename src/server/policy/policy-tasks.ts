@@ -4,7 +4,7 @@ import {
   checkPolicy,
   uncheckedPolicy,
 } from '../../policy/validation/check-policy.js';
-import { lookAtPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
+import { fingerprintPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
 import { SETTINGS_FILES } from './settings-files.js';
 
 /** A directory whose files have stopped changing. */
@@ -18,7 +18,7 @@ export interface CheckDirectory {
 export async function checkDirectory(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
   const { path, stamp } = input;
   const files = await readPolicyDirectory(path).catch((error: unknown) => error as Error);
-  const after = await lookAtPolicyDirectory(path).catch(() => undefined);
+  const after = await fingerprintPolicyDirectory(path).catch(() => undefined);
   if (after?.stamp !== stamp) return undefined;
   return files instanceof Error
     ? uncheckedPolicy(files.message)

@@ -10,7 +10,7 @@ import { type Log, silentLog } from '../../runtime/log/log.js';
 import { programFile } from '../../runtime/program-file.js';
 import { type CpuPool, openCpuPool } from '../../runtime/threads/cpu-pool.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import { type DirectoryFingerprint, lookAtPolicyDirectory } from './policy-directory.js';
+import { type DirectoryFingerprint, fingerprintPolicyDirectory } from './policy-directory.js';
 import type { CheckDirectory } from './policy-tasks.js';
 
 /** Keeps the last valid policy across a thread restart, whatever the directory then contains. */
@@ -64,7 +64,7 @@ export class PolicyWatch implements PolicySource {
       this.retained.leave(this.candidate);
       this.candidate = undefined;
     }
-    const fingerprint = await lookAtPolicyDirectory(this.path).catch(
+    const fingerprint = await fingerprintPolicyDirectory(this.path).catch(
       (error: unknown) => error as Error,
     );
     const stamp = fingerprint instanceof Error ? fingerprint.message : fingerprint.stamp;

@@ -28,7 +28,7 @@ const search = defineRoute({
   caching: 'private-entity-tag',
   handle: async ({ query, caller }, context) => {
     // A cursor is the last result's kind, a space, and its position within that kind.
-    const { limit, after: cursor } = pages.asked(query);
+    const { limit, after: cursor } = pages.parse(query);
     const first = SEARCH_SOURCES.findIndex(({ kind }) => cursor?.startsWith(`${kind} `) ?? true);
     if (first < 0) throw cursorInvalid();
     const request = {

@@ -44,7 +44,7 @@ const listUsers = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async ({ query, caller }, { ask }) => {
-    const { limit, after = '' } = pages.asked(query);
+    const { limit, after = '' } = pages.parse(query);
     const found = await findUsers(ask, {
       prefix: canonicalUser(query.q ?? ''),
       after,

@@ -184,7 +184,7 @@ class AuditChainer implements ActorHandlers {
   async background(): Promise<void> {
     try {
       await this.tick().finally(() => this.refreshBacklog());
-      await this.indexing.goOn(() => this.closed);
+      await this.indexing.indexForTick(() => this.closed);
     } catch (error) {
       if (error instanceof CodedError && error.code === 'signing_key_missing') {
         this.environment.chaining.allow(false);
@@ -249,7 +249,7 @@ class AuditChainer implements ActorHandlers {
   }
 
   private async withVerified<T>(page: Promise<T>): Promise<T & { verifiedUpTo: number }> {
-    return { ...(await page), verifiedUpTo: await this.verified.look() };
+    return { ...(await page), verifiedUpTo: await this.verified.refresh() };
   }
 
   private async drainIfEnqueued(): Promise<void> {

@@ -21,7 +21,7 @@ export class Indexing {
   ) {}
 
   /** Never rejects: without an index, searches are slower but still correct. */
-  async goOn(isClosed: () => boolean): Promise<void> {
+  async indexForTick(isClosed: () => boolean): Promise<void> {
     const untilMs = this.clock.monotonicMs() + INDEXING_MAX_MS;
     try {
       while (!isClosed() && this.clock.monotonicMs() < untilMs && (await this.chain.indexMore()));

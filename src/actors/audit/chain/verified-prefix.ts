@@ -40,7 +40,7 @@ export class VerifiedPrefix {
   ) {}
 
   /** Confirms that the verified prefix is intact, and keeps verifying in the background. */
-  async look(): Promise<number> {
+  async refresh(): Promise<number> {
     // A step in progress read the log before this call, so it does not count.
     await this.stepping;
     await this.step();

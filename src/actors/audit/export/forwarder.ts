@@ -21,7 +21,7 @@ import { BatchSize } from './batch-size.js';
 import type { SinkFailure } from './contract.js';
 import { nextRecords } from './reading.js';
 import type { Sink } from './sink.js';
-import { advanced, cursorKey, cursorOf, fallenBack, type SinkCursor } from './state.js';
+import { advanced, cursorKey, cursorOf, rewoundCursor, type SinkCursor } from './state.js';
 
 export interface ForwarderEnvironment {
   readonly store: Store;
@@ -114,7 +114,7 @@ export class Forwarder {
         'The audit log was restored; resending the records after this sequence number to the ' +
           'sink.',
       );
-      const back = (atMs: number): SinkCursor => fallenBack(cursor, mark, { epoch, atMs });
+      const back = (atMs: number): SinkCursor => rewoundCursor(cursor, mark, { epoch, atMs });
       return { place: await this.save(loaded, term, back), isLast: false };
     }
     const records = this.size.fit(next.records);

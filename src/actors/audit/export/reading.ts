@@ -1,7 +1,7 @@
 /** Reads the audit log after a cursor, and detects a cursor that belongs to a different history. */
 import { CodedError } from '../../../runtime/failure.js';
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
-import { type ChainMark, following, type SinkCursor } from './state.js';
+import { type ChainMark, countContiguous, type SinkCursor } from './state.js';
 
 /** `restored`: the log no longer has the cursor's record, so delivery resumes after `mark`. */
 export type NextRecords =
@@ -59,7 +59,7 @@ async function first(chain: EvidenceStore, limit: number): Promise<NextRecords> 
 }
 
 function contiguous(before: ChainMark, page: readonly ChainedRecord[]): NextRecords {
-  const count = following(before, page);
+  const count = countContiguous(before, page);
   if (count === 0 && page.length > 0) throw damaged(before.seq + 1);
   return { kind: 'records', records: page.slice(0, count) };
 }

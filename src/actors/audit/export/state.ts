@@ -67,7 +67,7 @@ export function advanced(
 }
 
 /** The cursor rewound to `mark`, so that everything after it is delivered again. */
-export function fallenBack(
+export function rewoundCursor(
   cursor: SinkCursor,
   mark: ChainMark,
   { epoch, atMs }: { readonly epoch: string; readonly atMs: number },
@@ -98,7 +98,7 @@ function thinned(seq: number, marks: readonly ChainMark[]): ChainMark[] {
  * How many of the records form an unbroken chain from the cursor. That is all of them unless one is
  * missing or was altered.
  */
-export function following(cursor: ChainMark, records: readonly ChainedRecord[]): number {
+export function countContiguous(cursor: ChainMark, records: readonly ChainedRecord[]): number {
   let { seq, hash } = cursor;
   for (const [index, record] of records.entries()) {
     const isFirst = seq === -1;

@@ -3,7 +3,7 @@
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';
-import { itemsOf, moreText } from '../../../command-line/pages.js';
+import { fetchItems, moreText } from '../../../command-line/pages.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
 import { visibleJson } from '../../../runtime/text/invisible.js';
 import { exactRequest, pendingApproval } from './schemas.js';
@@ -39,7 +39,13 @@ export async function revealRequest(api: Api, ref: string): Promise<CommandOutpu
 
 /** Up to `limit` decisions that wait for a person. */
 export async function listApprovals(api: Api, limit: number): Promise<CommandOutput> {
-  const found = await itemsOf(api, '/api/v1/approvals', pendingApproval, { limit }, PAGE_LIMIT_MAX);
+  const found = await fetchItems(
+    api,
+    '/api/v1/approvals',
+    pendingApproval,
+    { limit },
+    PAGE_LIMIT_MAX,
+  );
   const waiting = found.items;
   const columns = waiting.some(hasArguments) ? [...COLUMNS, ARGUMENTS] : COLUMNS;
   const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);

@@ -3,7 +3,7 @@ import type { Party } from '../../../audit-format/event.js';
 import { resourceGroups } from '../../../policy/request/resource-groups.js';
 import { type DirectoryState, userIn } from '../../identity/directory/state.js';
 import type { KillTarget } from '../kill-list/contract.js';
-import { isInForce, type KillListState, nameOf } from '../kill-list/state.js';
+import { isKillActive, type KillListState, targetKey } from '../kill-list/state.js';
 
 /** What a party can be called on the kill list. */
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
@@ -34,9 +34,9 @@ export function killedParty(
 ): string | undefined {
   const killed = parties.flatMap(targetsOf).find(({ kind, id }) => {
     const entry = kills.find(kind, id);
-    return entry !== undefined && isInForce(entry, storeTimeMs);
+    return entry !== undefined && isKillActive(entry, storeTimeMs);
   });
-  return killed === undefined ? undefined : nameOf(killed);
+  return killed === undefined ? undefined : targetKey(killed);
 }
 
 /** Which of the parties is a user who is deprovisioned, as `user/id`; undefined: none of them. */
@@ -47,7 +47,7 @@ export function deprovisionedParty(
   if (directory.isOpen) return undefined;
   const targets = parties.flatMap(targetsOf);
   const found = targets.find(({ kind, id }) => kind === 'user' && !userIn(directory, id).active);
-  return found === undefined ? undefined : nameOf(found);
+  return found === undefined ? undefined : targetKey(found);
 }
 
 /** More are forgotten: what is asked here is only asked when an approval is redeemed. */
@@ -67,7 +67,7 @@ export class KillHistory {
   }
 
   note(target: KillTarget, atMs: number): void {
-    const name = nameOf(target);
+    const name = targetKey(target);
     // Kills and deprovisionings come from two streams, in no order.
     const newestMs = Math.max(atMs, this.atMs.get(name) ?? 0);
     this.atMs.delete(name);
@@ -82,6 +82,6 @@ export class KillHistory {
   hasAnySince(sinceMs: number, parties: readonly Party[]): boolean {
     return parties
       .flatMap(targetsOf)
-      .some((target) => (this.atMs.get(nameOf(target)) ?? this.forgottenUpToMs) >= sinceMs);
+      .some((target) => (this.atMs.get(targetKey(target)) ?? this.forgottenUpToMs) >= sinceMs);
   }
 }

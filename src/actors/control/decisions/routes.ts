@@ -276,7 +276,7 @@ const listWaiting = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
-    const { limit, after = '' } = pages.asked(call.query);
+    const { limit, after = '' } = pages.parse(call.query);
     const { items, next } = await ask(decisions).waiting({ limit, after });
     return {
       status: 200,

@@ -39,7 +39,7 @@ import {
 } from './contract.js';
 import { GatewaysWithCreators } from './creators.js';
 import { decideGateways, GatewaysDraft } from './decide.js';
-import { type GatewayOpen, OpenStreams } from './open-streams.js';
+import { type ConnectionSummary, OpenConnections } from './open-streams.js';
 import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway, isLiveToken } from './state.js';
 
 export interface GatewaysEnvironment extends StreamEnvironment {
@@ -64,7 +64,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   readonly shares = [directoryView];
   readonly appendsTo = [GATEWAYS_STREAM];
   readonly writes = decideGateways;
-  private readonly streams: OpenStreams;
+  private readonly streams: OpenConnections;
   private epoch = '';
 
   constructor(
@@ -72,7 +72,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     start: string,
   ) {
     const { store, clock, log } = environment;
-    this.streams = new OpenStreams(store, clock, log, start);
+    this.streams = new OpenConnections(store, clock, log, start);
   }
 
   readonly reads: Reads<typeof gateways, GatewaysWithCreators> = {
@@ -112,16 +112,16 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     for (const [digest, untilMs] of state.ending) {
       if (storeTimeMs < untilMs) continue;
       state.ending.delete(digest);
-      state.untold.push(digest);
+      state.pendingBroadcast.push(digest);
     }
-    const ended = state.untold;
+    const ended = state.pendingBroadcast;
     if (routine && !state.isAnnounced) {
       state.isAnnounced = true;
-      state.untold = [];
+      state.pendingBroadcast = [];
       return { type: 'live', credentials: liveTokens(state, storeTimeMs) };
     }
     if (ended.length === 0) return undefined;
-    state.untold = [];
+    state.pendingBroadcast = [];
     return { type: 'ended', credentials: ended };
   }
 
@@ -194,7 +194,7 @@ function byAge(one: GatewayPosition, other: GatewayPosition): number {
   return one.createdAtMs - other.createdAtMs || tie;
 }
 
-function viewOf(gateway: Gateway, open: GatewayOpen | undefined): GatewayView {
+function viewOf(gateway: Gateway, open: ConnectionSummary | undefined): GatewayView {
   const { id, name, createdAtMs, rotatedAtMs, creator } = gateway;
   return {
     id,

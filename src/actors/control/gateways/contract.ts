@@ -72,7 +72,7 @@ export interface GatewayList {
 }
 
 /** One gateway's connections on one HTTP thread. */
-export interface GatewayStreams {
+export interface GatewayConnections {
   readonly gateway: string;
   readonly connections: number;
   /** The lowest acknowledged version; 0 if a connection has acknowledged nothing. */
@@ -88,7 +88,7 @@ export interface GatewayReport {
   readonly front: string;
   /** The epoch of the acknowledged versions. Reports for another epoch are dropped. */
   readonly epoch: string;
-  readonly gateways: readonly GatewayStreams[];
+  readonly gateways: readonly GatewayConnections[];
 }
 
 /**

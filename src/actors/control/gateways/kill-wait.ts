@@ -6,7 +6,7 @@ import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
 import {
   type AckStatus,
   isFullyAcknowledged,
-  type Place,
+  type ListPosition,
   type WaitFor,
 } from '../kill-list/ack-status.js';
 import { allGateways } from './cli-output.js';
@@ -22,7 +22,7 @@ const SETTLE_MS = 2_500;
 /** Resolves when all gateways have acknowledged, or on timeout. Rejects with `ApiError`. */
 export async function waitForGateways(
   api: Api,
-  position: Place,
+  position: ListPosition,
   { forMs, connectedOnly }: WaitFor,
   clock: Clock,
 ): Promise<AckStatus> {
@@ -42,7 +42,7 @@ export async function waitForGateways(
   }
 }
 
-async function ackStatus(api: Api, { epoch, version }: Place): Promise<AckStatus> {
+async function ackStatus(api: Api, { epoch, version }: ListPosition): Promise<AckStatus> {
   const list = await allGateways(api, false);
   if (list.epoch !== epoch) {
     throw new ApiError('the storage history changed: repeat the kill to be sure');

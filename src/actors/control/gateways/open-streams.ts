@@ -19,7 +19,7 @@ const FLUSH_MS = 1_000;
 export const ACK_TTL_MS = 25_000;
 
 /** One gateway's connections across all replicas. */
-export interface GatewayOpen {
+export interface ConnectionSummary {
   readonly connections: number;
   readonly ackVersion: number;
   /** When `ackVersion`, the lowest of them, was last confirmed, in ms on the storage clock. */
@@ -32,7 +32,7 @@ interface Reported {
 }
 
 /** This replica's connections. A crash loses nothing: HTTP threads report every second. */
-export class OpenStreams {
+export class OpenConnections {
   private readonly reportsByThread = new Map<string, Reported>();
   private flushedAtMs: number;
   private hasRows = false;
@@ -67,8 +67,8 @@ export class OpenStreams {
     epoch: string,
     storeTimeMs: number,
     isLocalOnly = false,
-  ): Promise<ReadonlyMap<string, GatewayOpen>> {
-    const open = new Map<string, GatewayOpen>();
+  ): Promise<ReadonlyMap<string, ConnectionSummary>> {
+    const open = new Map<string, ConnectionSummary>();
     const add = (ack: GatewayAck, ackAtMs: number): void => {
       const other = open.get(ack.gateway);
       const isLowest = !other || ack.ackVersion < other.ackVersion;

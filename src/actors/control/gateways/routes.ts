@@ -75,7 +75,7 @@ const listGateways = defineRoute({
   ],
   caching: 'entity-tag',
   handle: async (call, { ask }) => {
-    const { limit, after: from } = gatewayPages.asked(call.query);
+    const { limit, after: from } = gatewayPages.parse(call.query);
     const list = await ask(gateways).list({
       behind: call.query.behind === 'true',
       ...staleOption(call.query),

@@ -1,6 +1,6 @@
 /** Gateway schemas for HTTP and for messages between threads. */
 import { array, boolean, optional } from 'superstruct';
-import { IN_HISTORY, paging } from '../../../http/routes/paging.js';
+import { BY_EPOCH_POSITION, paging } from '../../../http/routes/paging.js';
 import { count, fields, name, opaque, time } from '../../../http/schema/schema.js';
 
 /** Times are from the storage clock. */
@@ -20,7 +20,7 @@ export const gateway = fields({
 
 const SECRET_LENGTH_MAX = 256;
 
-export const gatewayPages = paging('Gateways', IN_HISTORY);
+export const gatewayPages = paging('Gateways', BY_EPOCH_POSITION);
 
 export const createdGateway = fields({
   id: name('`gw_` followed by a UUID.'),

@@ -60,7 +60,7 @@ export class GatewaysState {
   /** Followed only for its version, which acknowledgments are compared with. */
   readonly kills = new KillListState();
   /** Digests of tokens that ended since the last broadcast. */
-  untold: string[] = [];
+  pendingBroadcast: string[] = [];
   /** The end time of each token's overlap, by digest, until that end is broadcast. */
   readonly ending = new Map<string, number>();
   /** Whether the `live` broadcast was sent since the actor started. */
@@ -89,7 +89,7 @@ function replace(state: GatewaysState, id: string, gateway: Gateway | undefined)
     const wasBroadcast = digest === before?.previousDigest && !state.ending.has(digest);
     state.ending.delete(digest);
     if (!wasBroadcast && !(gateway && digestsOf(gateway).includes(digest)))
-      state.untold.push(digest);
+      state.pendingBroadcast.push(digest);
   }
   if (!gateway) {
     state.byId.delete(id);
@@ -118,7 +118,7 @@ export function isLiveToken(gateway: Gateway, digest: string, storeTimeMs: numbe
 export function followGateways(state: GatewaysState, stored: StoredRecord): void {
   applyGatewaysRecord(state, stored);
   // Only the gateways actor drains these, so they would grow without bound here.
-  state.untold = [];
+  state.pendingBroadcast = [];
   state.ending.clear();
 }
 

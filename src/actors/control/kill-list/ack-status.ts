@@ -4,7 +4,7 @@ import type { Api } from '../../../command-line/api.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 
 /** A kill list version and its epoch. */
-export interface Place {
+export interface ListPosition {
   readonly epoch: string;
   readonly version: number;
 }
@@ -29,7 +29,7 @@ export interface WaitFor {
 /** Polls until all gateways have acknowledged, or until the timeout. */
 export type WaitForGateways = (
   api: Api,
-  position: Place,
+  position: ListPosition,
   wait: WaitFor,
   clock: Clock,
 ) => Promise<AckStatus>;

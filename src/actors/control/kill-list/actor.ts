@@ -17,7 +17,7 @@ import { type KillListBroadcast, type KillListVersion, killList } from './contra
 import { decideKills, KillListDraft, missingKills } from './decide.js';
 import {
   applyKillRecord,
-  isInForce,
+  isKillActive,
   KILL_LIST_STREAM,
   type KillListState,
   LinkedKillList,
@@ -38,7 +38,7 @@ export function killListActor(environment: StreamEnvironment): ActorDefinition {
       appendsTo: [KILL_LIST_STREAM],
       emptyState: (views: Views) => new LinkedKillList(views.use(bindingsView)),
       apply: (state, record) => {
-        state.untold.push(applyKillRecord(state, record));
+        state.pendingBroadcast.push(applyKillRecord(state, record));
       },
       reads: {
         version: (state, _, view) => versionOf(state, view),
@@ -52,7 +52,7 @@ export function killListActor(environment: StreamEnvironment): ActorDefinition {
       broadcast: broadcastOf,
       due: (state, storeTimeMs) => {
         for (const entry of state.entries.values()) {
-          if (!isInForce(entry, storeTimeMs)) return [LIFT_EXPIRED];
+          if (!isKillActive(entry, storeTimeMs)) return [LIFT_EXPIRED];
         }
         return missingKills(state, state.entries, storeTimeMs).length > 0 ? [FOLLOW_RENAMES] : [];
       },
@@ -71,7 +71,7 @@ function broadcastOf(
   view: ReadView<StorageTypes>,
   routine: boolean,
 ): KillListBroadcast | undefined {
-  const changes = state.untold.splice(0);
+  const changes = state.pendingBroadcast.splice(0);
   const [first] = changes;
   if (first) {
     // If a record was replaced before it was read, signal a gap so that mirrors reload the list.

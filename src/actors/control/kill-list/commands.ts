@@ -13,7 +13,7 @@ import { systemClock } from '../../../runtime/time/clock.js';
 import {
   ackStatusText,
   isFullyAcknowledged,
-  type Place,
+  type ListPosition,
   type WaitForGateways,
 } from './ack-status.js';
 import { killChecked, type Target } from './kill-target.js';
@@ -169,7 +169,7 @@ function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
 /** The API response for a kill, and the facts to print. */
 interface Killed {
   readonly value: object;
-  readonly place: Place;
+  readonly place: ListPosition;
   readonly facts: ReadonlyArray<readonly [string, string]>;
 }
 

@@ -12,10 +12,10 @@ import type { Kill, KillEntry, Killed, KillTarget, killList, Lift, Lifted } from
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';
 import {
-  isInForce,
+  isKillActive,
   type KillListRecord,
   type LinkedKillList,
-  nameOf,
+  targetKey,
   toKillAppend,
 } from './state.js';
 
@@ -46,7 +46,7 @@ export class KillListDraft {
   }
 
   kill(entry: KillEntry): void {
-    const name = nameOf(entry);
+    const name = targetKey(entry);
     const slot = this.entries.get(name) === undefined ? this.free.take() : this.slots.get(name);
     this.entries.set(name, entry);
     if (slot !== undefined) this.slots.set(name, slot);
@@ -56,7 +56,7 @@ export class KillListDraft {
   /** `by` is '' for an expiry. */
   lift({ kind, id }: KillTarget, by: string): void {
     const target = { kind, id };
-    const name = nameOf(target);
+    const name = targetKey(target);
     const slot = this.slots.get(name);
     const killedAtMs = this.entries.get(name)?.atMs;
     this.entries.delete(name);
@@ -91,11 +91,11 @@ export function missingKills(
   if (!state.links.hasLinks) return [];
   const missing = new Map<string, KillEntry>();
   for (const entry of entries.values()) {
-    if (entry.kind !== 'user' || !isInForce(entry, nowMs)) continue;
+    if (entry.kind !== 'user' || !isKillActive(entry, nowMs)) continue;
     for (const target of state.targetsOf(entry)) {
-      const existing = missing.get(nameOf(target)) ?? entries.get(nameOf(target));
+      const existing = missing.get(targetKey(target)) ?? entries.get(targetKey(target));
       if (existing === undefined || endOf(existing) < endOf(entry)) {
-        missing.set(nameOf(target), { ...entry, ...target });
+        missing.set(targetKey(target), { ...entry, ...target });
       }
     }
   }
@@ -109,7 +109,9 @@ function endOf({ expiresAtMs }: KillEntry): number {
 function followRenames(draft: KillListDraft): Lifted {
   const { state, entries, unit } = draft;
   for (const entry of missingKills(state, entries, unit.nowMs)) {
-    unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entries.get(nameOf(entry))));
+    unit.evidence.record(
+      killedEvent(draft, { ...entry, by: SERVER }, entries.get(targetKey(entry))),
+    );
     draft.kill({ ...entry, atMs: unit.nowMs });
   }
   return draft.at();
@@ -118,7 +120,7 @@ function followRenames(draft: KillListDraft): Lifted {
 function kill(draft: KillListDraft, input: Kill): Killed {
   const { entry } = killOne(draft, input);
   for (const other of draft.state.targetsOf(input).slice(1)) {
-    const fits = draft.entries.get(nameOf(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
+    const fits = draft.entries.get(targetKey(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
     if (fits) killOne(draft, { ...input, ...other });
   }
   return { ...draft.at(), entry };
@@ -135,8 +137,8 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
   if (expiresAtMs !== undefined && expiresAtMs <= nowMs) {
     throw refused(killListProblems.kill_already_expired);
   }
-  const before = draft.entries.get(nameOf(input));
-  if (before && isInForce(before, nowMs) && before.expiresAtMs === expiresAtMs) {
+  const before = draft.entries.get(targetKey(input));
+  if (before && isKillActive(before, nowMs) && before.expiresAtMs === expiresAtMs) {
     return { ...draft.at(), entry: before };
   }
   if (!before && draft.entries.size >= KILL_LIST_ENTRIES_MAX) {
@@ -152,7 +154,7 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
 }
 
 function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
-  const entry = draft.entries.get(nameOf({ kind, id })) ?? inOtherSpelling(draft, { kind, id });
+  const entry = draft.entries.get(targetKey({ kind, id })) ?? inOtherSpelling(draft, { kind, id });
   if (entry) {
     const data = liftedData(draft, entry, draft.version + 1);
     draft.unit.evidence.record({ kind: 'kill-list.lifted', by, data });
@@ -174,7 +176,7 @@ function inOtherSpelling(
 function liftExpired(draft: KillListDraft): Lifted {
   const { unit, version } = draft;
   const expired = [...draft.entries.values()]
-    .filter((entry) => !isInForce(entry, unit.nowMs))
+    .filter((entry) => !isKillActive(entry, unit.nowMs))
     .slice(0, LIFT_BATCH_MAX);
   unit.evidence.recordAll(
     expired.map((entry, index) => ({

@@ -46,12 +46,12 @@ export type KillListRecord =
 export class KillListState {
   version = 0;
   /** Changes since the last broadcast. Replayed records are not broadcast. */
-  readonly untold: KillListRecord[] = [];
+  readonly pendingBroadcast: KillListRecord[] = [];
   readonly entries = new Map<string, KillEntry>();
   readonly slots = new KillSlots();
 
   find(kind: string, id: string): KillEntry | undefined {
-    return this.entries.get(nameOf({ kind, id }));
+    return this.entries.get(targetKey({ kind, id }));
   }
 }
 
@@ -68,12 +68,12 @@ export class LinkedKillList extends KillListState {
 }
 
 /** Whether the kill is active at that storage time. */
-export function isInForce(entry: KillEntry, storeTimeMs: number): boolean {
+export function isKillActive(entry: KillEntry, storeTimeMs: number): boolean {
   return entry.expiresAtMs === undefined || storeTimeMs < entry.expiresAtMs;
 }
 
 /** A map key. Unambiguous, because a kind contains no slash. */
-export function nameOf({ kind, id }: KillTarget): string {
+export function targetKey({ kind, id }: KillTarget): string {
   return `${kind}/${id}`;
 }
 
@@ -82,7 +82,7 @@ export function applyKillRecord(state: KillListState, stored: StoredRecord): Kil
   const record = decodeKillRecord(stored.body);
   state.version = record.version;
   const isKilled = record.type === 'kill';
-  const name = nameOf(isKilled ? record.entry : record.target);
+  const name = targetKey(isKilled ? record.entry : record.target);
   const { atMs } = isKilled ? record.entry : record;
   const gone = state.slots.note(name, { slot: record.slot, isKilled, atMs });
   // The slot was reused before this replica read the previous target's lift.

@@ -5,7 +5,7 @@
 import type { StoredRecord } from '../../../storage/store.js';
 import type { SupersededRecords } from '../../../storage/superseded.js';
 import { LIFTED_KEPT_MS } from './slots.js';
-import { decodeKillRecord, KILL_LIST_STREAM, nameOf } from './state.js';
+import { decodeKillRecord, KILL_LIST_STREAM, targetKey } from './state.js';
 
 /** Reads every record of the stream to find those that `migrate --finish` deletes. */
 export class SupersededKills implements SupersededRecords {
@@ -23,7 +23,7 @@ export class SupersededKills implements SupersededRecords {
     const record = decodeKillRecord(body);
     const isKill = record.type === 'kill';
     const { atMs } = isKill ? record.entry : record;
-    const name = nameOf(isKill ? record.entry : record.target);
+    const name = targetKey(isKill ? record.entry : record.target);
     if (key !== null) this.slotted.add(name);
     if (key === null && this.slotted.has(name)) return;
     const isExpired = atMs + LIFTED_KEPT_MS < storeTimeMs;

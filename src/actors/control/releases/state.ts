@@ -9,7 +9,12 @@ import {
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
-import { applyKillRecord, isInForce, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
+import {
+  applyKillRecord,
+  isKillActive,
+  KILL_LIST_STREAM,
+  KillListState,
+} from '../kill-list/state.js';
 import type { Release, Trial } from './contract.js';
 
 export const RELEASES_STREAM = 'releases';
@@ -24,7 +29,7 @@ export class ReleasesState {
 
   isKilled({ kind, run }: Trial, nowMs: number): boolean {
     const entry = this.kills.find(kind, run);
-    return entry !== undefined && isInForce(entry, nowMs);
+    return entry !== undefined && isKillActive(entry, nowMs);
   }
 
   configOf(release: Release, nowMs: number): ReleaseConfig {

@@ -1,9 +1,9 @@
 /** Checks a token's whole chain against revocations, devices, sessions, users and the kill list. */
 import type { Failure } from '../../../runtime/failure.js';
 import { refusal } from '../../../runtime/problem.js';
-import { isInForce } from '../../control/kill-list/state.js';
+import { isKillActive } from '../../control/kill-list/state.js';
 import { isEnded } from '../devices/generations.js';
-import { isOver } from '../sessions/state.js';
+import { hasEnded } from '../sessions/state.js';
 import type { Root } from './claims.js';
 import type { Revocation, Standing } from './contract.js';
 import { agentProblems } from './problems.js';
@@ -36,7 +36,7 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
 /** The error for a target that is on the kill list. */
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
   const entry = at.state.kills.find(kind, id);
-  if (entry === undefined || !isInForce(entry, at.nowMs)) return undefined;
+  if (entry === undefined || !isKillActive(entry, at.nowMs)) return undefined;
   return refusal(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
 }
 
@@ -47,7 +47,7 @@ function rootRejection(at: Snapshot, root: Root): Failure | undefined {
   if (type === 'session') {
     const session = sessions.byId.get(id);
     if (session === undefined) return revoked(`Session ${id} has ended.`);
-    const ended = isOver(at.state, session, at.nowMs);
+    const ended = hasEnded(at.state, session, at.nowMs);
     return (
       userRejection(at, session.user, root) ??
       (ended ? revoked(`Session ${id} has ended.`) : undefined)

@@ -4,7 +4,7 @@ import { digestOf, isWellFormedSecret } from '../../../credentials/secrets.js';
 import { bearerCredential } from '../../../http/callers/authorization.js';
 import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials } from '../../../http/forward-auth/credentials.js';
-import { noted } from '../../../http/forward-auth/request.js';
+import { currentHeaders } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
@@ -29,20 +29,22 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
   constructor(readonly paths: readonly string[] = DEVICE_AUTHENTICATION_PATHS) {}
 
   digest(): string {
-    const { authorization } = noted;
+    const { authorization } = currentHeaders;
     const credential = authorization.startsWith(PREFIX)
       ? authorization.slice(CREDENTIAL_START)
       : bearerCredential(authorization);
     this.credential = credential;
-    return noted.authorizations === 1 && wellFormed(credential) ? digestOf(credential) : '';
+    return currentHeaders.authorizations === 1 && wellFormed(credential)
+      ? digestOf(credential)
+      : '';
   }
 
   asked(): string {
     return this.credential ?? '';
   }
 
-  refusal(): ProblemResponse {
-    if (noted.authorizations > 1) {
+  missingCredentialError(): ProblemResponse {
+    if (currentHeaders.authorizations > 1) {
       // Not 400, which nginx's `auth_request` treats as a server error.
       const extras = { detail: 'The Authorization header must appear exactly once.' };
       return { problem: httpProblems.credential_missing, extras };

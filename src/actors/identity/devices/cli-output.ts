@@ -3,7 +3,7 @@
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
-import { itemsOf, moreText } from '../../../command-line/pages.js';
+import { fetchItems, moreText } from '../../../command-line/pages.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
 import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';
 
@@ -33,7 +33,7 @@ export async function listDevices(
   api: Api,
   query: { readonly limit: number; readonly user?: string },
 ): Promise<CommandOutput> {
-  const found = await itemsOf(api, '/api/v1/devices', deviceSchema, query, PAGE_LIMIT_MAX);
+  const found = await fetchItems(api, '/api/v1/devices', deviceSchema, query, PAGE_LIMIT_MAX);
   const devices = found.items;
   const text = devices.length === 0 ? 'No devices.\n' : tableText(COLUMNS, devices);
   return { value: found, text: text + moreText(found.more, query.limit) };

@@ -130,7 +130,7 @@ export interface FoundDevice extends Pick<DeviceView, 'id' | 'name'> {
 }
 
 /** What the devices actor knows about a user. */
-export interface UserStanding {
+export interface UserDeviceStatus {
   readonly state: 'active' | 'deprovisioned' | 'killed';
   readonly provisioned: boolean;
   /** Devices that are not revoked. */
@@ -195,7 +195,7 @@ export const devices = actor(
     /** Names of users who have ever enrolled a device. */
     userNames: read<PrefixPage, readonly string[]>(),
     /** In the order of the given names. */
-    standingOf: read<readonly string[], readonly UserStanding[]>(),
+    standingOf: read<readonly string[], readonly UserDeviceStatus[]>(),
     counts: read<void, { readonly devices: number; readonly revokedDevices: number }>(),
     selfEnrollment: read<{ user: string; groups: readonly string[] }, SelfEnrollment>(),
     /** How many devices of that user their last deprovisioning ended. */

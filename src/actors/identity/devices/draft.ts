@@ -5,9 +5,9 @@ import type { BatchValues } from '../../../writes/batch-values.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { userIn } from '../directory/state.js';
 import {
-  endingOf,
   type Generations,
   type IssuedToken,
+  impliedRevocation,
   isTokenEnded,
   isVoidDue,
   tokenGeneration,
@@ -81,7 +81,7 @@ export class DevicesDraft {
   /** Explicit, or implied by the user's deprovisioning. */
   revocation(id: string): Revocation | undefined {
     const device = this.device(id);
-    return this.revocations.get(id) ?? (device && endingOf(this.generations, device));
+    return this.revocations.get(id) ?? (device && impliedRevocation(this.generations, device));
   }
 
   /** Includes the devices that this batch enrolled. */
@@ -125,7 +125,7 @@ export class DevicesDraft {
   /** Revocations to be written for the user's devices. */
   endingsOf(user: string): readonly Revocation[] {
     const devices = unrevoked(this.state, user).filter(({ id }) => !this.revocations.get(id));
-    return devices.flatMap((device) => endingOf(this.generations, device) ?? []);
+    return devices.flatMap((device) => impliedRevocation(this.generations, device) ?? []);
   }
 
   /** Voids the user's tokens from older generations, once per generation. */

@@ -2,9 +2,9 @@
 
 import { countWhile, KeyIndex, type PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { isInForce } from '../../control/kill-list/state.js';
+import { isKillActive } from '../../control/kill-list/state.js';
 import { userIn } from '../directory/state.js';
-import type { DeviceStatus, FoundDevice, ListDevices, UserStanding } from './contract.js';
+import type { DeviceStatus, FoundDevice, ListDevices, UserDeviceStatus } from './contract.js';
 import { countUnrevoked, revocationOf } from './generations.js';
 import { type DevicesState, isKilled, type KnownDevice } from './state.js';
 
@@ -154,10 +154,10 @@ function statusOf(state: DevicesState, device: KnownDevice, nowMs: number): Devi
 }
 
 /** `nowMs` is the storage clock. */
-export function standingOf(state: DevicesState, user: string, nowMs: number): UserStanding {
+export function standingOf(state: DevicesState, user: string, nowMs: number): UserDeviceStatus {
   const { active, isProvisioned } = userIn(state.directory, user);
   const kill = state.kills.find('user', user);
-  const isUserKilled = kill !== undefined && isInForce(kill, nowMs);
+  const isUserKilled = kill !== undefined && isKillActive(kill, nowMs);
   return {
     state: active ? (isUserKilled ? 'killed' : 'active') : 'deprovisioned',
     provisioned: isProvisioned,

@@ -62,7 +62,7 @@ export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
 const REASON = 'The user was deprovisioned.';
 
 /** The revocation that a deprovisioning implies for the device, whether or not it is stored. */
-export function endingOf(known: Generations, device: Device): Revocation | undefined {
+export function impliedRevocation(known: Generations, device: Device): Revocation | undefined {
   const user = known.directory.get(device.user);
   if (user === undefined || !isEnded(known, device)) return undefined;
   // A device that raced with the deprovisioning enrolled after it.
@@ -74,7 +74,7 @@ export function endingOf(known: Generations, device: Device): Revocation | undef
 
 /** The device's explicit or implied revocation. */
 export function revocationOf(state: DevicesState, device: Device): Revocation | undefined {
-  return state.revocations.get(device.id) ?? endingOf(state, device);
+  return state.revocations.get(device.id) ?? impliedRevocation(state, device);
 }
 
 /** How many devices the user's last deprovisioning ended. */

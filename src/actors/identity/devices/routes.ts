@@ -69,7 +69,7 @@ export async function listedDevices(
   query: PageQuery,
   filter: Omit<ListDevices, 'limit' | 'after'>,
 ): Promise<Answer> {
-  const { limit, after: from } = devicePages.asked(query);
+  const { limit, after: from } = devicePages.parse(query);
   if (from?.id !== undefined) throw cursorInvalid();
   const page = await ask(devices).list({ limit, after: from?.after ?? 0, ...filter });
   const { items, next, epoch } = page;

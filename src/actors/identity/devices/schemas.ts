@@ -1,7 +1,7 @@
 /** Device schemas for HTTP and for messages between threads. */
 
 import { array, boolean, optional } from 'superstruct';
-import { IN_HISTORY, paging } from '../../../http/routes/paging.js';
+import { BY_EPOCH_POSITION, paging } from '../../../http/routes/paging.js';
 import { count, fields, name, opaque, time, userName, word } from '../../../http/schema/schema.js';
 
 const identity = {
@@ -26,7 +26,7 @@ export const device = fields({
   lastSeenAt: optional(time('When it last authenticated, accurate to one minute.')),
 });
 
-export const devicePages = paging('Devices', IN_HISTORY);
+export const devicePages = paging('Devices', BY_EPOCH_POSITION);
 export const devicePage = fields({ items: array(device), ...devicePages.next });
 
 export const allowedDevice = fields({

@@ -14,7 +14,7 @@ import type { Views } from '../../../writes/storage-types.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
 import {
   applyKillRecord,
-  isInForce,
+  isKillActive,
   KILL_LIST_STREAM,
   KillListState,
 } from '../../control/kill-list/state.js';
@@ -242,7 +242,7 @@ export function isKilled(state: DevicesState, device: Device, storeTimeMs: numbe
   const { kills } = state;
   if (kills.entries.size === 0) return false;
   const entries = [kills.find('device', device.id), kills.find('user', device.user)];
-  return entries.some((entry) => entry !== undefined && isInForce(entry, storeTimeMs));
+  return entries.some((entry) => entry !== undefined && isKillActive(entry, storeTimeMs));
 }
 
 /** Encodes a record under the key by which a newer record replaces it. */

@@ -82,7 +82,7 @@ export class DirectoryDraft {
   }
 
   /** Carries a deprovisioning over to a user's new name, including who made it. */
-  keepOut(name: string, before: DirectoryUser, by: Party, reason: string): void {
+  carryOverDeprovisioning(name: string, before: DirectoryUser, by: Party, reason: string): void {
     const now = this.deprovision(name, by, reason);
     if (before.last !== undefined && !isByAdministrator(now)) {
       this.store({ ...now, last: before.last });

@@ -3,7 +3,7 @@ import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { parseChoice } from '../../../command-line/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
 import { readAs } from '../../../command-line/read-response.js';
 import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { devicesText, deviceText, summaryText } from './cli-output.js';
@@ -39,7 +39,7 @@ const LIST: CommandSpec = {
       platform: given.text('platform'),
     };
     return forKnownUser(query.user, async (api) => {
-      const value = await itemsOf(api, `${PATH}/devices`, fleetDevice, query, PAGE_LIMIT_MAX);
+      const value = await fetchItems(api, `${PATH}/devices`, fleetDevice, query, PAGE_LIMIT_MAX);
       return { value, text: devicesText(value.items) + moreText(value.more, query.limit) };
     });
   },
@@ -62,7 +62,7 @@ async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   const path = `/api/v1/devices/${encodeURIComponent(id)}/posture`;
   const posture = readAs(devicePosture, await api.get(path));
   const query = { limit: 1, kind: DEVICE_KIND, reporter: id };
-  const [latest] = (await itemsOf(api, `${PATH}/reports`, report, query, 1)).items;
+  const [latest] = (await fetchItems(api, `${PATH}/reports`, report, query, 1)).items;
   const facts = latest?.data ?? {};
   return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
 }

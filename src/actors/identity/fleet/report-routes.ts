@@ -93,7 +93,7 @@ const listReports = defineRoute({
   ],
   caching: 'entity-tag',
   handle: async ({ query }, { ask }) => {
-    const { limit, after = '' } = pages.asked(query);
+    const { limit, after = '' } = pages.parse(query);
     const isDeviceId = query.reporter?.startsWith('dev_') === true;
     const filter = {
       kind: query.kind,

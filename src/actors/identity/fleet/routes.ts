@@ -2,7 +2,12 @@
 import { array, optional } from 'superstruct';
 import { mayActAs } from '../../../credentials/roles.js';
 import { httpProblems } from '../../../http/problems/problems.js';
-import { cursorInvalid, IN_HISTORY, type PageQuery, paging } from '../../../http/routes/paging.js';
+import {
+  BY_EPOCH_POSITION,
+  cursorInvalid,
+  type PageQuery,
+  paging,
+} from '../../../http/routes/paging.js';
 import {
   type Answer,
   defineRoute,
@@ -63,7 +68,7 @@ const getFleet = defineRoute({
   handle: async (_call, { ask }) => ({ status: 200, view: await ask(fleet).summary() }),
 });
 
-const pages = paging('Devices', IN_HISTORY);
+const pages = paging('Devices', BY_EPOCH_POSITION);
 const fleetDevicePage = fields({ items: array(fleetDevice), ...pages.next });
 
 async function listed(
@@ -71,7 +76,7 @@ async function listed(
   query: PageQuery,
   filter: Omit<ListFleetDevices, 'limit' | 'after'>,
 ): Promise<Answer> {
-  const { limit, after: from } = pages.asked(query);
+  const { limit, after: from } = pages.parse(query);
   if (from?.id !== undefined) throw cursorInvalid();
   const { items, next, epoch } = await ask(fleet).devices({
     ...filter,

@@ -35,7 +35,7 @@ import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
 import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { type RequestSettings, requestsFile } from './settings.js';
-import { applyRecord, overAt, placeOf, RequestsState, viewOf } from './state.js';
+import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
 
 export interface RequestsEnvironment
   extends SettledEnvironment,
@@ -90,7 +90,7 @@ export function requestsActor(
     draft: (state: RequestsState, unit, current: RequestSettings | undefined) =>
       new RequestsDraft(state, unit, current, random, forge !== undefined),
     writes: decideRequests,
-    due: (state, storeTimeMs) => (overAt(state, storeTimeMs).length > 0 ? [END_OVER] : []),
+    due: (state, storeTimeMs) => (unrecordedEnds(state, storeTimeMs).length > 0 ? [END_OVER] : []),
     close: async () => void (await Promise.all(outboxes.map((outbox) => outbox.end()))),
     background: async () =>
       void (await Promise.all(outboxes.map((outbox) => outbox.refreshStatus()))),
@@ -143,7 +143,7 @@ function* newestFirst(
           .of(user)
           .map(({ id }) => id)
           .sort();
-  const end = after === '' ? ids.length : placeOf(ids, after);
+  const end = after === '' ? ids.length : insertionIndex(ids, after);
   for (let at = end - 1; at >= 0; at -= 1) {
     const request = state.byId.get(ids[at] ?? '');
     if (request !== undefined) yield request;

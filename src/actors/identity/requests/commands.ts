@@ -5,7 +5,7 @@ import type { CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
 import { reasonOf } from '../../../command-line/reason-option.js';
 import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { requestListOutput, requestOutput } from './cli-output.js';
@@ -43,7 +43,7 @@ const LIST: CommandSpec = {
     const limit = limitOf(given);
     const query = { limit, status, user: given.text('user') };
     return forKnownUser(query.user, async (api) => {
-      const found = await itemsOf(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      const found = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
       const { value, text } = requestListOutput(found, found.items);
       return { value, text: text + moreText(found.more, limit) };
     });

@@ -135,7 +135,7 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   const { id, by, reason, roles } = input;
   const request = requireRequest(draft, id);
   requireOther(draft, request, by);
-  if (draft.standing(request).status !== 'pending') return unchanged(draft, request);
+  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
   requireHeld(request, roles);
   requireTime(request.seconds, longestSeconds(draft, request));
   const backing = backingOf(draft, request, input);
@@ -151,7 +151,7 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
 function deny(draft: RequestsDraft, { id, by, reason }: DecideRequest): DecidedRequest {
   const request = requireRequest(draft, id);
   requireOther(draft, request, by);
-  if (draft.standing(request).status !== 'pending') return unchanged(draft, request);
+  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
   const data = { ...named(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.denied', by, data });
   return applied(draft, { ...request, ...decided(draft, by, reason, 'denied') }, 'denied', ref);
@@ -164,7 +164,7 @@ function deny(draft: RequestsDraft, { id, by, reason }: DecideRequest): DecidedR
 function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
   const { id, by, reason } = input;
   const request = requireRequest(draft, id, input.ofUser);
-  const { status } = draft.standing(request);
+  const { status } = draft.stateOf(request);
   const isRequester = request.askedByType === by.type && request.askedBy === by.id;
   const isOwnRequest = isRequester || request.user === input.asUser;
   if (status !== 'approved' && !(status === 'pending' && isOwnRequest)) {
@@ -246,7 +246,7 @@ const END_BATCH_MAX = 500;
 function endOver(draft: RequestsDraft): number {
   const over = draft.over().slice(0, END_BATCH_MAX);
   for (const request of over) {
-    const { overAtMs: endedAtMs = draft.nowMs } = draft.standing(request);
+    const { overAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
     const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
     const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
     const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;

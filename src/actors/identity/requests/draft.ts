@@ -8,9 +8,9 @@ import { userIn } from '../directory/state.js';
 import type { RequestView } from './contract.js';
 import { type NotificationEvent, notify } from './notifications.js';
 import { accessProposals, proposalKeyOf, proposalOf, proposes } from './proposal.js';
-import { type AccessRequest, requestRecord, requestStateOf, type Standing } from './record.js';
+import { type AccessRequest, type RequestState, requestRecord, requestStateOf } from './record.js';
 import type { RequestSettings } from './settings.js';
-import { overAt, type RequestsState, viewOf } from './state.js';
+import { type RequestsState, unrecordedEnds, viewOf } from './state.js';
 
 /** How long an ended request stays listed. After that, only the audit log has it. */
 export const KEPT_MS = 30 * 86_400_000;
@@ -51,7 +51,7 @@ export class RequestsDraft {
         one?.user === user &&
         one.kind === kind &&
         one.item === item &&
-        this.standing(one).status === 'pending',
+        this.stateOf(one).status === 'pending',
     );
   }
 
@@ -64,17 +64,17 @@ export class RequestsDraft {
   active(matches: (grant: AccessRequest) => boolean): readonly AccessRequest[] {
     const unchanged = [...this.state.given].filter(({ id }) => !this.changed.has(id));
     return [...unchanged, ...this.changed.values()].filter(
-      (grant) => matches(grant) && this.standing(grant).status === 'approved',
+      (grant) => matches(grant) && this.stateOf(grant).status === 'approved',
     );
   }
 
-  standing(request: AccessRequest): Standing {
+  stateOf(request: AccessRequest): RequestState {
     return requestStateOf(request, this.state.directory, this.nowMs);
   }
 
   /** Grants that have ended but whose end is not yet recorded. */
   over(): readonly AccessRequest[] {
-    return overAt(this.state, this.nowMs).filter(({ id }) => !this.changed.has(id));
+    return unrecordedEnds(this.state, this.nowMs).filter(({ id }) => !this.changed.has(id));
   }
 
   /** Queues a notification, unless the loaded settings have no webhook. */
@@ -94,7 +94,7 @@ export class RequestsDraft {
     const known = this.state.byUser.of(user).map((one) => this.find(one.id) ?? one);
     return [...known, ...this.changed.values()]
       .filter((one) => one.id !== id && one.user === user && one.kind === kind && one.item === item)
-      .filter((one) => this.standing(one).status === 'approved')
+      .filter((one) => this.stateOf(one).status === 'approved')
       .sort((one, other) => (other.endsAtMs ?? 0) - (one.endsAtMs ?? 0))[0];
   }
 
@@ -124,7 +124,7 @@ export class RequestsDraft {
   private isFree(slot: number): boolean {
     const request = this.state.bySlot.get(slot);
     if (request === undefined || this.changed.has(request.id)) return false;
-    const { overAtMs = Number.POSITIVE_INFINITY } = this.standing(request);
+    const { overAtMs = Number.POSITIVE_INFINITY } = this.stateOf(request);
     return overAtMs + KEPT_MS < this.nowMs;
   }
 

@@ -7,7 +7,13 @@ import { mayActAs, ROLES, type Role, type TemporaryRoles } from '../../../creden
 import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import type { StoredRecord } from '../../../storage/store.js';
 import type { DirectoryState } from '../directory/state.js';
-import { type AccessRequest, decodeRequest, isGiven, ROLE_KIND, requestStateOf } from './record.js';
+import {
+  type AccessRequest,
+  decodeRequest,
+  isGranted,
+  ROLE_KIND,
+  requestStateOf,
+} from './record.js';
 
 export interface TimedRoles {
   readonly roles: readonly Role[];
@@ -59,14 +65,14 @@ export class Grants {
       this.byUser.remove(before.user, before);
       for (const [user] of before.backers ?? []) this.byBacker.remove(user, before);
     }
-    if (isGiven(request)) {
+    if (isGranted(request)) {
       this.bySlot.set(request.slot, request);
       this.byUser.add(request.user, request);
       for (const [user] of request.backers ?? []) this.byBacker.add(user, request);
     }
     return [
       ...(before === undefined ? [] : [before.user]),
-      ...(isGiven(request) ? [request.user] : []),
+      ...(isGranted(request) ? [request.user] : []),
     ];
   }
 

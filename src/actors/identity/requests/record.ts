@@ -63,12 +63,12 @@ export function holdersOf({ user, generation, backers = [] }: AccessRequest): re
 }
 
 /** Whether the request is approved and its end is not yet recorded. */
-export function isGiven({ decision, endedAtMs }: AccessRequest): boolean {
+export function isGranted({ decision, endedAtMs }: AccessRequest): boolean {
   return decision === 'approved' && endedAtMs === undefined;
 }
 
 /** `overAtMs` is when the request permanently ended, if it has. */
-export interface Standing {
+export interface RequestState {
   readonly status: RequestStatus;
   readonly overAtMs: number | undefined;
 }
@@ -78,7 +78,7 @@ export function requestStateOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,
   nowMs: number,
-): Standing {
+): RequestState {
   const { decision, decidedAtMs, endedAtMs } = request;
   if (decision === 'denied') return { status: 'denied', overAtMs: decidedAtMs };
   if (endedAtMs !== undefined) return { status: 'ended', overAtMs: endedAtMs };

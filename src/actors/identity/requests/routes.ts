@@ -125,7 +125,7 @@ const listRequests = defineRoute({
   problems: REQUESTER_PROBLEMS,
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
-    const { limit, after = '' } = pages.asked(call.query);
+    const { limit, after = '' } = pages.parse(call.query);
     const { status, user: specified } = call.query;
     const only = (await resolveRequester(call, ask)).onlyUser('viewer');
     const user = only ?? specified;

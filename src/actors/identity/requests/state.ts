@@ -16,7 +16,7 @@ import type { RequestView } from './contract.js';
 import {
   type AccessRequest,
   decodeRequest,
-  isGiven,
+  isGranted,
   requestStateOf,
   UNDECIDED_MAX_MS,
 } from './record.js';
@@ -51,20 +51,21 @@ export function applyRecord(state: RequestsState, stored: StoredRecord): void {
     state.given.delete(before);
     if (before.id !== request.id) {
       state.byId.delete(before.id);
-      state.ids.splice(placeOf(state.ids, before.id), 1);
+      state.ids.splice(insertionIndex(state.ids, before.id), 1);
     }
   }
-  if (before?.id !== request.id) state.ids.splice(placeOf(state.ids, request.id), 0, request.id);
+  if (before?.id !== request.id)
+    state.ids.splice(insertionIndex(state.ids, request.id), 0, request.id);
   state.bySlot.set(request.slot, request);
   state.byAge.add(request.slot);
   state.byId.set(request.id, request);
   state.byUser.add(request.user, request);
-  if (isGiven(request)) state.given.add(request);
+  if (isGranted(request)) state.given.add(request);
   state.nextSlot = Math.max(state.nextSlot, request.slot + 1);
 }
 
 /** The ID's insertion index. The fast path covers the usual case, a new ID that sorts last. */
-export function placeOf(ids: readonly string[], id: string): number {
+export function insertionIndex(ids: readonly string[], id: string): number {
   let [from, to] = [0, ids.length];
   if ((ids.at(-1) ?? '') < id) return to;
   while (from < to) {
@@ -79,7 +80,7 @@ export function placeOf(ids: readonly string[], id: string): number {
  * Grants that have permanently ended but are not yet recorded as such. A user who is blocked only
  * for lack of SCIM provisioning keeps their grants.
  */
-export function overAt(state: RequestsState, nowMs: number): readonly AccessRequest[] {
+export function unrecordedEnds(state: RequestsState, nowMs: number): readonly AccessRequest[] {
   // An earlier release ends a grant without ending those that depend on it.
   const hasEnded = (id: string): boolean => state.byId.get(id)?.endedAtMs !== undefined;
   return [...state.given].filter(

@@ -52,7 +52,7 @@ import { type RoleSettings, rolesFile, rolesOf } from './settings.js';
 import {
   applyRecord,
   groupsOf,
-  isOver,
+  hasEnded,
   isUserKilled,
   type KnownSession,
   SESSIONS_STREAM,
@@ -172,7 +172,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     isUse: boolean,
   ): string | Failure | Promise<string | Failure> {
     const session = state.byDigest.get(digest);
-    if (session === undefined || isOver(state, session, nowMs)) return SESSION_ENDED;
+    if (session === undefined || hasEnded(state, session, nowMs)) return SESSION_ENDED;
     if (isUserKilled(state, session.user, nowMs)) return KILLED;
     if (isIdle(session, session.usedAtMs, nowMs))
       return this.allowUnlessIdle(state, session, digest, nowMs, isUse);
@@ -233,7 +233,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     const found: KnownSession[] = [];
     let next: number | undefined;
     for (const session of sessionsAfter(state, page)) {
-      if (isOver(state, session, storeTimeMs)) continue;
+      if (hasEnded(state, session, storeTimeMs)) continue;
       if (found.length === page.limit) {
         next = found.at(-1)?.slot;
         break;
@@ -252,7 +252,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     all: readonly KnownSession[],
     nowMs: number,
   ): Promise<readonly KnownSession[]> {
-    const unexpired = all.filter((session) => !isOver(state, session, nowMs));
+    const unexpired = all.filter((session) => !hasEnded(state, session, nowMs));
     const used = await Promise.all(unexpired.map((session) => this.lastUse.of(session)));
     return unexpired.filter((session, index) => !isIdle(session, used[index] ?? 0, nowMs));
   }

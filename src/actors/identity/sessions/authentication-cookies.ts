@@ -18,12 +18,12 @@ export const COOKIE_NAMES = {
   /** For loopback without TLS, where browsers would reject the `__Host-` cookie. */
   plain: SESSION_COOKIE_ON_LOOPBACK,
   /** Shared with sibling hosts, which could also have set it. */
-  ofNeighbours: '__Secure-halo_access',
+  ofDomain: '__Secure-halo_access',
 } as const;
 
 const HOST_COOKIE = cookieNamed(COOKIE_NAMES.ofHost, 'session');
 const PLAIN = cookieNamed(COOKIE_NAMES.plain, 'session');
-const DOMAIN_COOKIE = cookieNamed(COOKIE_NAMES.ofNeighbours, 'access');
+const DOMAIN_COOKIE = cookieNamed(COOKIE_NAMES.ofDomain, 'access');
 
 /** A browser has one or two. More indicate cookie injection by another host. */
 const SECRETS_MAX = 8;

@@ -1,7 +1,7 @@
 /** Forward-auth query options: required groups, or a redirect to the sign-in page. */
 
 /** The parsed query of a forward-auth request. */
-export interface Wanted {
+export interface AuthQuery {
   /** The user must be in at least one group of each list. */
   readonly groups: ReadonlyArray<readonly string[]>;
   /** Whether to redirect unauthenticated page navigations to the sign-in. */
@@ -10,14 +10,14 @@ export interface Wanted {
   readonly hasUnknown: boolean;
 }
 
-const EMPTY_QUERY: Wanted = { groups: [], redirects: false, hasUnknown: false };
+const EMPTY_QUERY: AuthQuery = { groups: [], redirects: false, hasUnknown: false };
 
 /**
  * Parses `group=a,b` and `login=redirect`. Stops at `path=`, where Envoy appends the protected
  * page's URL with its own query. Repeated `group` parameters must all match, so adding one can
  * never widen access.
  */
-export function wantedBy(query: string): Wanted {
+export function parseAuthQuery(query: string): AuthQuery {
   if (query === '') return EMPTY_QUERY;
   const groups: string[][] = [];
   let redirects = false;

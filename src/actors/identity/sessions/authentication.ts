@@ -5,7 +5,7 @@
 import { digestOf } from '../../../credentials/secrets.js';
 import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials, KnownCredentials } from '../../../http/forward-auth/credentials.js';
-import { noted } from '../../../http/forward-auth/request.js';
+import { currentHeaders } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
 import type { HttpRequest } from '../../../http/front/front-library.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
@@ -17,9 +17,9 @@ import {
   secretsOf,
   sessionCookies,
 } from './authentication-cookies.js';
-import { type Wanted, wantedBy } from './authentication-query.js';
+import { type AuthQuery, parseAuthQuery } from './authentication-query.js';
 import { SESSION_AUTHENTICATION_PATHS } from './authentication-route.js';
-import { personIn } from './contract.js';
+import { unpackPerson } from './contract.js';
 import { sessionProblems } from './problems.js';
 import { isPageNavigation, signInAddress } from './sign-in-address.js';
 
@@ -31,7 +31,7 @@ export interface AllowedPerson extends Allowed {
 /** Request state that is kept while the actor call is in flight. */
 export interface SessionCheck {
   readonly cookie: string;
-  readonly wanted: Wanted;
+  readonly wanted: AuthQuery;
   /** The sign-in URL, if a 401 should become a redirect. */
   readonly signIn: string | undefined;
   /** Digests already sent to the actor. */
@@ -58,7 +58,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   private readonly cookies: readonly SessionCookie[];
   /** The first digest of the request being handled. */
   private first = '';
-  private wanted = wantedBy('');
+  private wanted = parseAuthQuery('');
   private query = '';
   private isQueryInvalid = false;
 
@@ -71,7 +71,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     this.readQuery(req.getQuery() ?? '');
     // On a subpath, the path and the query belong to the protected page.
     this.isQueryInvalid = this.wanted.hasUnknown && req.getUrl() === this.paths[0];
-    this.first = this.isQueryInvalid ? '' : this.firstDigest(noted.cookie, known);
+    this.first = this.isQueryInvalid ? '' : this.firstDigest(currentHeaders.cookie, known);
     return this.first;
   }
 
@@ -79,17 +79,19 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     const { wanted, publicUrl } = this;
     const shouldRedirect = wanted.redirects && method === 'GET' && isPageNavigation(req);
     const signIn = shouldRedirect ? signInAddress(publicUrl, req) : undefined;
-    return { cookie: noted.cookie, wanted, signIn, tried: [this.first], isKilled: false };
+    return { cookie: currentHeaders.cookie, wanted, signIn, tried: [this.first], isKilled: false };
   }
 
-  refusal(): ProblemResponse {
+  missingCredentialError(): ProblemResponse {
     if (this.isQueryInvalid) return QUERY_INVALID;
-    const hasCookie = this.cookies.some((cookie) => cookieValues(noted.cookie, cookie).length > 0);
+    const hasCookie = this.cookies.some(
+      (cookie) => cookieValues(currentHeaders.cookie, cookie).length > 0,
+    );
     return hasCookie ? OVER : MISSING;
   }
 
   allowed(packed: string): AllowedPerson {
-    const { id, user, groups, roles } = personIn(packed);
+    const { id, user, groups, roles } = unpackPerson(packed);
     const named = {
       'x-halo-user': headerEncoded(user),
       'x-halo-groups': headerList(groups),
@@ -114,14 +116,14 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return asked.isKilled ? KILLED : OVER;
   }
 
-  objection({ groups }: AllowedPerson, asked?: SessionCheck): ProblemResponse | undefined {
+  authorize({ groups }: AllowedPerson, asked?: SessionCheck): ProblemResponse | undefined {
     const wanted = asked?.wanted ?? this.wanted;
     if (wanted.groups.length === 0) return undefined;
     const isIn = wanted.groups.every((list) => list.some((group) => groups.includes(group)));
     return isIn ? undefined : NOT_IN_GROUP;
   }
 
-  elsewhere({ signIn }: SessionCheck, { status }: Problem): string | undefined {
+  redirectUrl({ signIn }: SessionCheck, { status }: Problem): string | undefined {
     return status === 401 ? signIn : undefined;
   }
 
@@ -129,7 +131,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   private readQuery(query: string): void {
     if (query === this.query) return;
     this.query = query;
-    this.wanted = wantedBy(query);
+    this.wanted = parseAuthQuery(query);
   }
 
   /**

@@ -4,7 +4,13 @@ import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, tableText, timeColumn } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
-import { itemsOf, LIMIT, type ListQuery, limitOf, moreText } from '../../../command-line/pages.js';
+import {
+  fetchItems,
+  LIMIT,
+  type ListQuery,
+  limitOf,
+  moreText,
+} from '../../../command-line/pages.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
 import { forKnownUser } from '../../../command-line/unknown-user.js';
 import { revokedSessions, session } from './schemas.js';
@@ -52,7 +58,7 @@ export const SESSION_COMMANDS: readonly CommandSpec[] = [
 ];
 
 async function listSessions(api: Api, query: ListQuery): Promise<CommandOutput> {
-  const found = await itemsOf(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);
+  const found = await fetchItems(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);
   const sessions = found.items;
   const text = sessions.length === 0 ? 'No active sessions.\n' : tableText(COLUMNS, sessions);
   return { value: found, text: text + moreText(found.more, query.limit) };

@@ -123,7 +123,7 @@ export function packPerson(person: SignedInPerson, holds: 'once' | 'lasting' = '
 }
 
 /** The inverse of `packPerson`. */
-export function personIn(text: string): SignedInPerson {
+export function unpackPerson(text: string): SignedInPerson {
   return JSON.parse(unpackAuthentication(text)) as SignedInPerson;
 }
 

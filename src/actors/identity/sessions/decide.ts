@@ -24,7 +24,7 @@ import { KEPT_MS, type SessionsDraft } from './draft.js';
 import { bindIdentity, seedBindings } from './identity-binding.js';
 import { useKvKey } from './last-use.js';
 import { sessionProblems } from './problems.js';
-import { nameOfPerson, nameOfSession, type Session } from './state.js';
+import { providerSessionKey, providerUserKey, type Session } from './state.js';
 
 /** Active sessions per user, far more than a user has browsers. Beyond it, the oldest ends. */
 const OF_ONE_USER_MAX = 100;
@@ -44,8 +44,8 @@ function endedKvKey(name: string): string {
 }
 
 function endedKvKeys({ issuer, subject, session }: ProviderSession): readonly string[] {
-  const names = [nameOfPerson(issuer, subject)];
-  if (session !== undefined) names.push(nameOfSession(issuer, session));
+  const names = [providerUserKey(issuer, subject)];
+  if (session !== undefined) names.push(providerSessionKey(issuer, session));
   return names.map(endedKvKey);
 }
 
@@ -121,7 +121,7 @@ function endOldest(draft: SessionsDraft, user: string): void {
 }
 
 function sessionsOf(draft: SessionsDraft, user: string): readonly Session[] {
-  return draft.inForce(draft.state.byUser.of(user), (session) => session.user === user);
+  return draft.activeSessions(draft.state.byUser.of(user), (session) => session.user === user);
 }
 
 function end(draft: SessionsDraft, session: Session, by: Party, how: EndReason): string {
@@ -141,7 +141,7 @@ function signOut(draft: SessionsDraft, { digests }: SignOut): SignedOut {
     const known = draft.state.byDigest.get(digest);
     const matches = (session: Session): boolean =>
       session.digest === digest || session.neighbourDigest === digest;
-    const [session] = draft.inForce(known === undefined ? [] : [known], matches);
+    const [session] = draft.activeSessions(known === undefined ? [] : [known], matches);
     if (session !== undefined) end(draft, session, userParty(session.user), 'signed-out');
     const key = idTokenKey({ digest });
     const sealedIdToken = draft.unit.document(key);
@@ -154,7 +154,8 @@ function signOut(draft: SessionsDraft, { digests }: SignOut): SignedOut {
 
 function signOutByProvider(draft: SessionsDraft, input: SignOutByProvider): Revoked {
   const { issuer, subject = '', session: name, issuedAtMs } = input;
-  const ended = name === undefined ? nameOfPerson(issuer, subject) : nameOfSession(issuer, name);
+  const ended =
+    name === undefined ? providerUserKey(issuer, subject) : providerSessionKey(issuer, name);
   // Provider session IDs are never reused, so the logout applies regardless of issue time.
   const upToMs = name === undefined ? issuedAtMs : Number.MAX_SAFE_INTEGER;
   const expiresAtMs = draft.nowMs + ATTEMPT_KEPT_MS;
@@ -165,7 +166,7 @@ function signOutByProvider(draft: SessionsDraft, input: SignOutByProvider): Revo
     (name === undefined ? session.subject === subject : session.providerSession === name) &&
     session.issuedAtMs <= upToMs;
   const by = { type: 'identity-provider', id: issuer };
-  return endAll(draft, draft.inForce(draft.state.byProvider.of(ended), matches), by);
+  return endAll(draft, draft.activeSessions(draft.state.byProvider.of(ended), matches), by);
 }
 
 function endAll(draft: SessionsDraft, all: readonly Session[], by: Party): Revoked {
@@ -178,7 +179,7 @@ function revoke(draft: SessionsDraft, { id, by, ofUser }: RevokeSession): Revoke
   const known = draft.state.byId.get(id);
   const matches = (session: Session): boolean =>
     session.id === id && (ofUser === undefined || session.user === ofUser);
-  const [session] = draft.inForce(known === undefined ? [] : [known], matches);
+  const [session] = draft.activeSessions(known === undefined ? [] : [known], matches);
   if (session === undefined) throw refused(sessionProblems.session_not_found);
   return { revoked: 1, ref: end(draft, session, by, 'revoked') };
 }

@@ -6,7 +6,7 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { BindingsDraft } from '../bindings/draft.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
-import { isOver, type Session, type SessionsState, sessionRecord } from './state.js';
+import { hasEnded, type Session, type SessionsState, sessionRecord } from './state.js';
 
 /**
  * How long an ended session keeps its slot, so that a deprovisioning receipt can count it and a
@@ -40,10 +40,13 @@ export class SessionsDraft {
   }
 
   /** The matching active sessions among `known` and this batch's. Ignores the idle timeout. */
-  inForce(known: readonly Session[], matches: (session: Session) => boolean): readonly Session[] {
+  activeSessions(
+    known: readonly Session[],
+    matches: (session: Session) => boolean,
+  ): readonly Session[] {
     const created = [...this.changed.values()].filter(({ id }) => !this.state.byId.has(id));
     return [...known.map((session) => this.changed.get(session.id) ?? session), ...created].filter(
-      (session) => matches(session) && !isOver(this.state, session, this.nowMs),
+      (session) => matches(session) && !hasEnded(this.state, session, this.nowMs),
     );
   }
 

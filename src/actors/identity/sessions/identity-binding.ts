@@ -16,7 +16,7 @@ import { blockingNames } from '../directory/linked-users.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { SessionsDraft } from './draft.js';
 import { sessionProblems } from './problems.js';
-import { isUserKilled, nameOfPerson, type SessionsState } from './state.js';
+import { isUserKilled, providerUserKey, type SessionsState } from './state.js';
 
 /** Names per commit; the rest follow in the next background round. */
 const SEEDED_AT_ONCE_MAX = 1_000;
@@ -28,7 +28,7 @@ const SEEDED_AT_ONCE_MAX = 1_000;
 export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcIdentity): void {
   const { bindings, state, nowMs } = draft;
   const { issuer, subject } = identity;
-  const earlier = state.byProvider.of(nameOfPerson(issuer, subject)).map((one) => one.user);
+  const earlier = state.byProvider.of(providerUserKey(issuer, subject)).map((one) => one.user);
   for (const name of new Set([...earlier, user])) seedName(draft, name);
   const own = bindings.ofOidc(identity);
   const named = bindings.ofName(user);

@@ -2,7 +2,7 @@
 
 import { array, optional } from 'superstruct';
 import { roleMissing } from '../../../http/callers/caller-kinds.js';
-import { cursorInvalid, IN_HISTORY, paging } from '../../../http/routes/paging.js';
+import { BY_EPOCH_POSITION, cursorInvalid, paging } from '../../../http/routes/paging.js';
 import {
   asAdmin,
   defineRoute,
@@ -20,7 +20,7 @@ import { sessions } from './contract.js';
 import { sessionProblems } from './problems.js';
 import { revokedSessions, session } from './schemas.js';
 
-const pages = paging('Sessions', IN_HISTORY);
+const pages = paging('Sessions', BY_EPOCH_POSITION);
 
 const listSessions = defineRoute({
   operationId: 'listSessions',
@@ -39,7 +39,7 @@ const listSessions = defineRoute({
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
     const user = targetUser(call.caller, call.query.user);
-    const { limit, after: from } = pages.asked(call.query);
+    const { limit, after: from } = pages.parse(call.query);
     if (from?.id !== undefined) throw cursorInvalid();
     const request = { limit, after: from?.after ?? 0, ...(user === undefined ? {} : { user }) };
     const { items, next, epoch } = await ask(sessions).list(request);

@@ -21,7 +21,7 @@ import { StoreError } from '../../../storage/store-error.js';
 import type { Views } from '../../../writes/storage-types.js';
 import {
   applyKillRecord,
-  isInForce,
+  isKillActive,
   KILL_LIST_STREAM,
   KillListState,
 } from '../../control/kill-list/state.js';
@@ -209,21 +209,21 @@ export function providerNames({
   providerSession,
 }: Pick<Session, 'issuer' | 'subject' | 'providerSession'>): readonly string[] {
   if (issuer === '') return [];
-  const names = [nameOfPerson(issuer, subject)];
-  return providerSession === '' ? names : [...names, nameOfSession(issuer, providerSession)];
+  const names = [providerUserKey(issuer, subject)];
+  return providerSession === '' ? names : [...names, providerSessionKey(issuer, providerSession)];
 }
 
 /** Unambiguous, because an issuer is a URL and contains no space. */
-export function nameOfPerson(issuer: string, subject: string): string {
+export function providerUserKey(issuer: string, subject: string): string {
   return `person ${issuer} ${subject}`;
 }
 
-export function nameOfSession(issuer: string, session: string): string {
+export function providerSessionKey(issuer: string, session: string): string {
   return `session ${issuer} ${session}`;
 }
 
 /** Whether the session had ended at that time, for any reason except the idle timeout. */
-export function isOver(
+export function hasEnded(
   { directory }: { readonly directory: Pick<DirectoryState, 'get'> },
   session: Session,
   atMs: number,
@@ -240,7 +240,7 @@ export function unprovisionedUsers(state: SessionsState, atMs: number): readonly
   const found = new Set<string>();
   for (const session of state.byId.values()) {
     if (named.get(session.user)?.isProvisioned === true) continue;
-    if (!isOver({ directory: named }, session, atMs)) found.add(session.user);
+    if (!hasEnded({ directory: named }, session, atMs)) found.add(session.user);
   }
   return [...found];
 }
@@ -248,7 +248,7 @@ export function unprovisionedUsers(state: SessionsState, atMs: number): readonly
 export function isUserKilled({ kills }: SessionsState, user: string, storeTimeMs: number): boolean {
   if (kills.entries.size === 0) return false;
   const entry = kills.find('user', user);
-  return entry !== undefined && isInForce(entry, storeTimeMs);
+  return entry !== undefined && isKillActive(entry, storeTimeMs);
 }
 
 /** In record order. */

@@ -27,8 +27,8 @@ import {
   type AddUsage,
   type BudgetSubject,
   budgets,
-  type MakeHold,
-  type MakeHolds,
+  type CreateHold,
+  type CreateHolds,
   type PurgeCounters,
   type ReleaseHold,
 } from './contract.js';
@@ -45,7 +45,7 @@ import { makeHold, makeHolds, releaseHold } from './holds.js';
 import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
-import { useKey } from './state.js';
+import { usageKey } from './state.js';
 import { TEAM_VIEWS, TeamBudgets } from './team-budgets.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
 
@@ -131,8 +131,8 @@ function maxRowCount({ kind, payload }: WriteAsk): number {
   if (kind === 'addUsage') return 1 + 2 * (payload as AddUsage).records.length;
   if (kind === 'acknowledgeUsage') return 1 + (payload as AcknowledgeUsage).batchIds.length;
   if (kind === 'purge') return 1 + (payload as PurgeCounters).subjects.length;
-  if (kind === 'holdEach') return holdRowCount((payload as MakeHolds).holds);
-  return kind === 'hold' ? holdRowCount([payload as MakeHold]) : 2;
+  if (kind === 'holdEach') return holdRowCount((payload as CreateHolds).holds);
+  return kind === 'hold' ? holdRowCount([payload as CreateHold]) : 2;
 }
 
 /** The distinct rows that a batch's `check` calls read. */
@@ -146,11 +146,11 @@ function checkedRows(batch: readonly WriteAsk[], known: KnownBudgets): DocumentK
   return rows.size === 0 ? undefined : [...rows.values()];
 }
 
-function holdRowCount(holds: MakeHolds['holds']): number {
+function holdRowCount(holds: CreateHolds['holds']): number {
   return holds.reduce((sum, { items }) => sum + 1 + items.length, 0);
 }
 
-function holdRows(hold: Omit<MakeHold, 'ttlMs'>, known: KnownBudgets): RowKey[] {
+function holdRows(hold: Omit<CreateHold, 'ttlMs'>, known: KnownBudgets): RowKey[] {
   const key = holdKey(hold);
   const uses = hold.items.map((item) => canonicalUseKey(item, known));
   return [newRow(key), ...bitmapRows(key), ...holderRows(hold.gateway), ...uses];
@@ -158,7 +158,7 @@ function holdRows(hold: Omit<MakeHold, 'ttlMs'>, known: KnownBudgets): RowKey[] 
 
 function releaseRows(hold: ReleaseHold): RowKey[] {
   const key = holdKey(hold);
-  const uses = hold.items.map(({ budget, subject }) => useKey(budget, subject));
+  const uses = hold.items.map(({ budget, subject }) => usageKey(budget, subject));
   return [key, ...bitmapRows(key), ...uses];
 }
 
@@ -168,7 +168,7 @@ function acknowledgedRows({ gateway, batchIds }: AcknowledgeUsage): RowKey[] {
 }
 
 function purgedRows({ budget, subjects }: PurgeCounters): RowKey[] {
-  return subjects.map((subject) => useKey(budget, subject));
+  return subjects.map((subject) => usageKey(budget, subject));
 }
 
 function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
@@ -177,7 +177,7 @@ function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
     if (record === null) return [];
     const { budget, hold: id } = record;
     if (id === undefined) return useRow(record, known);
-    const charged = chargedSubjects(known, record).map((subject) => useKey(budget, subject));
+    const charged = chargedSubjects(known, record).map((subject) => usageKey(budget, subject));
     const key = holdKey({ gateway, id });
     return [key, ...bitmapRows(key), ...charged];
   });
@@ -191,5 +191,5 @@ function useRow(request: BudgetSubject, known: KnownBudgets): DocumentKey[] {
 
 function canonicalUseKey({ budget, subject }: BudgetSubject, known: KnownBudgets): DocumentKey {
   const definition = known.get(budget);
-  return useKey(budget, definition ? canonicalSubject(definition, subject) : subject);
+  return usageKey(budget, definition ? canonicalSubject(definition, subject) : subject);
 }

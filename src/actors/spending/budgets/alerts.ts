@@ -1,6 +1,6 @@
 /** Alerts once per period, across replicas, when a limit is nearly used or rejects a hold. */
 import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
-import type { AlertKind, BudgetUse } from './state.js';
+import type { AlertKind, BudgetUsage } from './state.js';
 
 /**
  * The events to record for a subject after a batch. `deniedAmount` is the largest amount that it
@@ -8,7 +8,7 @@ import type { AlertKind, BudgetUse } from './state.js';
  * settled usage.
  */
 export function alertOnce(
-  use: BudgetUse,
+  use: BudgetUsage,
   deniedAmount: number | undefined,
 ): AuditEvent<'budget.nearly-used' | 'budget.refused'>[] {
   const isNearly = (amount: number): boolean =>
@@ -18,13 +18,13 @@ export function alertOnce(
   const { held } = use;
   const settled = use.used - held;
   const due: AlertKind[] = [];
-  if (isNearlyUsed && use.tell('alerted', !isNearly(settled))) due.push('alerted');
+  if (isNearlyUsed && use.claimAlert('alerted', !isNearly(settled))) due.push('alerted');
   if (deniedAmount !== undefined) {
     const isEstimate = !isNearly(settled) || settled + deniedAmount <= use.limit;
-    if (use.tell('refused', isEstimate)) due.push('refused');
+    if (use.claimAlert('refused', isEstimate)) due.push('refused');
   }
   return due.map((alert) => {
-    const { limit, used, resetAtMs } = use.standing();
+    const { limit, used, resetAtMs } = use.status();
     const { name: budget, unit } = use.budget;
     const resetAt = actTime(resetAtMs ?? undefined);
     return {

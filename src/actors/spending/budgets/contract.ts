@@ -54,19 +54,19 @@ export interface HoldKey extends BudgetCaller {
 }
 
 /** Amounts to charge atomically now and settle later. */
-export interface MakeHold extends HoldKey {
+export interface CreateHold extends HoldKey {
   readonly items: readonly (BudgetAmount & { readonly unit?: string | null | undefined })[];
   readonly ttlMs: number;
 }
 
 /** A denied hold charges nothing. */
-export type MadeHold =
+export type HoldResult =
   | { readonly allowed: true; readonly expiresAtMs: number }
   | { readonly allowed: false; readonly refusedBy: readonly (BudgetSubject & BudgetStatus)[] };
 
 /** Several holds of one caller, each allowed or denied independently. */
-export interface MakeHolds extends BudgetCaller {
-  readonly holds: readonly Omit<MakeHold, keyof BudgetCaller>[];
+export interface CreateHolds extends BudgetCaller {
+  readonly holds: readonly Omit<CreateHold, keyof BudgetCaller>[];
 }
 
 /** Errors that fail a single hold without failing its batch. */
@@ -74,8 +74,8 @@ export const HOLD_PROBLEMS = ['budget_unknown', 'hold_mismatch', 'unit_mismatch'
 export type HoldProblem = (typeof HOLD_PROBLEMS)[number];
 
 /** The result of one hold in a batch. */
-export type OneMadeHold = { readonly id: string } & (
-  | MadeHold
+export type BatchedHoldResult = { readonly id: string } & (
+  | HoldResult
   | { readonly allowed: false; readonly problem: HoldProblem }
 );
 
@@ -248,9 +248,9 @@ export const budgets = actor(
     findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectView[]>(),
     summaries: read<void, readonly BudgetSummary[]>(),
     history: read<ReadHistory, View<typeof budgetHistory>>(),
-    hold: write<MakeHold, MadeHold>(),
+    hold: write<CreateHold, HoldResult>(),
     /** Results are in request order. */
-    holdEach: write<MakeHolds, readonly OneMadeHold[]>(),
+    holdEach: write<CreateHolds, readonly BatchedHoldResult[]>(),
     /** The budgets and subjects that a hold charged. Empty for an unknown hold. */
     heldItems: read<HoldKey, readonly BudgetSubject[]>(),
     /** Returns whether anything was released, or null if `items` is stale (see `release.ts`). */

@@ -12,7 +12,7 @@ import { HistoryDraft } from './history.js';
 import { HoldRows } from './hold-rows.js';
 import { budgetProblems } from './problems.js';
 import type { Budget } from './settings.js';
-import { type BudgetUse, Use, useKey } from './state.js';
+import { type BudgetUsage, UsageRow, usageKey } from './state.js';
 
 /** Budget definitions by name. */
 export type KnownBudgets = ReadonlyMap<string, Budget>;
@@ -37,7 +37,7 @@ export function chargedSubjects(
 }
 
 /** Looks up the budget and normalizes the subject. Throws `budget_unknown`. */
-export function found(
+export function resolveSubject(
   known: KnownBudgets,
   { budget: name, subject }: BudgetSubject,
 ): { readonly budget: Budget; readonly subject: string } {
@@ -59,10 +59,10 @@ export class BudgetsDraft {
   readonly holds: HoldRows;
   readonly finished: FinishedIds;
   readonly history = new HistoryDraft();
-  private readonly rows = new Map<string, { budget: string; use: Use }>();
-  private readonly uses = new Map<Use, BudgetUse>();
+  private readonly rows = new Map<string, { budget: string; use: UsageRow }>();
+  private readonly uses = new Map<UsageRow, BudgetUsage>();
   /** The largest amount that each subject was denied in this batch. */
-  private readonly refused = new Map<BudgetUse, number>();
+  private readonly refused = new Map<BudgetUsage, number>();
 
   /** `known` must be the snapshot that selected the batch's rows, since only those are locked. */
   constructor(
@@ -80,19 +80,19 @@ export class BudgetsDraft {
   }
 
   /** The subject's usage row. Works without a budget definition. */
-  row(budget: string, subject: string): Use {
-    const key = useKey(budget, subject);
+  row(budget: string, subject: string): UsageRow {
+    const key = usageKey(budget, subject);
     const name = documentName(key);
     let row = this.rows.get(name);
     if (row === undefined) {
-      row = { budget, use: new Use(subject, this.unit.document(key), this.unit.nowMs) };
+      row = { budget, use: new UsageRow(subject, this.unit.document(key), this.unit.nowMs) };
       this.rows.set(name, row);
     }
     return row.use;
   }
 
   /** The subject's usage under the budget's definition. `subject` must be canonical. */
-  use(budget: Budget, subject: string): BudgetUse {
+  use(budget: Budget, subject: string): BudgetUsage {
     const row = this.row(budget.name, subject);
     let use = this.uses.get(row);
     if (use === undefined) {
@@ -102,7 +102,7 @@ export class BudgetsDraft {
     return use;
   }
 
-  refuse(use: BudgetUse, amount: number): void {
+  recordDenial(use: BudgetUsage, amount: number): void {
     this.refused.set(use, Math.max(amount, this.refused.get(use) ?? 0));
     use.renew();
   }
@@ -122,7 +122,7 @@ export class BudgetsDraft {
     this.history.write(this.unit);
     for (const { budget, use } of this.rows.values()) {
       if (!use.isChanged) continue;
-      const key = useKey(budget, use.subject);
+      const key = usageKey(budget, use.subject);
       if (use.isEmpty) {
         this.unit.deleteDocument(key);
         continue;

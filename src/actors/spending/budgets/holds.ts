@@ -7,32 +7,32 @@ import { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { hasRoom, requireRoom } from './capacity.js';
 import {
+  type BatchedHoldResult,
   type BudgetAmount,
   type BudgetSubject,
+  type CreateHold,
+  type CreateHolds,
   HOLD_PROBLEMS,
   type HoldKey,
   type HoldProblem,
-  type MadeHold,
-  type MakeHold,
-  type MakeHolds,
-  type OneMadeHold,
+  type HoldResult,
   type ReleaseHold,
 } from './contract.js';
-import { type BudgetsDraft, chargedSubjects, found } from './draft.js';
+import { type BudgetsDraft, chargedSubjects, resolveSubject } from './draft.js';
 import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
 import { budgetProblems } from './problems.js';
-import type { BudgetUse } from './state.js';
+import type { BudgetUsage } from './state.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 
 /** The amount that a hold requests for one budget and subject. */
 interface WantedItem extends BudgetSubject {
   amount: number;
-  readonly use: BudgetUse;
+  readonly use: BudgetUsage;
 }
 
 /** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
-export function makeHold(draft: BudgetsDraft, request: MakeHold): MadeHold {
+export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   const { unit } = draft;
   draft.requireCaller(request);
   const stored = draft.holds.of(request);
@@ -54,8 +54,8 @@ export function makeHold(draft: BudgetsDraft, request: MakeHold): MadeHold {
   const full = items.filter(({ use, amount }) => !use.fits(amount));
   if (full.length > 0) {
     const refusedBy = full.map(({ budget, subject, amount, use }) => {
-      draft.refuse(use, amount);
-      return { budget, subject, ...use.standing() };
+      draft.recordDenial(use, amount);
+      return { budget, subject, ...use.status() };
     });
     return { allowed: false, refusedBy };
   }
@@ -73,8 +73,8 @@ export function makeHold(draft: BudgetsDraft, request: MakeHold): MadeHold {
 /** An invalid hold fails alone; the others are still created. */
 export function makeHolds(
   draft: BudgetsDraft,
-  { gateway, gatewayToken, holds }: MakeHolds,
-): readonly OneMadeHold[] {
+  { gateway, gatewayToken, holds }: CreateHolds,
+): readonly BatchedHoldResult[] {
   return holds.map(({ id, items, ttlMs }) => {
     try {
       return { id, ...makeHold(draft, { gateway, gatewayToken, id, items, ttlMs }) };
@@ -165,10 +165,10 @@ function settled(item: HeldItem): HeldItem {
 }
 
 /** Sums the items that have the same budget and subject. */
-function mergeItems(draft: BudgetsDraft, items: MakeHold['items']): WantedItem[] {
+function mergeItems(draft: BudgetsDraft, items: CreateHold['items']): WantedItem[] {
   const wanted: WantedItem[] = [];
   for (const item of items) {
-    const { budget, subject } = found(draft.known, item);
+    const { budget, subject } = resolveSubject(draft.known, item);
     if ((item.unit ?? budget.unit) !== budget.unit) {
       const detail = `The budget counts ${budget.unit}, not ${item.unit}.`;
       throw refused(budgetProblems.unit_mismatch, detail);

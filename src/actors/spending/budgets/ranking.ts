@@ -4,7 +4,7 @@ import { countWhile } from '../../../runtime/collections/key-index.js';
 import type { Store } from '../../../storage/store.js';
 import type { BudgetSummary, RankedSubject, RankSubjects } from './contract.js';
 import type { Budget } from './settings.js';
-import { Use, useKey } from './state.js';
+import { UsageRow, usageKey } from './state.js';
 import { subjectState } from './subject-state.js';
 
 /** Documents per read. A budget with fewer subjects is ranked again for every call. */
@@ -61,12 +61,12 @@ export class Rankings {
   }
 
   private async rank(budget: Budget, nowMs: number): Promise<Ranking> {
-    const { kind } = useKey(budget.name, '');
+    const { kind } = usageKey(budget.name, '');
     const subjects: RankedSubject[] = [];
     for (let isFull = true; isFull; ) {
       const documents = await this.store.listDocuments(kind, subjects.at(-1)?.subject ?? '', PAGE);
       for (const { id, body } of documents) {
-        const { subject, used, held, limit } = new Use(id, body, nowMs).of(budget).view();
+        const { subject, used, held, limit } = new UsageRow(id, body, nowMs).of(budget).view();
         subjects.push({ subject, used, held, limit });
       }
       isFull = documents.length === PAGE;

@@ -16,12 +16,12 @@ import type {
   ReadHistory,
   SubjectView,
 } from './contract.js';
-import { found, type KnownBudgets } from './draft.js';
+import { type KnownBudgets, resolveSubject } from './draft.js';
 import { historyZone, readHistory } from './history.js';
 import { rollingMs } from './periods.js';
 import { Rankings } from './ranking.js';
 import type { Budget } from './settings.js';
-import { type BudgetUse, Use, useKey } from './state.js';
+import { type BudgetUsage, UsageRow, usageKey } from './state.js';
 
 type View = Omit<ReadView<StorageTypes>, 'position'>;
 
@@ -65,7 +65,7 @@ export class BudgetReader {
 
   check(request: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
     return this.withUsage(request, view, (use, { unit, period }) => {
-      const { limit, used, resetAtMs } = use.standing();
+      const { limit, used, resetAtMs } = use.status();
       const allowed = use.fits(request.amount);
       const length = rollingMs({ period }) ?? null;
       return { allowed, atMs: view.storeTimeMs, unit, rollingMs: length, limit, used, resetAtMs };
@@ -82,14 +82,14 @@ export class BudgetReader {
 
   /** Ordered by name. */
   async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectView[]> {
-    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
-    const { kind } = useKey(budget.name, '');
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
+    const { kind } = usageKey(budget.name, '');
     const documents = await this.store.listDocuments(kind, request.after, request.limit);
-    return documents.map(({ id, body }) => new Use(id, body, nowMs).of(budget).view());
+    return documents.map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
   }
 
   async subjectNames({ budget, after, limit }: ListSubjects): Promise<readonly string[]> {
-    const documents = await this.store.listDocuments(useKey(budget, '').kind, after, limit);
+    const documents = await this.store.listDocuments(usageKey(budget, '').kind, after, limit);
     return documents.map(({ id }) => id);
   }
 
@@ -98,22 +98,22 @@ export class BudgetReader {
     nowMs: number,
   ): Promise<readonly SubjectView[]> {
     const { prefix, after, limit } = request;
-    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
-    const key = useKey(budget.name, prefix);
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
+    const key = usageKey(budget.name, prefix);
     const exact = after === '' ? await this.store.documents([key]) : [];
     const longer = await this.store.listDocuments(key.kind, after || prefix, limit);
     return [...exact, ...longer.filter(({ id }) => id.startsWith(prefix))]
       .slice(0, limit)
-      .map(({ id, body }) => new Use(id, body, nowMs).of(budget).view());
+      .map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
   }
 
   async ranked(request: RankSubjects, view: View): Promise<AnswerOf<typeof budgets, 'ranked'>> {
-    const { budget } = found(this.known(), { budget: request.budget, subject: '' });
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
     const page = await this.rankings.page(budget, request, view.storeTimeMs);
     return Promise.all(
       page.map(({ subject, used }) =>
-        this.reads.with(useKey(budget.name, subject), (body) => ({
-          ...new Use(subject, body, view.storeTimeMs).of(budget).view(),
+        this.reads.with(usageKey(budget.name, subject), (body) => ({
+          ...new UsageRow(subject, body, view.storeTimeMs).of(budget).view(),
           rankedAs: used,
         })),
       ),
@@ -129,7 +129,10 @@ export class BudgetReader {
   }
 
   async history(request: ReadHistory, nowMs: number): Promise<AnswerOf<typeof budgets, 'history'>> {
-    const { budget, subject } = found(this.known(), { ...request, subject: request.subject ?? '' });
+    const { budget, subject } = resolveSubject(this.known(), {
+      ...request,
+      subject: request.subject ?? '',
+    });
     const only = request.subject === undefined ? {} : { subject };
     const days = await readHistory(this.store, budget, { ...request, ...only }, nowMs);
     return { budget: budgetView(budget), zone: historyZone(budget), ...only, days };
@@ -139,12 +142,12 @@ export class BudgetReader {
   private withUsage<Result>(
     request: BudgetSubject,
     { storeTimeMs, documents }: View,
-    project: (use: BudgetUse, budget: Budget) => Result,
+    project: (use: BudgetUsage, budget: Budget) => Result,
   ): Result | Promise<Result> {
-    const { budget, subject } = found(this.known(), request);
-    const key = useKey(budget.name, subject);
+    const { budget, subject } = resolveSubject(this.known(), request);
+    const key = usageKey(budget.name, subject);
     const fromBody = (body: string | undefined): Result =>
-      project(new Use(subject, body, storeTimeMs).of(budget), budget);
+      project(new UsageRow(subject, body, storeTimeMs).of(budget), budget);
     const name = documentName(key);
     return documents?.has(name) ? fromBody(documents.get(name)) : this.reads.with(key, fromBody);
   }

@@ -79,12 +79,12 @@ export interface Charged {
 }
 
 /** The key of a subject's usage row. The budget name is escaped to prevent collisions. */
-export function useKey(budget: string, subject: string): DocumentKey {
+export function usageKey(budget: string, subject: string): DocumentKey {
   return { kind: `budget-use/${budget.replace(/[%/]/g, encodeURIComponent)}`, id: subject };
 }
 
 /** A subject's mutable usage row, evaluated at a fixed time. */
-export class Use {
+export class UsageRow {
   private counts: Count[];
   private overrides: StoredLimit[];
   private readonly usedOn: number | undefined;
@@ -118,13 +118,13 @@ export class Use {
   }
 
   /** Undefined removes all overrides. */
-  limitTo(own: LimitOverride | undefined, { unit }: Budget): void {
+  setOverride(own: LimitOverride | undefined, { unit }: Budget): void {
     this.overrides = own === undefined ? [] : withOverride(this.overrides, { ...own, unit });
     this.changed = true;
   }
 
   /** Selects or creates the count for the budget's definition, and moves it to the front. */
-  of(budget: Budget): BudgetUse {
+  of(budget: Budget): BudgetUsage {
     let at = this.counts.findIndex((count) => isSameCount(count.of, budget, this.nowMs));
     if (at < 0) at = this.counts.push({ of: definitionOf(budget), slots: {}, told: {} }) - 1;
     const count = this.counts[at] as Count;
@@ -134,7 +134,7 @@ export class Use {
       this.counts.splice(COUNTS_MAX);
     }
     if (budget.period === 'total') this.retainDays = budget.retainDays;
-    return new BudgetUse(this, budget, count, this.nowMs);
+    return new BudgetUsage(this, budget, count, this.nowMs);
   }
 
   /** A subject that is still being denied is not idle: expiry would give it a full budget. */
@@ -212,11 +212,11 @@ export class Use {
 }
 
 /** A subject's usage, evaluated against one budget's period and limit. */
-export class BudgetUse {
+export class BudgetUsage {
   private readonly slots: Slots;
 
   constructor(
-    private readonly use: Use,
+    private readonly use: UsageRow,
     readonly budget: Budget,
     private readonly count: Count,
     private readonly nowMs: number,
@@ -287,7 +287,7 @@ export class BudgetUse {
   }
 
   /** Marks an alert as sent. Returns false if it already was, for this limit and period. */
-  tell(alert: AlertKind, isEstimate: boolean): boolean {
+  claimAlert(alert: AlertKind, isEstimate: boolean): boolean {
     const { limit, nowMs } = this;
     const before = this.count.told[alert];
     const wasSent = before?.limit === limit && nowMs < (before.untilMs ?? Number.POSITIVE_INFINITY);
@@ -302,7 +302,7 @@ export class BudgetUse {
     this.use.renew();
   }
 
-  standing(): BudgetStatus {
+  status(): BudgetStatus {
     const { limit, used, slots } = this;
     const oldest = this.activeSlots().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
     return { limit, used, resetAtMs: oldest === undefined ? null : slots.endsAtMs(oldest) };
@@ -315,7 +315,7 @@ export class BudgetUse {
       return { fromMs, untilMs, used, held };
     });
     const own = this.use.ownLimit(this.budget) ?? null;
-    return { subject: this.subject, ...this.standing(), held: this.held, own, slots };
+    return { subject: this.subject, ...this.status(), held: this.held, own, slots };
   }
 
   private charge(slot: string, used: number, held: number): void {

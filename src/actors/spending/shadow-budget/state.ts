@@ -5,7 +5,7 @@ import type { DocumentKey, Store } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { holdKey } from '../budgets/hold-rows.js';
 import type { Budget } from '../budgets/settings.js';
-import { useKey } from '../budgets/state.js';
+import { usageKey } from '../budgets/state.js';
 import type { JobPair, KeptPair, ListedPair } from './contract.js';
 
 /** The pseudo gateway ID that owns reservations. It cannot collide with a real one. */
@@ -27,7 +27,7 @@ export function budgetOf(scope: string, limit: number): Budget {
 }
 
 export function spendKey(scope: string): DocumentKey {
-  return useKey(scope, SUBJECT);
+  return usageKey(scope, SUBJECT);
 }
 
 export function spendOf(

@@ -75,7 +75,7 @@ class PortableApp implements TemplatedApp {
     this.server.on('request', (message, response) => this.serve(message, response));
     this.server.on('upgrade', (message, socket, head) => this.serveUpgrade(message, socket, head));
     this.idleTimer = repeat(systemClock, IDLE_CHECK_SECONDS * 1_000, () => {
-      for (const socket of this.sockets) socket.passed(IDLE_CHECK_SECONDS);
+      for (const socket of this.sockets) socket.tick(IDLE_CHECK_SECONDS);
     });
   }
 

@@ -86,7 +86,7 @@ export class PortableWebSocket<Data> implements WebSocket<Data> {
   }
 
   /** Call this every `seconds` seconds. Pings, and eventually closes, a silent connection. */
-  passed(seconds: number): void {
+  tick(seconds: number): void {
     const { idleTimeout, sendPingsAutomatically } = this.behavior;
     this.silentSeconds += seconds;
     if (this.silentSeconds >= idleTimeout) this.close();

@@ -8,9 +8,9 @@ import { failure } from '../../../../src/runtime/failure.js';
 import { ChainBuilder, exportOf, publicHexOf, TEST_KEYS } from '../../../fixtures/audit/chains.js';
 import {
   ADMIN_TOKEN,
-  type Asked,
   EPOCH,
   type FrontSetup,
+  type MockCall,
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
@@ -22,7 +22,7 @@ keepAlive(t);
 const SCANNED_MAX = 4;
 
 /** A mock audit actor that serves the current contents of the chain. */
-function auditOf(chain: ChainBuilder): (call: Asked) => { answer: unknown } {
+function auditOf(chain: ChainBuilder): (call: MockCall) => { answer: unknown } {
   return ({ kind, payload }) => {
     const { records } = chain;
     const head = { seq: records.length - 1, hash: chain.head.hash };

@@ -8,9 +8,9 @@ import { ChainBuilder } from '../../../fixtures/audit/chains.js';
 import { call } from '../../../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
-  type Asked,
   type Front,
   type FrontSetup,
+  type MockCall,
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
@@ -24,7 +24,7 @@ async function open(t: Test, setup: FrontSetup = {}): Promise<Front> {
 }
 
 /** A long chain of large records. Pages are generated on demand to save memory. */
-function longChain(records: number): (call: Asked) => { answer: unknown } {
+function longChain(records: number): (call: MockCall) => { answer: unknown } {
   const text = JSON.stringify({ note: 'x'.repeat(100_000) });
   const record = (seq: number): object => ({ seq, ref: 'r', prevHash: 'p', hash: 'h', text });
   return ({ kind, payload }) => {

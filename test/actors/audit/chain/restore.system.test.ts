@@ -4,7 +4,7 @@ import { copyTables, STORE_TABLES } from '../../../fixtures/postgres/backup.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { act } from '../fixtures/chained-acts.js';
 import {
-  allTaken,
+  allDelivered,
   chainOf,
   cursorSaved,
   DELIVERED_WITHIN_MS,
@@ -21,11 +21,11 @@ for (const [what, tables] of [
     const { servers, receiver, database } = site;
     const [a, b] = servers as [HaloServer, HaloServer];
     await act(a, 5);
-    await allTaken(t, site, receiver);
+    await allDelivered(t, site, receiver);
     await cursorSaved(a);
     const restore = await copyTables(database, tables);
     await act(a, 90, 100);
-    await allTaken(t, site, receiver);
+    await allDelivered(t, site, receiver);
     await cursorSaved(a);
     const lost = receiver.records.length;
     await restore();

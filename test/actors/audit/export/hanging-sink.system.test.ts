@@ -13,7 +13,7 @@ const REQUEST = {
 t.test('hashicorp/vault#5361: decisions do not wait for a sink that never responds', async (t) => {
   const { servers, receiver } = await openSite(t);
   const [first] = servers as [HaloServer];
-  receiver.manner = 'swallow';
+  receiver.responseMode = 'swallow';
   await act(first, 1);
   await eventually(() => receiver.underWay === 1, 30_000, 'a hanging delivery');
   const { token } = (await first.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;

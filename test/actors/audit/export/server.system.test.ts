@@ -4,7 +4,7 @@ import t from 'tap';
 import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { act } from '../fixtures/chained-acts.js';
-import { allTaken, open, openSite, SECRET, sinksOf } from '../fixtures/forwarding-site.js';
+import { allDelivered, open, openSite, SECRET, sinksOf } from '../fixtures/forwarding-site.js';
 import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
 const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
@@ -37,7 +37,7 @@ t.test('the other replica takes over when a sink’s leader is killed', async (t
   const other = leader === a ? b : a;
   await leader.stop('SIGKILL');
   await act(other, 30, 100);
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   await eventually(async () => (await leaderOf(site)) === other, 30_000, 'the other one leads');
   const [status] = await sinksOf(other);
   t.match(status, { name: 'siem', lastError: null });
@@ -51,7 +51,7 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   const { servers, receiver, database } = site;
   const [a, b] = servers as [HaloServer, HaloServer];
   await act(a, 5);
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   const leader = (await leaderOf(site)) ?? a;
   const other = leader === a ? b : a;
   const cursor = async (): Promise<number> => {
@@ -69,12 +69,12 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   await eventually(async () => (await cursor()) > before + 20, 30_000, 'the other goes on');
   const reached = await cursor();
   leader.signal('SIGCONT');
-  receiver.answerHeld();
+  receiver.releaseHeld();
   for (let attempt = 0; attempt < 20; attempt += 1) {
     t.ok((await cursor()) >= reached, 'the cursor never goes back');
     await act(other, 1, 200 + attempt);
   }
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   t.equal((await leader.call('GET', '/readyz')).status, 200, 'and the replica is well');
   const repeats = receiver.records.length - receiver.kept.length;
   t.ok(repeats <= 10, `${repeats} came twice: what was under way`);
@@ -84,11 +84,11 @@ t.test('a graceful stop of every replica causes no duplicates', async (t) => {
   const site = await openSite(t);
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 20);
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   for (const server of servers) t.equal(await server.stop('SIGTERM'), 0);
   const last = await site.add();
   await act(last, 5, 50);
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   t.equal(receiver.records.length, receiver.kept.length);
 });
 
@@ -96,7 +96,7 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   const site = await openSite(t);
   const { servers, receiver } = site;
   const [a, b] = servers as [HaloServer, HaloServer];
-  receiver.manner = 'swallow';
+  receiver.responseMode = 'swallow';
   await act(a, 1);
   await eventually(() => receiver.underWay === 1, 30_000, 'a delivery hangs');
   t.equal(receiver.taken.length, 0);
@@ -104,14 +104,14 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
   await eventually(failed, 30_000, 'and it is said on every replica');
   t.match((await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
-  receiver.manner = 200;
-  await allTaken(t, site, receiver);
+  receiver.responseMode = 200;
+  await allDelivered(t, site, receiver);
 });
 
 t.test('a failing sink delays no other, and catches up when it recovers', async (t) => {
   const [bad, good] = [await WebhookReceiver.start(), await WebhookReceiver.start()];
   t.teardown(() => Promise.all([bad.close(), good.close()]));
-  bad.manner = 500;
+  bad.responseMode = 500;
   const site = await open(t, [
     { name: 'bad', url: bad.url },
     { name: 'good', url: good.url },
@@ -122,11 +122,11 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     [404, 100],
     [307, 200],
   ] as const) {
-    bad.manner = mode;
+    bad.responseMode = mode;
     const before = bad.calls.length;
     await act(a, 10, from);
     await eventually(() => bad.calls.length > before, 90_000, 'it is asked');
-    await allTaken(t, site, good);
+    await allDelivered(t, site, good);
     t.equal(bad.taken.length, 0);
   }
   const [refused, fine] = await sinksOf(b);
@@ -143,15 +143,15 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
   );
   t.ok(delivered[0] === 0 || delivered[1] === 0, 'one replica forwards');
   t.equal(Math.max(...delivered), good.records.length);
-  bad.manner = 204;
-  await allTaken(t, site, bad);
+  bad.responseMode = 204;
+  await allDelivered(t, site, bad);
 });
 
 t.test('deliveries are signed JSON lines with headers that identify the batch', async (t) => {
   const site = await openSite(t);
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 3);
-  await allTaken(t, site, receiver);
+  await allDelivered(t, site, receiver);
   const { epoch } = (await (servers[0] as HaloServer).admin('GET', '/v1/status')).json;
   for (const { headers, body } of receiver.taken) {
     t.match(headers, { 'content-type': 'application/x-ndjson' });

@@ -200,20 +200,20 @@ t.test('any status but 2xx is a failure, and redirects are not followed', async 
   const received = await receiver(t);
   const sink = webhook(received.url);
   for (const status of [301, 307, 400, 404, 413, 500, 503]) {
-    received.manner = status;
+    received.responseMode = status;
     const expected = { code: 'webhook_refused', message: `the webhook returned status ${status}` };
     await t.rejects(sink.deliver(batch(0, 1), open), expected);
   }
   t.equal(received.calls.length, 7);
   for (const status of [200, 202, 204]) {
-    received.manner = status;
+    received.responseMode = status;
     await sink.deliver(batch(0, 1), open);
   }
 });
 
 t.test('a receiver’s Retry-After header is parsed', async (t) => {
   const received = await receiver(t);
-  received.manner = 429;
+  received.responseMode = 429;
   received.headers = { 'retry-after': '7' };
   const sink = webhook(received.url);
   const retryAfter = (): Promise<number | undefined> =>
@@ -246,7 +246,7 @@ t.test('the host’s next address is tried when the first is unreachable', async
 
 t.test('an aborted delivery closes its connection', async (t) => {
   const received = await receiver(t);
-  received.manner = 'swallow';
+  received.responseMode = 'swallow';
   const stop = new AbortController();
   const delivering = webhook(received.url).deliver(batch(0, 1), stop.signal);
   await eventually(() => received.underWay === 1, 10_000, 'it was sent');

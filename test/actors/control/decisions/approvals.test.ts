@@ -6,9 +6,9 @@ import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { HALOS, policyFiles, SCHEMA } from '../../../fixtures/policy-files.js';
 import {
-  type Asking,
-  asking,
-  DEAR,
+  type DecisionCall,
+  decisionCall,
+  NEEDS_APPROVAL,
   openDecidingReplicas,
 } from '../../../fixtures/replicas/decision-replica.js';
 import { codeOf } from '../../../fixtures/replicas/device-replica.js';
@@ -19,13 +19,15 @@ const APPROVAL_TTL_MS = 1_800_000;
 
 t.test('a verdict is still reported after the approval has expired', async (t) => {
   const { one, two, clock } = await openDecidingReplicas(t);
-  const decided = await Promise.all([0, 1, 2, 3].map(() => one.decisions.decide(asking(DEAR))));
+  const decided = await Promise.all(
+    [0, 1, 2, 3].map(() => one.decisions.decide(decisionCall(NEEDS_APPROVAL))),
+  );
   const [approved, denied, redeemed, pending] = decided.map(({ ref }) => ref) as string[];
   const by = adminParty('ann');
   await one.decisions.approve({ ref: approved!, by, reason: 'fine' });
   await two.decisions.deny({ ref: denied!, by, reason: 'no' });
   await one.decisions.approve({ ref: redeemed!, by, reason: 'fine' });
-  const allowed = await two.decisions.decide(asking(DEAR, { approval: redeemed! }));
+  const allowed = await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: redeemed! }));
   t.equal(allowed.decision, 'allow');
   clock.advance(APPROVAL_TTL_MS);
   for (const [ref, status] of [
@@ -41,7 +43,7 @@ t.test('a verdict is still reported after the approval has expired', async (t) =
       `${status}: settled before`,
     );
   }
-  t.match(await two.decisions.decide(asking(DEAR, { approval: approved! })), {
+  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: approved! })), {
     decision: 'deny',
     reasons: ['approval_unknown'],
   });
@@ -68,16 +70,22 @@ permit (principal is Device, action, resource is Tool);`;
   const files = { 'people.cedar': people, 'halos.yaml': declared, 'schema.cedarschema': schema };
   await swap(policyFiles(files));
   const device = { type: 'device', id: 'dev_1', user: 'alice' } as const;
-  const builder = { principal: { type: 'Agent', id: 'builder' }, ...DEAR };
-  const cases: ReadonlyArray<[string, Asking]> = [
-    ['an administrator', asking(DEAR, { caller: { type: 'admin', id: 'alice' } })],
-    ['a person', asking(DEAR, { caller: { type: 'user', id: 'alice' } })],
-    ['a device', asking(builder, { caller: device })],
-    ['a gateway for the user’s agent', asking(builder)],
-    ['a gateway for the user', asking({ principal: { type: 'User', id: 'Alice' } })],
-    ['a gateway for the device', asking({ principal: { type: 'Device', id: 'dev_alice' } })],
-    ['an agent on the device', asking({ principal: { type: 'Agent', id: 'theirs' }, ...DEAR })],
-    ['an agent of an account', asking({ principal: { type: 'Agent', id: 'deeper' }, ...DEAR })],
+  const builder = { principal: { type: 'Agent', id: 'builder' }, ...NEEDS_APPROVAL };
+  const cases: ReadonlyArray<[string, DecisionCall]> = [
+    ['an administrator', decisionCall(NEEDS_APPROVAL, { caller: { type: 'admin', id: 'alice' } })],
+    ['a person', decisionCall(NEEDS_APPROVAL, { caller: { type: 'user', id: 'alice' } })],
+    ['a device', decisionCall(builder, { caller: device })],
+    ['a gateway for the user’s agent', decisionCall(builder)],
+    ['a gateway for the user', decisionCall({ principal: { type: 'User', id: 'Alice' } })],
+    ['a gateway for the device', decisionCall({ principal: { type: 'Device', id: 'dev_alice' } })],
+    [
+      'an agent on the device',
+      decisionCall({ principal: { type: 'Agent', id: 'theirs' }, ...NEEDS_APPROVAL }),
+    ],
+    [
+      'an agent of an account',
+      decisionCall({ principal: { type: 'Agent', id: 'deeper' }, ...NEEDS_APPROVAL }),
+    ],
   ];
   for (const [who, call] of cases) {
     const { decision, ref } = await one.decisions.decide(call);
@@ -95,7 +103,7 @@ permit (principal is Device, action, resource is Tool);`;
 t.test('of two concurrent verdicts on two replicas, one wins and both see it', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
   for (let round = 0; round < 10; round += 1) {
-    const { ref } = await one.decisions.decide(asking(DEAR));
+    const { ref } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
     const results = await Promise.all([
       one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' }),
       two.decisions.deny({ ref, by: adminParty('bob'), reason: 'no' }),
@@ -109,26 +117,28 @@ t.test('of two concurrent verdicts on two replicas, one wins and both see it', a
 t.test('an approval does not override a later kill or policy denial', async (t) => {
   const { one, two, swap, clock } = await openDecidingReplicas(t);
   const approved = async (): Promise<string> => {
-    const { ref } = await one.decisions.decide(asking(DEAR));
+    const { ref } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
     await two.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
     return ref;
   };
   const before = await approved();
   clock.advance(1_000);
   await two.kills.kill({ kind: 'agent', id: 'a', reason: 'stolen', by: adminParty('root') });
-  const killed = await one.decisions.decide(asking(DEAR, { approval: before }));
+  const killed = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: before }));
   t.match(killed, { reasons: ['killed:agent/a'] });
   await two.kills.lift({ kind: 'agent', id: 'a', by: adminParty('root') });
-  const lifted = await one.decisions.decide(asking(DEAR, { approval: before }));
+  const lifted = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: before }));
   t.match(lifted, { decision: 'deny', reasons: ['approval_before_kill'] });
   t.match(one.acts.at(-1)?.data, { decision: 'deny', approval: before }, 'evidence names it');
   clock.advance(1_000);
   const after = await approved();
   const none = '@id("none") forbid (principal, action, resource is Tool);';
   await swap(policyFiles({ 'more.cedar': none }));
-  t.match(await two.decisions.decide(asking(DEAR, { approval: after })), { reasons: ['none'] });
+  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: after })), {
+    reasons: ['none'],
+  });
   await swap(policyFiles());
-  const allowed = await two.decisions.decide(asking(DEAR, { approval: after }));
+  const allowed = await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: after }));
   t.match(allowed, { decision: 'allow' });
 });
 
@@ -139,20 +149,20 @@ permit (principal is User, action, resource is Tool);`;
   await swap(policyFiles({ 'people.cedar': rules }));
   const own = { caller: { type: 'device', id: 'dev_ann', user: 'ann' } } as const;
   const input = { principal: { type: 'User', id: 'Ann' } };
-  const { decision, ref } = await one.decisions.decide(asking(input, own));
+  const { decision, ref } = await one.decisions.decide(decisionCall(input, own));
   t.equal(decision, 'needs_approval');
   await two.decisions.approve({ ref, by: adminParty('root'), reason: 'fine' });
   clock.advance(1_000);
   await two.directory.deprovision({ user: 'ann', reason: 'she left', by: adminParty('root') });
   const out = { decision: 'deny', reasons: ['deprovisioned:user/ann'] };
-  t.match(await one.decisions.decide(asking(input)), out, 'as principal');
-  t.match(await one.decisions.decide(asking(input, { ...own, approval: ref })), out);
+  t.match(await one.decisions.decide(decisionCall(input)), out, 'as principal');
+  t.match(await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), out);
   await two.directory.reinstate({ user: 'ann', reason: 'she is back', by: adminParty('root') });
-  t.match(await one.decisions.decide(asking(input, { ...own, approval: ref })), {
+  t.match(await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), {
     decision: 'deny',
     reasons: ['approval_before_kill'],
   });
-  t.equal((await one.decisions.decide(asking(input, own))).decision, 'needs_approval');
+  t.equal((await one.decisions.decide(decisionCall(input, own))).decision, 'needs_approval');
 });
 
 t.test('kill history keeps 10,000 kills and assumes a kill for anything older', (t) => {
@@ -168,12 +178,16 @@ t.test('kill history keeps 10,000 kills and assumes a kill for anything older', 
 
 t.test('any approver can withdraw an approval until it is redeemed', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
-  const decided = await Promise.all([0, 1, 2].map(() => one.decisions.decide(asking(DEAR))));
+  const decided = await Promise.all(
+    [0, 1, 2].map(() => one.decisions.decide(decisionCall(NEEDS_APPROVAL))),
+  );
   const [pending, approved, redeemed] = decided.map(({ ref }) => ref) as [string, string, string];
   for (const ref of [approved, redeemed]) {
     await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
   }
-  t.match(await two.decisions.decide(asking(DEAR, { approval: redeemed })), { decision: 'allow' });
+  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: redeemed })), {
+    decision: 'allow',
+  });
   for (const ref of [pending, approved]) {
     const withdrawn = await two.decisions.withdraw({
       ref,
@@ -185,7 +199,7 @@ t.test('any approver can withdraw an approval until it is redeemed', async (t) =
       kind: 'decision.withdrawn',
       data: { decision: ref, reason: 'no more' },
     });
-    const used = await one.decisions.decide(asking(DEAR, { approval: ref }));
+    const used = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: ref }));
     t.match(used, { decision: 'deny', reasons: ['approval_withdrawn'] });
     const late = await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
     t.match(late, { isDone: false, approval: { status: 'withdrawn', by: 'bob' } });
@@ -202,7 +216,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
   const { one, two, clock } = await openDecidingReplicas(t);
   const refs: string[] = [];
   for (let count = 0; count < 7; count += 1) {
-    refs.push((await one.decisions.decide(asking(DEAR))).ref);
+    refs.push((await one.decisions.decide(decisionCall(NEEDS_APPROVAL))).ref);
   }
   refs.sort();
   const [denied = '', ...waiting] = refs;
@@ -224,7 +238,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
     resource: { type: 'Tool', id: 'search' },
     reasons: ['dear-calls'],
   });
-  const { ref: allowed } = await one.decisions.decide(asking());
+  const { ref: allowed } = await one.decisions.decide(decisionCall());
   clock.advance(APPROVAL_TTL_MS);
   t.same(await one.decisions.waiting({ limit: 4, after: '' }), { items: [] });
   for (const [ref, why] of [

@@ -14,7 +14,7 @@ import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { HALOS, POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
 import { until } from '../../../fixtures/postgres/stores.js';
-import { asking, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
+import { decisionCall, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
 import { manualClock } from '../../../fixtures/replicas/device-replica.js';
 import { ModelDatabase } from '../../../simulation/model/model-database.js';
 import { ModelStore } from '../../../simulation/model/model-store.js';
@@ -24,8 +24,10 @@ keepAlive(t);
 t.test('the last valid policy stays active whatever happens to its directory', async (t) => {
   const { one, two, swap, spoil, restore } = await openDecidingReplicas(t);
   const assertStillDecides = async (what: string): Promise<void> => {
-    t.equal((await one.decisions.decide(asking())).decision, 'allow', what);
-    const rejected = await two.decisions.decide(asking({ principal: { type: 'User', id: 'u' } }));
+    t.equal((await one.decisions.decide(decisionCall())).decision, 'allow', what);
+    const rejected = await two.decisions.decide(
+      decisionCall({ principal: { type: 'User', id: 'u' } }),
+    );
     t.strictSame(rejected.reasons, ['no_policy_permits'], what);
   };
   t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
@@ -55,7 +57,7 @@ t.test('while policies are swapped, each decision names the one that made it', a
   const outcomes = new Set<string>();
   const loops = [one, two, one, two].map(async ({ decisions }) => {
     while (swapping) {
-      const { decision, reasons } = await decisions.decide(asking());
+      const { decision, reasons } = await decisions.decide(decisionCall());
       outcomes.add(`${decision}: ${reasons.join()}`);
       // The model store responds immediately, which would starve timers.
       await setImmediate();

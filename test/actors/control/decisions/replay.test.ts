@@ -4,7 +4,11 @@ import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../../../src/writes/idempotency.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
-import { asking, DEAR, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
+import {
+  decisionCall,
+  NEEDS_APPROVAL,
+  openDecidingReplicas,
+} from '../../../fixtures/replicas/decision-replica.js';
 
 keepAlive(t);
 
@@ -12,12 +16,17 @@ const idempotency: Idempotency = { principal: 'gateway:gw_1', call: 'decide 1', 
 
 t.test('a repeated call returns the same decision and ref', async (t) => {
   const { one, two } = await openDecidingReplicas(t);
-  const first = await one.decisions.decide(asking({}, { idempotency }));
+  const first = await one.decisions.decide(decisionCall({}, { idempotency }));
   t.equal(first.decision, 'allow');
-  t.strictSame(await two.decisions.decide(asking({}, { idempotency })), first);
+  t.strictSame(await two.decisions.decide(decisionCall({}, { idempotency })), first);
   const expensive = { ...idempotency, call: 'decide 2' };
-  const needed = await one.decisions.decide(asking(DEAR, { idempotency: expensive }));
-  t.strictSame(await two.decisions.decide(asking(DEAR, { idempotency: expensive })), needed);
+  const needed = await one.decisions.decide(
+    decisionCall(NEEDS_APPROVAL, { idempotency: expensive }),
+  );
+  t.strictSame(
+    await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { idempotency: expensive })),
+    needed,
+  );
 });
 
 t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
@@ -27,7 +36,7 @@ t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
     ['tool', 'search'],
     ['gateway', 'gw_1'],
   ] as const) {
-    const call = asking({}, { idempotency: { ...idempotency, call: kind } });
+    const call = decisionCall({}, { idempotency: { ...idempotency, call: kind } });
     const first = await one.decisions.decide(call);
     t.equal(first.decision, 'allow', kind);
     await two.kills.kill({ kind, id, reason: 'stolen', by: adminParty('root') });
@@ -44,36 +53,44 @@ t.test('an allow is not replayed once a policy forbids it or requires approval',
   const { one, two, swap } = await openDecidingReplicas(t);
   const [free, cheap] = ['free', 'cheap'].map((call) => ({ ...idempotency, call }));
   const context = { amount: 50 };
-  t.equal((await one.decisions.decide(asking({}, { idempotency: free! }))).decision, 'allow');
+  t.equal((await one.decisions.decide(decisionCall({}, { idempotency: free! }))).decision, 'allow');
   t.equal(
-    (await one.decisions.decide(asking({ context }, { idempotency: cheap! }))).decision,
+    (await one.decisions.decide(decisionCall({ context }, { idempotency: cheap! }))).decision,
     'allow',
   );
   await swap(policyFiles({ 'agents.cedar': POLICIES.replaceAll('> 100', '> 10') }));
-  t.equal((await two.decisions.decide(asking({}, { idempotency: free! }))).decision, 'allow');
+  t.equal((await two.decisions.decide(decisionCall({}, { idempotency: free! }))).decision, 'allow');
   t.equal(
-    (await two.decisions.decide(asking({ context }, { idempotency: cheap! }))).decision,
+    (await two.decisions.decide(decisionCall({ context }, { idempotency: cheap! }))).decision,
     'needs_approval',
   );
   const none = '@id("none") forbid (principal, action, resource is Tool);';
   await swap(policyFiles({ 'more.cedar': none }));
-  t.match(await one.decisions.decide(asking({}, { idempotency: free! })), { reasons: ['none'] });
+  t.match(await one.decisions.decide(decisionCall({}, { idempotency: free! })), {
+    reasons: ['none'],
+  });
 });
 
 t.test('a redeemed approval is replayed to the redeeming call until it expires', async (t) => {
   const { one, two, clock } = await openDecidingReplicas(t);
-  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  const { ref: approval } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
-  const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
+  const first = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency }));
   t.equal(first.decision, 'allow');
-  t.strictSame(await two.decisions.decide(asking(DEAR, { approval, idempotency })), first);
+  t.strictSame(
+    await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency })),
+    first,
+  );
   const other = { ...idempotency, call: 'decide 2' };
-  t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency: other })), {
-    decision: 'deny',
-    reasons: ['approval_redeemed'],
-  });
+  t.match(
+    await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency: other })),
+    {
+      decision: 'deny',
+      reasons: ['approval_redeemed'],
+    },
+  );
   clock.advance(1_800_000);
-  t.match(await two.decisions.decide(asking(DEAR, { approval, idempotency })), {
+  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency })), {
     decision: 'deny',
     reasons: ['approval_unknown'],
   });
@@ -81,16 +98,16 @@ t.test('a redeemed approval is replayed to the redeeming call until it expires',
 
 t.test('a replayed allow consumes an approval if it now needs one', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);
-  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  const { ref: approval } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   await swap(policyFiles({ 'agents.cedar': POLICIES.replaceAll('> 100', '> 1000') }));
-  const first = await one.decisions.decide(asking(DEAR, { approval, idempotency }));
+  const first = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency }));
   t.equal(first.decision, 'allow');
   await swap(policyFiles());
-  const again = await two.decisions.decide(asking(DEAR, { approval, idempotency }));
+  const again = await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency }));
   t.equal(again.decision, 'allow');
   t.not(again.ref, first.ref);
-  t.match(await one.decisions.decide(asking(DEAR, { approval })), {
+  t.match(await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
     reasons: ['approval_redeemed'],
   });
 });

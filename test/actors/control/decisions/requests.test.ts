@@ -8,7 +8,11 @@ import { call } from '../../../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../../../fixtures/http/http-front.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { policyFiles } from '../../../fixtures/policy-files.js';
-import { asking, DEAR, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
+import {
+  decisionCall,
+  NEEDS_APPROVAL,
+  openDecidingReplicas,
+} from '../../../fixtures/replicas/decision-replica.js';
 import { codeOf } from '../../../fixtures/replicas/device-replica.js';
 
 keepAlive(t);
@@ -26,7 +30,7 @@ when { resource has owner && resource.owner == principal };`;
   await swap(policyFiles({ 'agents.cedar': rules, 'schema.cedarschema': schema }));
   const decide = (id: string, attrs: JsonObject = {}) => {
     const resource = { type: 'Tool', id: 'search', attrs };
-    return one.decisions.decide(asking({ principal: { type: 'User', id }, resource }));
+    return one.decisions.decide(decisionCall({ principal: { type: 'User', id }, resource }));
   };
   for (const id of ['ann', 'Ann', ' ANN ']) {
     t.match(await decide(id), { decision: 'deny', reasons: ['not-ann'] }, id);
@@ -38,7 +42,7 @@ when { resource has owner && resource.owner == principal };`;
   await two.kills.kill({ kind: 'user', id: 'bob', reason: 'left', by: adminParty('root') });
   t.match(await decide('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
   const device = { type: 'device', id: 'dev_1', user: 'eve' } as const;
-  const own = asking({ principal: { type: 'User', id: 'Eve' } }, { caller: device });
+  const own = decisionCall({ principal: { type: 'User', id: 'Eve' } }, { caller: device });
   t.equal((await one.decisions.decide(own)).decision, 'allow', 'of the device that asks');
 });
 
@@ -88,7 +92,7 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
     ['declared', { principal: { type: 'Agent', id: 'declared' } }, {}],
   ];
   for (const [reason, changes, recorded] of cases) {
-    const call = asking({ action: 'send', resource: tool, ...changes });
+    const call = decisionCall({ action: 'send', resource: tool, ...changes });
     t.match(await one.decisions.decide(call), { decision: 'deny', reasons: [reason] });
     t.match(one.acts.at(-1)?.data, recorded, reason);
   }
@@ -108,17 +112,19 @@ when { context has now && context.now >= datetime("2026-09-21T15:43:20Z") };`;
       'halos.yaml': 'zone: Asia/Kolkata',
     }),
   );
-  const expensive = (hour: number) => ({ context: { ...DEAR.context, hour, now: `${hour}` } });
-  const { ref: approval, decision } = await one.decisions.decide(asking(expensive(21)));
+  const expensive = (hour: number) => ({
+    context: { ...NEEDS_APPROVAL.context, hour, now: `${hour}` },
+  });
+  const { ref: approval, decision } = await one.decisions.decide(decisionCall(expensive(21)));
   t.equal(decision, 'needs_approval', 'it is 19:43 in India');
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   clock.advance(20 * 60_000);
-  const redeemed = asking(expensive(8), { approval });
+  const redeemed = decisionCall(expensive(8), { approval });
   t.match(await two.decisions.decide(redeemed), { decision: 'allow' }, 'it is 20:03');
   clock.advance(60 * 60_000);
-  t.match(await two.decisions.decide(asking()), { reasons: ['late'] }, 'it is 21:03');
+  t.match(await two.decisions.decide(decisionCall()), { reasons: ['late'] }, 'it is 21:03');
   clock.advance(60 * 60_000);
-  t.match(await two.decisions.decide(asking()), { reasons: ['over'] }, 'it is 22:03');
+  t.match(await two.decisions.decide(decisionCall()), { reasons: ['over'] }, 'it is 22:03');
 });
 
 t.test('a caller cannot supply attributes for its principal', async (t) => {
@@ -161,8 +167,10 @@ t.test('an invalid request is rejected without affecting others', async (t) => {
     ['evidence_invalid', json('{"amount":-1e300}')],
     ['evidence_too_large', json(`{"env":[${'0,'.repeat(1_000)}0]}`)],
   ];
-  const odd = contexts.map(([, context]) => codeOf(one.decisions.decide(asking({ context }))));
-  const plain = contexts.map(() => one.decisions.decide(asking()));
+  const odd = contexts.map(([, context]) =>
+    codeOf(one.decisions.decide(decisionCall({ context }))),
+  );
+  const plain = contexts.map(() => one.decisions.decide(decisionCall()));
   t.strictSame(
     await Promise.all(odd),
     contexts.map(([code]) => code),
@@ -174,7 +182,10 @@ t.test('excessive nesting is rejected with or without an Idempotency-Key', async
   const { one } = await openDecidingReplicas(t);
   const front = await startFront({ actors: { decisions: one.host.localRef('decisions') } });
   t.teardown(() => front.close());
-  const body = JSON.stringify(asking().request).replace(/}$/, `,"context":${nested(40_000)}}`);
+  const body = JSON.stringify(decisionCall().request).replace(
+    /}$/,
+    `,"context":${nested(40_000)}}`,
+  );
   for (const key of [{}, { 'idempotency-key': 'deep' }]) {
     const headers = { 'content-type': 'application/json', ...key };
     const sent = { bearer: ADMIN_TOKEN, headers, body };
@@ -193,31 +204,33 @@ t.test('prototype property names are treated as ordinary names', async (t) => {
   ]) {
     const context = json(text);
     t.same(
-      Object.keys(canonicalRequest(asking({ context }).request).context ?? {}),
+      Object.keys(canonicalRequest(decisionCall({ context }).request).context ?? {}),
       Object.keys(context),
     );
-    t.match(await one.decisions.decide(asking({ context })), {
+    t.match(await one.decisions.decide(decisionCall({ context })), {
       decision: 'deny',
       reasons: [/^request_invalid/],
     });
     const resource = { type: 'Tool', id: 'x', attrs: context };
-    t.match(await one.decisions.decide(asking({ resource })), { decision: 'deny' });
+    t.match(await one.decisions.decide(decisionCall({ resource })), { decision: 'deny' });
   }
   for (const action of ['__proto__', 'constructor', 'toString', '']) {
-    t.match(await one.decisions.decide(asking({ action })), { decision: 'deny' }, action);
+    t.match(await one.decisions.decide(decisionCall({ action })), { decision: 'deny' }, action);
   }
   t.equal(Object.hasOwn(Object.prototype, 'amount'), false);
 });
 
 t.test('an approval is not redeemed by a request with another context', async (t) => {
   const { one } = await openDecidingReplicas(t);
-  const { ref: approval } = await one.decisions.decide(asking(DEAR));
+  const { ref: approval } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   const context = { amount: 500, env: 'test' };
-  t.match(await one.decisions.decide(asking({ context }, { approval })), {
+  t.match(await one.decisions.decide(decisionCall({ context }, { approval })), {
     reasons: ['approval_of_another_request'],
   });
-  t.match(await one.decisions.decide(asking(DEAR, { approval })), { decision: 'allow' });
+  t.match(await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
+    decision: 'allow',
+  });
 });
 
 t.test('a type with an underscore can be killed', async (t) => {
@@ -227,7 +240,7 @@ t.test('a type with an underscore can be killed', async (t) => {
     text: text.replaceAll(/\bTool\b/g, 'Mcp_Tool'),
   }));
   await swap(files);
-  const call = asking({ resource: { type: 'Mcp_Tool', id: 'search' } });
+  const call = decisionCall({ resource: { type: 'Mcp_Tool', id: 'search' } });
   t.equal((await one.decisions.decide(call)).decision, 'allow');
   await two.kills.kill({
     kind: 'mcp-tool',

@@ -1,6 +1,9 @@
 /** Gateway acknowledgments, aggregated across HTTP threads and replicas. */
 import t from 'tap';
-import { ACK_TTL_MS, OpenStreams } from '../../../../src/actors/control/gateways/open-streams.js';
+import {
+  ACK_TTL_MS,
+  OpenConnections,
+} from '../../../../src/actors/control/gateways/open-streams.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
@@ -147,7 +150,7 @@ t.test('a silent HTTP thread’s connections count until their TTL expires', asy
   let nowMs = 0;
   const store = { gatewayAcks: async () => [], recordGatewayAcks: async () => undefined };
   const clock = { ...systemClock, monotonicMs: () => nowMs };
-  const streams = new OpenStreams(store, clock, silentLog, 'start');
+  const streams = new OpenConnections(store, clock, silentLog, 'start');
   const gateways = [{ gateway: 'gw_1', connections: 2, ackVersion: 0 }];
   streams.report({ front: 'f', epoch: 'e', gateways }, 0);
   nowMs = ACK_TTL_MS;

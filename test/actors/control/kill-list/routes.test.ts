@@ -314,14 +314,14 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
     t.equal(headers['etag'], first.headers['etag']);
   }
   t.same([...new Set(push.asked)], ['version'], 'the list never crosses the threads again');
-  push.telling = false;
+  push.isBroadcasting = false;
   push.lift('a0');
   push.kill('new');
   const { json } = await poll();
   t.same([json.version, json.entries.length], [9_002, 9_000], 'without news it is asked for');
   t.ok(json.entries.some(({ id }: { id: string }) => id === 'new'));
   t.equal(push.asked.filter((kind) => kind === 'list').length, 1);
-  push.telling = true;
+  push.isBroadcasting = true;
   push.kill('newer');
   const { json: newer, headers } = await poll();
   t.equal(newer.entries.at(-1).id, 'newer', 'and no old document is kept');

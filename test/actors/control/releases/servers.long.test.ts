@@ -133,7 +133,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
       async () => receiver.taken.some(({ body }) => body.includes('rollout.rolled-back')),
       SOON_MS,
     );
-    receiver.manner = 'swallow';
+    receiver.responseMode = 'swallow';
     const { gateway, callModel } = await startGateway(
       directory,
       access,
@@ -151,7 +151,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
       await one.stop('SIGKILL');
       break;
     }
-    receiver.manner = 204;
+    receiver.responseMode = 204;
     await eventually(() => ids(receiver.taken).length > 0, SOON_MS);
     t.same([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
     await eventually(() => killList.find('experiment', run) !== undefined, SOON_MS);

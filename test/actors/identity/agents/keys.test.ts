@@ -10,20 +10,24 @@ import { canonicalHost } from '../../../../src/policy/request/egress.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { Issuer, workloadEntry } from '../../../fixtures/agents/issuer.js';
-import { answering, type Behaviour, Neighbour } from '../../../fixtures/http/proxy-upstreams.js';
+import {
+  answering,
+  MockUpstream,
+  type UpstreamBehavior,
+} from '../../../fixtures/http/proxy-upstreams.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 
 keepAlive(t);
 const [old, next, stranger] = [new Issuer(), new Issuer(), new Issuer()];
 
-function publishing(...issuers: Issuer[]): Behaviour {
+function publishing(...issuers: Issuer[]): UpstreamBehavior {
   const body = JSON.stringify({ keys: issuers.map(({ jwk }) => jwk) });
   return (response) => response.writeHead(200, { 'cache-control': 'max-age=600' }).end(body);
 }
 
 async function served(t: Test) {
-  const server = await Neighbour.start(publishing(old));
+  const server = await MockUpstream.start(publishing(old));
   t.teardown(() => server.stop());
   const source = { jwksUrl: `http://127.0.0.1:${server.port}/keys` };
   const time = { nowMs: 0 };

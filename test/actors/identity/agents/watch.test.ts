@@ -7,7 +7,7 @@ import { readToken } from '../../../../src/actors/identity/agents/cli/exchange-c
 import type { Output } from '../../../../src/command-line/command.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { Issuer } from '../../../fixtures/agents/issuer.js';
-import { Neighbour } from '../../../fixtures/http/proxy-upstreams.js';
+import { MockUpstream } from '../../../fixtures/http/proxy-upstreams.js';
 import { runCommand } from '../../../fixtures/programs/halo-program.js';
 
 const issued = (token: string) =>
@@ -26,7 +26,7 @@ t.test(
       [503, { error_description: 'Unavailable.' }],
       issued('second'),
     ] as const;
-    const server = await Neighbour.start((response) => {
+    const server = await MockUpstream.start((response) => {
       const [status, body] = script[server.noted.length - 1] ?? [
         400,
         { error_description: 'Revoked.' },

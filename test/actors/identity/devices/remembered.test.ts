@@ -20,8 +20,8 @@ import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import {
   type DeviceReplica,
+  deviceAndUser,
   enrol,
-  letIn,
   manualClock,
   openReplica,
 } from '../../../fixtures/replicas/device-replica.js';
@@ -68,10 +68,10 @@ async function openForwardAuth(t: Test, Store = ModelStore): Promise<ForwardAuth
       local.ask(kind, ...rest);
     },
   };
-  const remembered = new CredentialCache(clientOf(devices, ref), letIn, clock);
+  const remembered = new CredentialCache(clientOf(devices, ref), deviceAndUser, clock);
   replica.host.subscribe({
     postMessage: (message) => {
-      if (message.type === 'publish') remembered.hear(message.message as ForgetCredentials);
+      if (message.type === 'publish') remembered.evict(message.message as ForgetCredentials);
     },
   });
   const pass = (credential: string): Promise<string> => authenticateWith(remembered, credential);
@@ -163,7 +163,7 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   };
   let nowMs = 5_000;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
-  const cache = new CredentialCache(clientOf(devices, ref), letIn, clock);
+  const cache = new CredentialCache(clientOf(devices, ref), deviceAndUser, clock);
   const answered = (isCached: boolean, answer: unknown): unknown => {
     const pending = { digest: 'd', startedMs: nowMs, isCached, answered: () => undefined };
     return cache.allowedBy(pending, answer, nowMs, nowMs);
@@ -201,11 +201,11 @@ t.test('an old entry is looked up again, so that the actor sees the device', asy
   const forwardAuth = await openForwardAuth(t);
   const { credential } = await enrol(forwardAuth.replica);
   for (let at = 0; at < 3; at += 1) await forwardAuth.pass(credential);
-  forwardAuth.remembered.age();
+  forwardAuth.remembered.rotate();
   forwardAuth.asked();
   await forwardAuth.pass(credential);
   t.same(forwardAuth.asked(), ['stillAllowed'], 'after half of the time it is remembered');
-  forwardAuth.remembered.age();
+  forwardAuth.remembered.rotate();
   await forwardAuth.pass(credential);
   t.same(forwardAuth.asked(), ['authenticate'], 'after the whole it is not');
 });
@@ -244,7 +244,7 @@ t.test('the cache is bounded in entries and in characters', (t) => {
     for (let at = 0; at <= most; at += 1) store(`${at}`);
     t.ok(cache.has(`${most - 1}`));
     t.notOk(cache.has(`${most}`), `${length} characters each`);
-    cache.age();
+    cache.rotate();
     store('after');
     t.ok(cache.has('after'), 'there is room again');
   }

@@ -10,7 +10,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { until } from '../../../fixtures/postgres/stores.js';
-import { codeOf, letIn } from '../../../fixtures/replicas/device-replica.js';
+import { codeOf, deviceAndUser } from '../../../fixtures/replicas/device-replica.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
 keepAlive(t);
@@ -33,7 +33,8 @@ async function enroll(ask: Ask, user = 'ann'): Promise<{ id: string; credential:
 function authenticate(ask: Ask, credential: string): Promise<string> {
   return new Promise((resolve) => {
     ask(devices).authenticate(digestOf(credential), {
-      answered: (answer) => resolve(isFailure(answer) ? answer.failure : letIn(answer as string)),
+      answered: (answer) =>
+        resolve(isFailure(answer) ? answer.failure : deviceAndUser(answer as string)),
     });
   });
 }

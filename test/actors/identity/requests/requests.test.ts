@@ -11,7 +11,7 @@ import {
   type RequestView,
   requests,
 } from '../../../../src/actors/identity/requests/contract.js';
-import { personIn, sessions } from '../../../../src/actors/identity/sessions/contract.js';
+import { sessions, unpackPerson } from '../../../../src/actors/identity/sessions/contract.js';
 import { rolesFile } from '../../../../src/actors/identity/sessions/settings.js';
 import { isCacheable } from '../../../../src/credentials/auth-cache.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
@@ -58,7 +58,7 @@ function by(user: string, ...roles: DecideRequest['roles']): Omit<DecideRequest,
 
 async function seen({ ask }: BackendReplica, secret: string): Promise<[string, boolean]> {
   const answer = await ask(sessions).authenticate(digestOf(secret));
-  return [personIn(answer).roles.join(), isCacheable(answer)];
+  return [unpackPerson(answer).roles.join(), isCacheable(answer)];
 }
 
 onEachBackend('a role is granted temporarily, on every replica', WANTED, async (one, two, t) => {

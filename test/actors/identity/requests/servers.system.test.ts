@@ -9,7 +9,7 @@ import type { Api } from '../../../../src/command-line/api.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
   eventually,
-  type HaloAnswer,
+  type HaloResponse,
   type HaloServer,
   newInstallation,
   pause,
@@ -46,12 +46,16 @@ t.before(async () => {
 });
 t.teardown(() => Promise.all([halo?.stop(), receiver?.close()]));
 
-function requestAccess(server: HaloServer, item: string, others: object = {}): Promise<HaloAnswer> {
+function requestAccess(
+  server: HaloServer,
+  item: string,
+  others: object = {},
+): Promise<HaloResponse> {
   const body = { kind: 'repository', item, reason: 'a release', user: 'ann', ...others };
   return server.admin('POST', '/api/v1/requests', body);
 }
 
-function decide(server: HaloServer, id: string, verb: string): Promise<HaloAnswer> {
+function decide(server: HaloServer, id: string, verb: string): Promise<HaloResponse> {
   const path = `/api/v1/requests/${id}/${verb}`;
   return server.call('POST', path, { token: APPROVER_TOKEN, body: { reason: 'fine' } });
 }
@@ -172,7 +176,7 @@ t.test('every replica reports a failing webhook, and its recovery', async (t) =>
     const { json } = await server.admin('GET', '/api/v1/overview');
     return json.problems.find(({ code }: { code: string }) => code === 'delivery_failing');
   };
-  receiver.manner = 401;
+  receiver.responseMode = 401;
   await decide(one, (await requestAccess(one, 'ledger', { user: 'sam' })).json.id, 'deny');
   for (const server of halo.servers) {
     await eventually(async () => (await problemAt(server)) !== undefined, SOON_MS);
@@ -184,7 +188,7 @@ t.test('every replica reports a failing webhook, and its recovery', async (t) =>
     get: async (path: string) => (await one.admin('GET', path)).json,
   } as unknown as Api;
   t.match((await showStatus(api)).text, /access-request-webhook +1 waiting.*failing: .*401/);
-  receiver.manner = 204;
+  receiver.responseMode = 204;
   await eventually(async () => (await problemAt(one)) === undefined, 3 * SOON_MS);
 });
 
@@ -197,19 +201,19 @@ t.test('the next leader delivers a notification after the leader is killed', asy
   );
   const leader = halo.servers[ids.findIndex((id) => holder.startsWith(`${id}.`))] as HaloServer;
   const other = halo.servers.find((server) => server !== leader) as HaloServer;
-  receiver.manner = 'swallow';
+  receiver.responseMode = 'swallow';
   const { id } = (await requestAccess(other, 'payments', { user: 'bob' })).json;
   t.equal((await decide(other, id, 'approve')).status, 200);
   await eventually(() => eventsOf(receiver.calls, id).length === 1, SOON_MS, 'the first attempt');
   await leader.stop('SIGKILL');
-  receiver.manner = 204;
+  receiver.responseMode = 204;
   await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS, 'the second one');
   t.same(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
   t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same words');
-  receiver.manner = 503;
+  receiver.responseMode = 503;
   t.equal((await decide(other, id, 'end')).status, 200);
   await eventually(() => eventsOf(receiver.calls, id).length === 3, SOON_MS, 'a refusal');
-  receiver.manner = 204;
+  receiver.responseMode = 204;
   await eventually(() => eventsOf(receiver.taken, id).length === 2, SOON_MS, 'another attempt');
   t.equal(eventsOf(receiver.taken, id).at(-1), `${id}.ended`);
 });

@@ -287,7 +287,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
   t.notMatch(text, '{', 'no body');
   t.same(sessions.kinds(), []);
   sessions.refuse(secret, 'session_over');
-  front.server.hear('sessions', { credentials: [digestOf(secret)] });
+  front.server.onBroadcast('sessions', { credentials: [digestOf(secret)] });
   t.equal((await get(cookie)).status, 401, 'the actor says that it is to be forgotten');
 });
 

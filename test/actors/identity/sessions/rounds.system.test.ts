@@ -4,7 +4,11 @@ import { seededRandom } from '../../../../src/runtime/random.js';
 import { Browser } from '../../../fixtures/http/browser.js';
 import { IdentityProvider } from '../../../fixtures/http/identity-provider.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { type HaloAnswer, type HaloServer, pause } from '../../../fixtures/programs/halo-server.js';
+import {
+  type HaloResponse,
+  type HaloServer,
+  pause,
+} from '../../../fixtures/programs/halo-server.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
@@ -26,10 +30,10 @@ t.teardown(() => Promise.all([halo.stop(), provider.stop()]));
 const random = seededRandom(SEED);
 const anyOf = <T>(all: readonly T[]): T => all[Math.floor(random.fraction() * all.length)] as T;
 
-type Ask = (server: HaloServer) => Promise<HaloAnswer>;
+type Ask = (server: HaloServer) => Promise<HaloResponse>;
 
 /** Retries a lost connection, which a killed replica causes. A surviving one must not fail. */
-async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloAnswer> {
+async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloResponse> {
   for (let attempt = 0; attempt < 200; attempt += 1) {
     const respond = await ask(anyOf(servers())).catch(() => undefined);
     if (respond !== undefined && respond.status >= 500) throw new Error(respond.text);
@@ -39,8 +43,8 @@ async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<
   throw new Error('no replica answers');
 }
 
-const onAny = (ask: Ask): Promise<HaloAnswer> => settled(ask, () => halo.servers);
-const admin = (method: string, path: string, body?: unknown): Promise<HaloAnswer> =>
+const onAny = (ask: Ask): Promise<HaloResponse> => settled(ask, () => halo.servers);
+const admin = (method: string, path: string, body?: unknown): Promise<HaloResponse> =>
   onAny((server) => server.admin(method, path, body));
 
 class Person {
@@ -67,14 +71,14 @@ class Person {
 }
 
 /** Ways to end a session, each with the error code that its holder then gets. */
-const ENDS: readonly (readonly [code: string, end: (person: Person) => Promise<HaloAnswer>])[] = [
+const ENDS: readonly (readonly [code: string, end: (person: Person) => Promise<HaloResponse>])[] = [
   [
     'session_over',
     ({ headers }) =>
       onAny(async ({ url }) => {
         const sent = { method: 'POST', redirect: 'manual', headers } as const;
         const { status } = await fetch(`${url}/auth/logout`, sent);
-        return { status: status === 303 ? 200 : status } as HaloAnswer;
+        return { status: status === 303 ? 200 : status } as HaloResponse;
       }),
   ],
   ['session_over', ({ user }) => admin('POST', '/api/v1/sessions/revoke', { user })],

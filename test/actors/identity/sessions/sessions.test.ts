@@ -5,9 +5,9 @@ import { directory } from '../../../../src/actors/identity/directory/contract.js
 import { sessionsActor } from '../../../../src/actors/identity/sessions/actor.js';
 import {
   type ProviderSession,
-  personIn,
   type SignIn,
   sessions,
+  unpackPerson,
 } from '../../../../src/actors/identity/sessions/contract.js';
 import { useKvKey } from '../../../../src/actors/identity/sessions/last-use.js';
 import { rolesFile } from '../../../../src/actors/identity/sessions/settings.js';
@@ -56,7 +56,7 @@ async function userOrError(ask: Ask, secret: string): Promise<string> {
   return new Promise((resolve) => {
     ask(sessions).authenticate(digestOf(secret), {
       answered: (answer) =>
-        resolve(isFailure(answer) ? answer.failure : personIn(answer as string).user),
+        resolve(isFailure(answer) ? answer.failure : unpackPerson(answer as string).user),
     });
   });
 }
@@ -72,14 +72,14 @@ onEachBackend(
     } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
     const known = await two.ask(sessions).authenticate(digestOf(secret));
     const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
-    t.same(personIn(known), { ...person, isNeighbor: false });
+    t.same(unpackPerson(known), { ...person, isNeighbor: false });
     const neighbor = await two.ask(sessions).authenticate(digestOf(neighbourSecret));
-    t.same(personIn(neighbor), { ...person, isNeighbor: true });
+    t.same(unpackPerson(neighbor), { ...person, isNeighbor: true });
     t.equal(await userOrError(two.ask, 'halo_session_unknown'), 'session_over');
 
     const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
     const there = await other.ask(sessions).authenticate(digestOf(secret));
-    t.same(personIn(there).roles, ['auditor'], 'roles are those of the settings in force');
+    t.same(unpackPerson(there).roles, ['auditor'], 'roles are those of the settings in force');
 
     const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
     await two.ask(killList).kill(kill);

@@ -3,7 +3,7 @@ import t from 'tap';
 import { requireInstalled } from '../../../fixtures/installed.js';
 import { hasPgbouncer, startPgbouncer } from '../../../fixtures/postgres/pgbouncer.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { idOf, led, TTL } from '../fixtures/leases.js';
+import { awaitLeader, idOf, TTL } from '../fixtures/leases.js';
 
 t.test('goauthentik/authentik#23876: failover works behind a transaction pooler', async (t) => {
   if (!requireInstalled(t, 'pgbouncer', hasPgbouncer())) return;
@@ -14,10 +14,10 @@ t.test('goauthentik/authentik#23876: failover works behind a transaction pooler'
   const url = pooler.urlOf(halo.database.url);
   const a = await halo.add([...TTL, '--database-pooled'], url);
   const b = await halo.add([...TTL, '--database-pooled'], url);
-  const held = await led(a);
+  const held = await awaitLeader(a);
   const isA = held.holder.startsWith(`${await idOf(a)}.`);
   const [leader, other] = isA ? [a, b] : [b, a];
   await leader.stop('SIGKILL');
-  const next = await led(other, held.holder);
+  const next = await awaitLeader(other, held.holder);
   t.ok(next.token > held.token);
 });

@@ -2,11 +2,18 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
-import { controllerOf, idOf, type LeaseView, led, sides, termsOf } from '../fixtures/leases.js';
+import {
+  awaitLeader,
+  controllerOf,
+  idOf,
+  type LeaseView,
+  startLeaderAndFollower,
+  termsOf,
+} from '../fixtures/leases.js';
 
 t.test('all replicas report the same leases, and a step-down hands one over', async (t) => {
   // The default TTL: a stall would end a short term and add one to the history.
-  const { leader, other, held } = await sides(t, []);
+  const { leader, other, held } = await startLeaderAndFollower(t, []);
   for (const server of [leader, other]) {
     const { holder, token } = (await controllerOf(server)) as LeaseView;
     t.same({ holder, token }, { holder: held.holder, token: held.token });
@@ -15,7 +22,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
   t.equal(result.status, 200);
   t.same(result.json, { lease: 'controller', holder: held.holder, token: held.token });
-  const next = await led(leader, held.holder);
+  const next = await awaitLeader(leader, held.holder);
   t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other one has it');
   t.ok(next.token > held.token);
   t.same(
@@ -42,7 +49,7 @@ t.test('a file backend server leads from the start, and again after a step-down'
   const storage = ['--data-dir', join(installation.directory, 'data')];
   const server = await HaloServer.start(installation, storage);
   t.teardown(() => server.stop('SIGKILL'));
-  const held = await led(server);
+  const held = await awaitLeader(server);
   t.ok(held.holder.startsWith(`${await idOf(server)}.`));
   t.equal(
     (await server.admin('POST', '/api/v1/leases/nothing/step-down')).json.code,
@@ -50,6 +57,6 @@ t.test('a file backend server leads from the start, and again after a step-down'
   );
   t.equal((await server.admin('GET', '/api/v1/leases/nothing/terms')).json.code, 'lease_unknown');
   t.equal((await server.admin('POST', '/api/v1/leases/controller/step-down')).status, 200);
-  const next = await led(server, held.holder);
+  const next = await awaitLeader(server, held.holder);
   t.ok(next.token > held.token, 'nobody else is there: it takes the lease again');
 });

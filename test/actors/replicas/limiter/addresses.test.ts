@@ -1,7 +1,7 @@
 /** Failures are grouped by the addresses one host controls, never by an untrusted header. */
 import t from 'tap';
 import type { FailedAttempt } from '../../../../src/http/callers/failure-classes.js';
-import { addressCounted } from '../../../../src/http/request/client-address.js';
+import { rateLimitKey } from '../../../../src/http/request/client-address.js';
 import { call } from '../../../fixtures/http/http-client.js';
 import { type Front, freshSecret, startFront } from '../../../fixtures/http/http-front.js';
 import { startLimitedFront } from '../fixtures/limited-front.js';
@@ -31,7 +31,7 @@ t.test('an IPv6 /64 counts as one address, as do all spellings of an IPv4 addres
     ['::ffff:c000:201', '192.0.2.1'],
     ['unknown', 'unknown'],
   ];
-  for (const [client, address] of same) t.equal(addressCounted(client), address, client);
+  for (const [client, address] of same) t.equal(rateLimitKey(client), address, client);
   t.end();
 });
 

@@ -6,7 +6,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
-import { giveBack, holdOf, item, useOf } from '../fixtures/budget-calls.js';
+import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -47,15 +47,15 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   t.match(refused, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
   t.same(again, refused);
   t.same(await useOf(two, 'spend'), [0, 0]);
-  t.ok(await giveBack(two, 'full'));
-  t.notOk(await giveBack(one, 'full'), 'once');
-  t.notOk(await giveBack(one, 'none'));
+  t.ok(await releaseTestHold(two, 'full'));
+  t.notOk(await releaseTestHold(one, 'full'), 'once');
+  t.notOk(await releaseTestHold(one, 'none'));
   const late = holdOf('none', item('spend', 5));
   t.equal(await codeOf(() => two.ask(budgets).hold(late)), 'hold_mismatch', 'it is over');
   const items = await one.ask(budgets).heldItems({ gateway: 'gw_1', id: 'new' });
   await two.ask(budgets).hold({ ...late, id: 'new' });
   t.equal(await one.ask(budgets).release({ gateway: 'gw_1', id: 'new', items }), null);
-  t.ok(await giveBack(one, 'new'));
+  t.ok(await releaseTestHold(one, 'new'));
   const made = await one.ask(budgets).hold(both);
   t.match(made, { allowed: true });
   t.same(await two.ask(budgets).hold(holdOf('both', ...both.items.toReversed())), made);
@@ -92,7 +92,7 @@ onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, t
   t.match(await use('a', 3, 'spend'), { late: [] });
   t.match(await use('none', 4, 'spend'), { late: [] });
   t.same(await useOf(one, 'spend'), [9, 0], 'the first replaces, others add');
-  t.notOk(await giveBack(one, 'a'));
+  t.notOk(await releaseTestHold(one, 'a'));
   await one.pass(DAY_MS);
   t.match(await use('b', 200), { applied: true, refused: [] }, 'a slot that is gone');
   t.same(await useOf(two, 'calls'), [0, 0]);
@@ -261,8 +261,8 @@ onEachBackend('the adjusted part of a hold is not refunded again', WANTED, async
   t.same(await useOf(one, 'calls'), [10, 10]);
   await settle('a', 1);
   t.same(await useOf(one, 'calls'), [8, 7]);
-  t.ok(await giveBack(one, 'b'));
-  t.ok(await giveBack(one, 'c'));
+  t.ok(await releaseTestHold(one, 'b'));
+  t.ok(await releaseTestHold(one, 'c'));
   t.same(await useOf(one, 'calls'), [7, 6], 'the new hold stays charged in full');
   await settle('new', 2);
   t.same(await useOf(one, 'calls'), [3, 0]);
@@ -327,7 +327,7 @@ onEachBackend('counters survive policy changes, and expire', WANTED, async (one,
   await one.ask(budgets).hold(holdOf('total', item('team/a', 3)));
   const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
   t.equal(await codeOf(() => without.ask(budgets).check(item('spend', 1))), 'budget_unknown');
-  t.ok(await giveBack(without, 'h0'));
+  t.ok(await releaseTestHold(without, 'h0'));
   t.same(await useOf(two, 'spend'), [80, 80]);
   const rows = async (budget: string) =>
     (await one.ask(budgets).subjects({ budget, after: '', limit: 10 })).length;

@@ -3,7 +3,7 @@ import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
-import { giveBack, holdOf, item, useOf } from '../fixtures/budget-calls.js';
+import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
 
 const BUDGETS = `budgets:
   - {name: spend, unit: microusd, period: total, limit: 100}
@@ -15,7 +15,7 @@ onEachBackend('the ID of a finished hold allows nothing', WANTED, async (one, tw
   const hold = (id: string) => holdOf(id, item('spend', 5), item('calls', 1));
   const again = (id: string) => codeOf(() => two.ask(budgets).hold(hold(id)));
   for (const id of ['released', 'partly settled', 'expired']) await one.ask(budgets).hold(hold(id));
-  await giveBack(one, 'released');
+  await releaseTestHold(one, 'released');
   const records = [{ ...item('spend', 1), atMs: Date.now(), hold: 'partly settled' }];
   await one.ask(budgets).addUsage({ gateway: 'gw_1', batchId: 'b', records });
   t.equal(await again('released'), 'hold_mismatch');

@@ -8,7 +8,7 @@ import {
   WEEKDAYS,
 } from '../../../../src/actors/spending/budgets/periods.js';
 import { budgetsFile } from '../../../../src/actors/spending/budgets/settings.js';
-import { Use } from '../../../../src/actors/spending/budgets/state.js';
+import { UsageRow } from '../../../../src/actors/spending/budgets/state.js';
 import { readSettings } from '../../../../src/policy/files/settings-file.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 
@@ -109,7 +109,7 @@ t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
       const made: { atMs: number; amount: number }[] = [];
       return uses.every(([after, amount]) => {
         nowMs += Math.floor((after * lengthMs) / 1_000);
-        const row = new Use('ann', stored, nowMs);
+        const row = new UsageRow('ann', stored, nowMs);
         const use = row.of(budget);
         use.add(amount, nowMs);
         made.push({ atMs: nowMs, amount });
@@ -117,7 +117,7 @@ t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
         const since = (ageMs: number): number =>
           made.reduce((sum, one) => sum + (nowMs - one.atMs < ageMs ? one.amount : 0), 0);
         const slots = Object.keys(JSON.parse(stored).counts[0].slots).length;
-        const { used, resetAtMs } = use.standing();
+        const { used, resetAtMs } = use.status();
         return (
           used >= since(lengthMs) &&
           used <= since(lengthMs + lengthMs / 30) &&

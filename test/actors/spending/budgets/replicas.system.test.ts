@@ -9,7 +9,7 @@ import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
   afterOutage,
   eventually,
-  type HaloAnswer,
+  type HaloResponse,
   pause,
 } from '../../../fixtures/programs/halo-server.js';
 
@@ -29,7 +29,7 @@ t.teardown(stop);
 const first = servers[0]!;
 const { token } = (await first.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
 
-function post(replica: number, path: string, body: unknown): Promise<HaloAnswer> {
+function post(replica: number, path: string, body: unknown): Promise<HaloResponse> {
   return servers[replica % 3]!.call('POST', `/api/v1/${path}`, { token, body });
 }
 

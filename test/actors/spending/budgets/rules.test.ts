@@ -9,7 +9,7 @@ import { budgets, type UsageRecord } from '../../../../src/actors/spending/budge
 import { holdKey } from '../../../../src/actors/spending/budgets/hold-rows.js';
 import { budgetRoutes } from '../../../../src/actors/spending/budgets/routes.js';
 import { budgetsFile } from '../../../../src/actors/spending/budgets/settings.js';
-import { useKey } from '../../../../src/actors/spending/budgets/state.js';
+import { usageKey } from '../../../../src/actors/spending/budgets/state.js';
 import { BY_KEY } from '../../../../src/http/routes/paging.js';
 import { readSettings } from '../../../../src/policy/files/settings-file.js';
 import { canonicalUser } from '../../../../src/policy/request/user-name.js';
@@ -17,7 +17,7 @@ import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
-import { giveBack, holdOf, item, useOf } from '../fixtures/budget-calls.js';
+import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -42,7 +42,7 @@ function report({ ask }: BackendReplica, batchId: string, ...records: UsageRecor
 }
 
 async function rowOf({ store }: BackendReplica, budget: string) {
-  return (await store.documents([useKey(budget, 'ann')]))[0];
+  return (await store.documents([usageKey(budget, 'ann')]))[0];
 }
 
 root.test('gateways spend, viewers read, and only administrators change limits', async (t) => {
@@ -88,7 +88,7 @@ onEachBackend(
     await one.pass(2 * MINUTE_MS);
     t.match(await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
     await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
-    t.ok(await giveBack(two, 'released'));
+    t.ok(await releaseTestHold(two, 'released'));
     t.same(await useOf(one, 'daily'), [10, 10]);
     const { slots } = JSON.parse((await rowOf(one, 'daily'))!.body).counts[0];
     const yesterday = new Date(atMs - DAY_MS).toISOString().slice(0, 10);
@@ -123,7 +123,7 @@ onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async 
   for (const id of ids) await one.ask(budgets).hold(holdOf(id, item('hourly', 1)));
   const record = { ...item('hourly', 1), atMs, hold: 'settled' };
   await report(one, 'b', record);
-  await giveBack(one, 'released');
+  await releaseTestHold(one, 'released');
   let passedMs = 0;
   /** The IDs still reserved at that age. The probing holds exceed the limit, so are not stored. */
   const keptAt = async (ageMs: number): Promise<string[]> => {

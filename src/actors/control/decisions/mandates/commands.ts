@@ -5,7 +5,7 @@ import { type Column, factsText, tableText } from '../../../../command-line/cons
 import { ONE_SHOT_OPTIONS, oneShotLocation } from '../../../../command-line/data-location.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import { parsePath } from '../../../../command-line/option-values.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
 import { type Received, readAs } from '../../../../command-line/read-response.js';
 import { reasonOf } from '../../../../command-line/reason-option.js';
 import { keygenCommand } from '../../../../command-line/signing-key.js';
@@ -88,7 +88,7 @@ const listCommand = (withDecisions: WithDecisions): CommandSpec => ({
     const place = oneShotLocation(given);
     if (place === undefined) {
       return async (api) =>
-        shownList(await itemsOf(api, PATH, mandate, query, PAGE_LIMIT_MAX), limit);
+        shownList(await fetchItems(api, PATH, mandate, query, PAGE_LIMIT_MAX), limit);
     }
     requirePolicy(place.policyDir);
     return new Offline((output) =>

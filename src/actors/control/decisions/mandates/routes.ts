@@ -86,7 +86,7 @@ const listMandates = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async ({ query }, { ask }) => {
-    const { limit, after = '' } = pages.asked(query);
+    const { limit, after = '' } = pages.parse(query);
     const { items, last } = await ask(decisions).mandates({ limit, after, status: query.status });
     return { status: 200, view: { items, next: pages.nextOf(last) } };
   },

@@ -1,24 +1,24 @@
 /** Indexes WebSocket connections by gateway and token, with each gateway's acknowledged version. */
-import type { GatewayStreams } from '../contract.js';
-import type { KillStream } from './kill-stream.js';
+import type { GatewayConnections } from '../contract.js';
+import type { PushConnection } from './kill-stream.js';
 
 /** One HTTP thread's connections, by token digest. */
 export class GatewayIndex {
-  private readonly byCredential = new Map<string, Set<KillStream>>();
+  private readonly byCredential = new Map<string, Set<PushConnection>>();
 
-  add(stream: KillStream): void {
+  add(stream: PushConnection): void {
     const streams = this.byCredential.get(stream.credential);
     if (streams === undefined) this.byCredential.set(stream.credential, new Set([stream]));
     else streams.add(stream);
   }
 
-  remove(stream: KillStream): void {
+  remove(stream: PushConnection): void {
     const streams = this.byCredential.get(stream.credential);
     if (!streams?.delete(stream)) return;
     if (streams.size === 0) this.byCredential.delete(stream.credential);
   }
 
-  withCredential(credential: string): ReadonlySet<KillStream> {
+  withCredential(credential: string): ReadonlySet<PushConnection> {
     return this.byCredential.get(credential) ?? NONE;
   }
 
@@ -27,7 +27,7 @@ export class GatewayIndex {
   }
 
   /** Each gateway's connection count and lowest acknowledged version. */
-  report(): GatewayStreams[] {
+  report(): GatewayConnections[] {
     const found = new Map<string, { gateway: string; connections: number; ackVersion: number }>();
     for (const streams of this.byCredential.values()) {
       for (const { gateway, acknowledged } of streams) {
@@ -44,4 +44,4 @@ export class GatewayIndex {
   }
 }
 
-const NONE: ReadonlySet<KillStream> = new Set();
+const NONE: ReadonlySet<PushConnection> = new Set();

@@ -57,8 +57,8 @@ export class KillListFeed {
   }
 
   /** Broadcasts arrive in order with the actor's responses. */
-  hear(broadcast: KillListBroadcast): void {
-    this.handleOutcome(this.mirror.hear(broadcast));
+  onBroadcast(broadcast: KillListBroadcast): void {
+    this.handleOutcome(this.mirror.applyBroadcast(broadcast));
   }
 
   /**
@@ -81,7 +81,7 @@ export class KillListFeed {
     for (let tries = 0; ; tries += 1) {
       const { position } = this.mirror;
       if (position?.epoch === now.epoch && position.version >= now.version) {
-        this.handleOutcome(this.mirror.hear({ type: 'unchanged', ...now }));
+        this.handleOutcome(this.mirror.applyBroadcast({ type: 'unchanged', ...now }));
         return position;
       }
       if (tries === LIST_REQUESTS_MAX) break;

@@ -77,7 +77,7 @@ export class KillListMirror {
   }
 
   /** Applies a broadcast. Broadcasts and responses share a port, so they arrive in order. */
-  hear(broadcast: KillListBroadcast): MirrorOutcome {
+  applyBroadcast(broadcast: KillListBroadcast): MirrorOutcome {
     const { known } = this;
     if (known === undefined) return 'gap';
     if (broadcast.epoch !== known.epoch) {

@@ -19,11 +19,11 @@ const PINGS_AT_ONCE_MAX = 64;
  * instance must be nested.
  */
 export interface StreamSocketData {
-  readonly stream: KillStream;
+  readonly stream: PushConnection;
 }
 
 /** Created before the upgrade. `socket` is set from `open` until `close`. */
-export class KillStream {
+export class PushConnection {
   socket: WebSocket<StreamSocketData> | undefined;
   /** The version sent so far; -1 until the first snapshot is complete. */
   version = -1;
@@ -32,11 +32,11 @@ export class KillStream {
   /** The snapshot being sent, and the index of its next page. */
   snapshot: (Snapshot & { next: number }) | undefined;
   /** Set if the client was already up to date on connecting: it gets an immediate heartbeat. */
-  greet = false;
+  needsHeartbeat = false;
   /** Its heartbeat slot. */
   slot = 0;
   /** Monotonic time at which the client last sent anything, a pong included. */
-  heardAtMs = 0;
+  lastReceivedAtMs = 0;
   /** Monotonic time at which the client last made progress reading its snapshot. */
   progressAtMs = 0;
   private allowance = FRAMES_AHEAD_MAX;

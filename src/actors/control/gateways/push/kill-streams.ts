@@ -24,7 +24,7 @@ import {
 import { GatewayIndex } from './gateway-index.js';
 import type { KillListFeed } from './kill-list-feed.js';
 import type { KillListMirror } from './kill-list-mirror.js';
-import type { KillStream, StreamSocketData } from './kill-stream.js';
+import type { PushConnection, StreamSocketData } from './kill-stream.js';
 
 export const HEARTBEAT_PERIOD_MS = 5_000;
 /** Spreads heartbeats over the period, so that they do not fall into one event-loop iteration. */
@@ -52,11 +52,11 @@ export const PEER_SILENT_MAX_MS = 40_000;
 export const RECONNECT_SPREAD_MS = 2_000;
 
 /** One per HTTP thread. */
-export class KillStreams {
+export class PushConnections {
   readonly gateways = new GatewayIndex();
-  private readonly all = new Set<KillStream>();
-  private readonly slots = Array.from({ length: HEARTBEAT_SLOTS }, () => new Set<KillStream>());
-  private readonly due = new Set<KillStream>();
+  private readonly all = new Set<PushConnection>();
+  private readonly slots = Array.from({ length: HEARTBEAT_SLOTS }, () => new Set<PushConnection>());
+  private readonly due = new Set<PushConnection>();
   private readonly deltas = new Map<number, Buffer>();
   private cachedSnapshot: Snapshot | undefined;
   private pumping = false;
@@ -88,8 +88,8 @@ export class KillStreams {
   open(socket: WebSocket<StreamSocketData>): void {
     const { stream } = socket.getUserData();
     stream.socket = socket;
-    stream.heardAtMs = this.clock.monotonicMs();
-    stream.progressAtMs = stream.heardAtMs;
+    stream.lastReceivedAtMs = this.clock.monotonicMs();
+    stream.progressAtMs = stream.lastReceivedAtMs;
     stream.slot = this.opened % HEARTBEAT_SLOTS;
     this.opened += 1;
     this.all.add(stream);
@@ -100,7 +100,7 @@ export class KillStreams {
   }
 
   /** Called when the socket has closed. Nothing may be sent on it afterward. */
-  closed(stream: KillStream): void {
+  closed(stream: PushConnection): void {
     stream.socket = undefined;
     stream.snapshot = undefined;
     this.all.delete(stream);
@@ -110,8 +110,8 @@ export class KillStreams {
   }
 
   /** Handles a client frame. Anything but a valid acknowledgment closes the connection. */
-  received(stream: KillStream, frame: ArrayBuffer, isBinary: boolean): void {
-    stream.heardAtMs = this.clock.monotonicMs();
+  received(stream: PushConnection, frame: ArrayBuffer, isBinary: boolean): void {
+    stream.lastReceivedAtMs = this.clock.monotonicMs();
     this.metrics.received += 1;
     if (!stream.spend()) {
       this.end(stream, CLOSE.protocol, 'too many frames');
@@ -124,14 +124,14 @@ export class KillStreams {
   }
 
   /** Rate-limits pings: the library responds to each, so a flood would keep the thread busy. */
-  pinged(stream: KillStream): void {
+  pinged(stream: PushConnection): void {
     const nowMs = this.clock.monotonicMs();
-    stream.heardAtMs = nowMs;
+    stream.lastReceivedAtMs = nowMs;
     if (!stream.spendPing(nowMs)) this.end(stream, CLOSE.protocol, 'too many pings');
   }
 
   /** Resumes a snapshot when the socket's buffer has drained. */
-  drained(stream: KillStream): void {
+  drained(stream: PushConnection): void {
     if (stream.snapshot === undefined) return;
     stream.progressAtMs = this.clock.monotonicMs();
     this.due.add(stream);
@@ -147,7 +147,7 @@ export class KillStreams {
   }
 
   /** Sends the next slot's heartbeats. Call every `TICK_MS`. */
-  beat(): void {
+  sendHeartbeats(): void {
     const slot = this.slots[this.nextSlot];
     this.nextSlot = (this.nextSlot + 1) % HEARTBEAT_SLOTS;
     if (this.nextSlot === 0) this.rounds += 1;
@@ -156,7 +156,7 @@ export class KillStreams {
     const frame = this.heartbeatFrame();
     const pinging = this.rounds % PING_HEARTBEATS === 0;
     for (const stream of [...slot]) {
-      if (nowMs - stream.heardAtMs > PEER_SILENT_MAX_MS) this.drop(stream);
+      if (nowMs - stream.lastReceivedAtMs > PEER_SILENT_MAX_MS) this.drop(stream);
       else if (stream.snapshot !== undefined) {
         this.watchProgress(stream, nowMs);
         if (pinging) stream.socket?.ping();
@@ -170,7 +170,7 @@ export class KillStreams {
   }
 
   /** Corks the heartbeat and the ping into one write, because writes dominate the cost. */
-  private heartbeat(stream: KillStream, frame: Buffer, pinging: boolean): void {
+  private heartbeat(stream: PushConnection, frame: Buffer, pinging: boolean): void {
     if (!pinging) this.send(stream, frame);
     else {
       stream.socket?.cork(() => {
@@ -180,9 +180,9 @@ export class KillStreams {
   }
 
   /** Extends client deadlines after a process stall, during which nothing could be received. */
-  stoodStill(forMs: number): void {
+  extendDeadlines(forMs: number): void {
     for (const stream of this.all) {
-      stream.heardAtMs += forMs;
+      stream.lastReceivedAtMs += forMs;
       stream.progressAtMs += forMs;
     }
   }
@@ -213,7 +213,7 @@ export class KillStreams {
     }
   }
 
-  private begin(stream: KillStream): void {
+  private begin(stream: PushConnection): void {
     const { position } = this.mirror;
     const { since } = stream;
     if (position === undefined) {
@@ -226,7 +226,7 @@ export class KillStreams {
       stream.version = since.version;
       // Resuming from a version implicitly acknowledges it.
       stream.acknowledged = since.version;
-      stream.greet = since.version === position.version;
+      stream.needsHeartbeat = since.version === position.version;
     } else {
       this.beginSnapshot(stream);
     }
@@ -235,7 +235,7 @@ export class KillStreams {
     this.pump();
   }
 
-  private beginSnapshot(stream: KillStream): void {
+  private beginSnapshot(stream: PushConnection): void {
     const { position } = this.mirror;
     if (position === undefined) return;
     this.cachedSnapshot ??= snapshotOf(position, this.mirror.list());
@@ -258,17 +258,17 @@ export class KillStreams {
   }
 
   /** Sends one iteration's share of the pending frames, and returns about how many. */
-  private serve(stream: KillStream): number {
+  private serve(stream: PushConnection): number {
     const pages = this.servePages(stream);
     if (stream.snapshot !== undefined || !this.serveChanges(stream)) return pages + 1;
-    if (stream.greet) {
-      stream.greet = false;
+    if (stream.needsHeartbeat) {
+      stream.needsHeartbeat = false;
       this.send(stream, this.heartbeatFrame());
     }
     return pages + 1;
   }
 
-  private servePages(stream: KillStream): number {
+  private servePages(stream: PushConnection): number {
     const { snapshot, socket } = stream;
     if (snapshot === undefined || socket === undefined) return 0;
     let sent = 0;
@@ -288,7 +288,7 @@ export class KillStreams {
   }
 
   /** Brings the connection up to the mirror's version. Returns false if it is closed. */
-  private serveChanges(stream: KillStream): boolean {
+  private serveChanges(stream: PushConnection): boolean {
     if (stream.socket === undefined) return false;
     if (stream.version === this.mirror.version) return true;
     const frame = this.delta(stream.version);
@@ -314,7 +314,7 @@ export class KillStreams {
   }
 
   /** Returns false if the connection was already closed, or is closed now for being slow. */
-  private send(stream: KillStream, frame: Buffer): boolean {
+  private send(stream: PushConnection, frame: Buffer): boolean {
     const { socket } = stream;
     if (socket === undefined) return false;
     if (socket.getBufferedAmount() > BUFFER_BYTES_MAX || socket.send(frame) === 2) {
@@ -326,19 +326,19 @@ export class KillStreams {
     return true;
   }
 
-  private watchProgress(stream: KillStream, nowMs: number): void {
+  private watchProgress(stream: PushConnection, nowMs: number): void {
     if (nowMs - stream.progressAtMs > SNAPSHOT_STALL_MAX_MS) {
       this.end(stream, CLOSE.slow, 'too slow');
     }
   }
 
   /** Closes without a close frame, because the peer is gone. */
-  private drop(stream: KillStream): void {
+  private drop(stream: PushConnection): void {
     this.metrics.closed('silent');
     stream.socket?.close();
   }
 
-  private end(stream: KillStream, code: CloseCode, reason: string): void {
+  private end(stream: PushConnection, code: CloseCode, reason: string): void {
     const { socket } = stream;
     if (socket === undefined) return;
     this.metrics.closed(String(code));

@@ -17,9 +17,9 @@ import { CLOSE } from './frames.js';
 import { KillListDocument, type KillListResponse } from './kill-list-document.js';
 import { KillListFeed } from './kill-list-feed.js';
 import type { StreamSocketData } from './kill-stream.js';
-import { KillStreams, TICK_MS } from './kill-streams.js';
+import { PushConnections, TICK_MS } from './kill-streams.js';
 import { STREAM_PATH } from './routes.js';
-import { StreamUpgrade } from './stream-upgrade.js';
+import { WebSocketUpgrade } from './stream-upgrade.js';
 
 /** A replica closes its connections when its list has not been confirmed for this long. */
 export const SILENT_MAX_MS = 10_000;
@@ -52,7 +52,7 @@ export interface PushServices {
 /** One per HTTP thread. Call order: `register`, `start`, `end`, `stop`. */
 export class PushServer {
   private readonly feed: KillListFeed;
-  private readonly streams: KillStreams;
+  private readonly streams: PushConnections;
   private readonly metrics = new PushMetrics();
   private readonly document: KillListDocument;
   /** Identifies this HTTP thread in reports to the gateways actor. */
@@ -71,7 +71,7 @@ export class PushServer {
       replaced: () => void this.streams.endAll(CLOSE.restart),
     });
     this.document = new KillListDocument(this.feed);
-    this.streams = new KillStreams(this.feed, host.clock, random, this.metrics);
+    this.streams = new PushConnections(this.feed, host.clock, random, this.metrics);
   }
 
   /** Call before registering any other route that matches the path. */
@@ -80,7 +80,14 @@ export class PushServer {
     const { host, ask, failures, streamsMax } = this.services;
     const refusing = (): boolean => this.ending || feed.silentMs > SILENT_MAX_MS;
     const asked = { gateways: ask(gateways), failures };
-    const upgrade = new StreamUpgrade({ host, feed, streams, ...asked, refusing, streamsMax });
+    const upgrade = new WebSocketUpgrade({
+      host,
+      feed,
+      streams,
+      ...asked,
+      isRejecting: refusing,
+      streamsMax,
+    });
     app.ws<StreamSocketData>(STREAM_PATH, {
       maxPayloadLength: MESSAGE_BYTES_MAX,
       idleTimeout: IDLE_TIMEOUT_SECONDS,
@@ -94,7 +101,7 @@ export class PushServer {
         streams.received(socket.getUserData().stream, frame, isBinary),
       ping: (socket) => streams.pinged(socket.getUserData().stream),
       pong: (socket) => {
-        socket.getUserData().stream.heardAtMs = host.clock.monotonicMs();
+        socket.getUserData().stream.lastReceivedAtMs = host.clock.monotonicMs();
       },
       drain: (socket) => streams.drained(socket.getUserData().stream),
       close: (socket) => streams.closed(socket.getUserData().stream),
@@ -114,8 +121,8 @@ export class PushServer {
   }
 
   /** Handles broadcasts of the kill-list and gateways actors, and ignores all others. */
-  hear(actor: string, message: unknown): void {
-    if (actor === killList.name) this.feed.hear(message as BroadcastOf<typeof killList>);
+  onBroadcast(actor: string, message: unknown): void {
+    if (actor === killList.name) this.feed.onBroadcast(message as BroadcastOf<typeof killList>);
     if (actor !== gateways.name) return;
     const broadcast = message as BroadcastOf<typeof gateways>;
     if (broadcast.type === 'ended') this.streams.endCredentials(broadcast.credentials);
@@ -158,12 +165,12 @@ export class PushServer {
     const nowMs = this.services.host.clock.monotonicMs();
     const lateMs = nowMs - this.tickedAtMs - TICK_MS;
     this.tickedAtMs = nowMs;
-    if (lateMs > TICK_LATE_MAX_MS) this.streams.stoodStill(lateMs);
+    if (lateMs > TICK_LATE_MAX_MS) this.streams.extendDeadlines(lateMs);
     else if (this.feed.silentMs > SILENT_MAX_MS) {
       void this.streams.endAll(CLOSE.tryLater);
       return;
     }
-    this.streams.beat();
+    this.streams.sendHeartbeats();
     if (nowMs - this.reportedAtMs < REPORT_PERIOD_MS) return;
     this.reportedAtMs = nowMs;
     this.report();

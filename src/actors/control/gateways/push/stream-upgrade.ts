@@ -28,8 +28,8 @@ import { isStale } from '../../../../runtime/streams/freshness.js';
 import type { GatewaysClient } from '../contract.js';
 import { parseSince, requestsSubprotocol, SUBPROTOCOL } from './frames.js';
 import type { KillListFeed } from './kill-list-feed.js';
-import { KillStream } from './kill-stream.js';
-import type { KillStreams } from './kill-streams.js';
+import { PushConnection } from './kill-stream.js';
+import type { PushConnections } from './kill-streams.js';
 import { STREAM_PATH } from './routes.js';
 import { type Handshake, UpgradeBatch } from './upgrade-batch.js';
 
@@ -44,17 +44,17 @@ export const STREAMS_MAX = 50_000;
 export interface UpgradeServices {
   readonly host: ExchangeHost;
   readonly feed: KillListFeed;
-  readonly streams: KillStreams;
+  readonly streams: PushConnections;
   readonly gateways: GatewaysClient;
   readonly failures: FailureCounter;
   /** True while the list is stale or the server is shutting down. */
-  readonly refusing: () => boolean;
+  readonly isRejecting: () => boolean;
   /** Maximum connections on this HTTP thread. Default: `STREAMS_MAX`. */
   readonly streamsMax?: number;
 }
 
 /** One per HTTP thread. */
-export class StreamUpgrade {
+export class WebSocketUpgrade {
   private readonly upgrades: UpgradeBatch;
 
   constructor(private readonly services: UpgradeServices) {
@@ -96,14 +96,14 @@ export class StreamUpgrade {
       if (credential === undefined) throw new HttpProblem(httpProblems.credential_missing);
       this.checkOpen();
       await this.services.feed.caughtUp();
-      if (exchange.isOver) return;
+      if (exchange.hasEnded) return;
       const digest = digestOf(credential);
       this.services.gateways.authenticate(digest, {
         answered: (answer, freshSinceMs) => {
           const gateway = this.authorize(exchange, answer, freshSinceMs, digest);
           if (gateway === undefined) return;
-          const stream = new KillStream(gateway, digest, since);
-          exchange.switched();
+          const stream = new PushConnection(gateway, digest, since);
+          exchange.markUpgraded();
           this.upgrades.add(res, handshake, { stream });
         },
       });
@@ -113,7 +113,7 @@ export class StreamUpgrade {
   }
 
   private checkOpen(): void {
-    const { streams, refusing, streamsMax = STREAMS_MAX } = this.services;
+    const { streams, isRejecting: refusing, streamsMax = STREAMS_MAX } = this.services;
     if (refusing()) throw refused(httpProblems.store_unavailable, 'The kill list is stale.');
     if (streams.size + this.upgrades.size >= Math.min(streamsMax, STREAMS_MAX))
       throw refused(httpProblems.overloaded, 'Too many WebSocket connections.');
@@ -127,7 +127,7 @@ export class StreamUpgrade {
     digest: string,
   ): string | undefined {
     const { host, feed, streams } = this.services;
-    if (exchange.isOver) return undefined;
+    if (exchange.hasEnded) return undefined;
     try {
       if (isFailure(answer)) {
         if (answer.failure === httpProblems.token_unknown.code) throw new TokenUnknown('gateway');
@@ -154,7 +154,7 @@ export class StreamUpgrade {
   private reject(exchange: Exchange, error: unknown): void {
     const answer = (response: ReturnType<typeof problemOf>): void => {
       try {
-        exchange.refuse(response, error);
+        exchange.reject(response, error);
       } catch (fault) {
         this.services.host.log.error(
           { error: describe(fault) },
@@ -184,10 +184,10 @@ function isOnly(words: readonly string[], word: string): boolean {
  */
 function isUpgrade(exchange: Exchange): boolean {
   const first = exchange.header('connection') ?? '';
-  const connection = exchange.words('connection');
+  const connection = exchange.headerTokens('connection');
   return (
-    isOnly(exchange.words('upgrade'), 'websocket') &&
-    isOnly(exchange.words('sec-websocket-version'), '13') &&
+    isOnly(exchange.headerTokens('upgrade'), 'websocket') &&
+    isOnly(exchange.headerTokens('sec-websocket-version'), '13') &&
     connection.includes('upgrade') &&
     !connection.includes('close') &&
     ASCII.test(first) &&
@@ -196,7 +196,7 @@ function isUpgrade(exchange: Exchange): boolean {
 }
 
 /** Validates the handshake and returns the client's `since`. Throws `HttpProblem`. */
-function parseHandshake(exchange: Exchange): KillStream['since'] {
+function parseHandshake(exchange: Exchange): PushConnection['since'] {
   if (!isUpgrade(exchange)) {
     throw new HttpProblem(httpProblems.upgrade_required, {
       detail:
@@ -208,7 +208,7 @@ function parseHandshake(exchange: Exchange): KillStream['since'] {
       detail: `Sec-WebSocket-Protocol must include ${SUBPROTOCOL}.`,
     });
   }
-  let since: KillStream['since'];
+  let since: PushConnection['since'];
   for (const [name, value] of decodedQuery(exchange.query)) {
     if (name !== 'since') throw fieldProblem('query', '', 'accepts only `since`');
     // A malformed value is treated like an unknown version: the client gets a snapshot.

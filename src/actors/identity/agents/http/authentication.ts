@@ -8,7 +8,7 @@ import { bearerCredential } from '../../../../http/callers/authorization.js';
 import type { ProblemResponse } from '../../../../http/callers/failed-attempts.js';
 import type { AuthenticatingActor } from '../../../../http/forward-auth/credential-cache.js';
 import type { Credentials } from '../../../../http/forward-auth/credentials.js';
-import { noted } from '../../../../http/forward-auth/request.js';
+import { currentHeaders } from '../../../../http/forward-auth/request.js';
 import { type Allowed, allowedAnswer } from '../../../../http/forward-auth/response.js';
 import type { HttpRequest } from '../../../../http/front/front-library.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
@@ -78,7 +78,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   digest(req: HttpRequest): string {
     const query = req.getQuery() ?? '';
     if (query !== this.query) [this.query, this.required] = [query, requiredBy(query)];
-    const { authorization, authorizations } = noted;
+    const { authorization, authorizations } = currentHeaders;
     if (this.required.audiences.length === 0 || authorizations !== 1) return '';
     const token = authorization.startsWith(PREFIX)
       ? authorization.slice('Bearer '.length)
@@ -90,10 +90,10 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return this.required;
   }
 
-  refusal(): ProblemResponse {
+  missingCredentialError(): ProblemResponse {
     if (this.required.audiences.length === 0) return QUERY_INVALID;
-    const isMissing = bearerCredential(noted.authorization) === undefined;
-    return isMissing || noted.authorizations > 1 ? MISSING : INVALID;
+    const isMissing = bearerCredential(currentHeaders.authorization) === undefined;
+    return isMissing || currentHeaders.authorizations > 1 ? MISSING : INVALID;
   }
 
   allowed(packed: string): AllowedAgent {
@@ -115,7 +115,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return refused;
   }
 
-  objection(allowed: AllowedAgent, required = this.required): ProblemResponse | undefined {
+  authorize(allowed: AllowedAgent, required = this.required): ProblemResponse | undefined {
     for (const audience of required.audiences) if (!isFor(allowed, audience)) return WRONG_AUDIENCE;
     for (const scope of required.scope) if (!allowed.scope.includes(scope)) return SCOPE_MISSING;
     return undefined;

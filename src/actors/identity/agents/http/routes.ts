@@ -93,7 +93,7 @@ const listRevocations = defineRoute({
     },
   ],
   handle: async (call, { ask }) => {
-    const { limit, after = '' } = revocationPages.asked(call.query);
+    const { limit, after = '' } = revocationPages.parse(call.query);
     const found = await ask(agents).revocations({ after, limit: limit + 1 });
     return { status: 200, view: revocationPages.pageOf(found, limit, ({ jti }) => jti) };
   },
@@ -119,7 +119,7 @@ const listAgents = defineRoute({
     },
   ],
   handle: async (call, { ask }) => {
-    const { limit, after = '' } = agentPages.asked(call.query);
+    const { limit, after = '' } = agentPages.parse(call.query);
     const prefix = call.query.prefix?.toLowerCase() ?? '';
     const found = await ask(agents).list({ prefix, after, limit: limit + 1 });
     return { status: 200, view: agentPages.pageOf(found, limit, (agent) => agent.name) };

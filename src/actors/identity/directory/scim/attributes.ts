@@ -100,7 +100,7 @@ export function attributeOf(all: readonly Attribute[], name: string): Attribute 
 }
 
 /** Parsed stored attributes. Extension attributes are nested under their URN. */
-export type Kept = Record<string, unknown>;
+export type StoredAttributes = Record<string, unknown>;
 
 /** The lowercase email addresses in stored attributes. */
 export function addressesIn(attributes: string): readonly string[] {

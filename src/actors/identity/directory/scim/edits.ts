@@ -1,6 +1,6 @@
 /** Applies a PATCH to a user's stored attributes, once all earlier changes are known. */
 import { refused } from '../../../../runtime/problem.js';
-import { ENTERPRISE_USER, type Kept } from './attributes.js';
+import { ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import { requireShortList } from './http/values.js';
 import { scimProblems } from './problems.js';
 
@@ -26,11 +26,11 @@ type Member = Record<string, unknown>;
 /** Applies the edits in order, and returns the new JSON. */
 export function edited(attributes: string, edits: readonly Edit[]): string {
   if (edits.length === 0) return attributes;
-  const kept = JSON.parse(attributes) as Kept;
+  const kept = JSON.parse(attributes) as StoredAttributes;
   for (const edit of edits) {
     if (!edit.isEnterprise) apply(kept, edit);
     else {
-      const extension = (kept[ENTERPRISE_USER] ?? {}) as Kept;
+      const extension = (kept[ENTERPRISE_USER] ?? {}) as StoredAttributes;
       apply(extension, edit);
       kept[ENTERPRISE_USER] = Object.keys(extension).length === 0 ? undefined : extension;
     }
@@ -38,7 +38,7 @@ export function edited(attributes: string, edits: readonly Edit[]): string {
   return JSON.stringify(kept);
 }
 
-function apply(kept: Kept, edit: Edit): void {
+function apply(kept: StoredAttributes, edit: Edit): void {
   const { name, isMany, part } = edit;
   const before = kept[name];
   const value = isMany

@@ -5,7 +5,7 @@ import { userIn } from '../state.js';
 import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
 import type { FindEntries, FindGroups, Found, GroupView, PersonView } from './calls.js';
 import { isSame } from './edits.js';
-import { type Condition, invalid } from './http/filters.js';
+import { type Condition, filterInvalid } from './http/filters.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { Resources } from './resources.js';
 import { viewOfGroup, viewOfPerson } from './views.js';
@@ -145,11 +145,13 @@ function pageOf<One extends Resource>(
     const { attribute } = condition;
     const matcher = Object.hasOwn(searches, attribute) && searches[attribute]?.(condition);
     if (matcher) return matcher;
-    throw invalid(`A condition is not supported. Filter by: ${Object.keys(searches).join(', ')}.`);
+    throw filterInvalid(
+      `A condition is not supported. Filter by: ${Object.keys(searches).join(', ')}.`,
+    );
   });
   const indexed = matchers.find(({ candidates }) => candidates !== undefined)?.candidates?.();
   if (indexed === undefined && matchers.some(({ isCostly }) => isCostly)) {
-    throw invalid('This filter also needs eq on emails.value, id, userName or externalId.');
+    throw filterInvalid('This filter also needs eq on emails.value, id, userName or externalId.');
   }
   const page: One[] = [];
   let total = 0;

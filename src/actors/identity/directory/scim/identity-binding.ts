@@ -1,7 +1,7 @@
 /** Binds user names to SCIM identities (`id` and `externalId`). */
 import type { Party } from '../../../../audit-format/event.js';
 import { refused } from '../../../../runtime/problem.js';
-import { isInForce } from '../../../control/kill-list/state.js';
+import { isKillActive } from '../../../control/kill-list/state.js';
 import { distinct, mergedNames } from '../../bindings/draft.js';
 import { type Binding, isClosed, NAMES_MAX, oidcKey } from '../../bindings/record.js';
 import type { CombinedDraft, DirectoryView } from '../combined-draft.js';
@@ -61,7 +61,7 @@ export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   const ids = externalId === null || isFrozen ? { scimId: id } : { scimId: id, externalId };
   bindings.merge(parts, name, ids);
   if (blocked !== undefined && blocked.user !== name && blocked.user !== before?.name) {
-    users.keepOut(name, blocked, by, 'Deprovisioned under another name.');
+    users.carryOverDeprovisioning(name, blocked, by, 'Deprovisioned under another name.');
   }
 }
 
@@ -99,7 +99,7 @@ function previousBinding(draft: CombinedDraft, externalId: string | null): Bindi
   if (holder === undefined) return binding;
   const isKilled = bindings.namesOf(holder.name).some((name) => {
     const kill = view.kills.find('user', name);
-    return kill !== undefined && isInForce(kill, unit.nowMs);
+    return kill !== undefined && isKillActive(kill, unit.nowMs);
   });
   return isKilled || !users.get(holder.name).active ? binding : undefined;
 }

@@ -1,9 +1,9 @@
 /** Serializes users and groups in SCIM format (RFC 7643 §4, RFC 7644 §3.4.2). */
-import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type Kept } from './attributes.js';
+import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import type { EntryView, Found, GroupView, PersonView } from './calls.js';
 
 /** The attribute selection for a response. */
-export interface Wanted {
+export interface AttributeSelection {
   /** Lowercase names. Undefined selects all. */
   readonly only: ReadonlySet<string> | undefined;
   readonly without: ReadonlySet<string>;
@@ -40,7 +40,7 @@ export function locationOf(base: Base, kind: 'User' | 'Group', id: string): stri
 }
 
 export function serializeUser(base: Base, person: PersonView): ScimDocument {
-  const kept = JSON.parse(person.attributes) as Kept;
+  const kept = JSON.parse(person.attributes) as StoredAttributes;
   const extensions = Object.hasOwn(kept, ENTERPRISE_USER) ? [ENTERPRISE_USER] : [];
   return serializeResource(base, 'User', person, [CORE_USER, ...extensions], {
     userName: person.writtenName,
@@ -73,7 +73,10 @@ export function serializeGroup(base: Base, group: GroupView): ScimDocument {
 }
 
 /** Always includes `id` and `schemas`. */
-export function selectAttributes(resource: ScimDocument, { only, without }: Wanted): ScimDocument {
+export function selectAttributes(
+  resource: ScimDocument,
+  { only, without }: AttributeSelection,
+): ScimDocument {
   if (only === undefined && without.size === 0) return resource;
   const isWanted = (name: string): boolean =>
     name === 'id' ||

@@ -46,7 +46,7 @@ export function signedInCookies(
   if (neighbourSecret === undefined || scope.domain === null) return [own];
   return [
     own,
-    `${COOKIE_NAMES.ofNeighbours}=${neighbourSecret}; Domain=${scope.domain}; ${attributes(true)}`,
+    `${COOKIE_NAMES.ofDomain}=${neighbourSecret}; Domain=${scope.domain}; ${attributes(true)}`,
   ];
 }
 
@@ -54,8 +54,5 @@ export function signedInCookies(
 export function signedOutCookies(scope: CookieScope): string[] {
   const own = hostCookie(sessionCookie(scope), '', scope, 0);
   if (scope.domain === null) return [own];
-  return [
-    own,
-    `${COOKIE_NAMES.ofNeighbours}=; Domain=${scope.domain}; ${attributes(true)}; Max-Age=0`,
-  ];
+  return [own, `${COOKIE_NAMES.ofDomain}=; Domain=${scope.domain}; ${attributes(true)}; Max-Age=0`];
 }

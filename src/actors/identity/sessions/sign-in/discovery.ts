@@ -14,7 +14,7 @@ import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
 import { causeOf, rejectionBy } from './provider-failure.js';
 
 /** A discovered provider, with the client libraries. */
-export interface FoundProvider {
+export interface DiscoveredProvider {
   readonly openid: typeof openid;
   readonly jose: typeof jose;
   readonly configuration: openid.Configuration;
@@ -33,12 +33,12 @@ const METADATA_TTL_MS = 3_600_000;
 /** The minimum time between key fetches that tokens with an unknown `kid` can trigger. */
 const KEYS_COOLDOWN_MS = 5_000;
 /** The tolerated clock skew with the provider. */
-export const CLOCKS_DIFFER_SECONDS = 60;
+export const CLOCK_SKEW_SECONDS = 60;
 
 /** One per provider and HTTP thread. */
 export class Discovery {
-  private found: FoundProvider | undefined;
-  private refreshing: Promise<FoundProvider> | undefined;
+  private found: DiscoveredProvider | undefined;
+  private refreshing: Promise<DiscoveredProvider> | undefined;
   private failures = 0;
   private notBeforeMs = 0;
   /** Set if the last attempt got a 4xx; callers get it until the next attempt. */
@@ -53,7 +53,7 @@ export class Discovery {
   ) {}
 
   /** Concurrent callers share one request. Rejects with an `identity_provider_*` problem. */
-  async provider(): Promise<FoundProvider> {
+  async provider(): Promise<DiscoveredProvider> {
     const { found } = this;
     const nowMs = this.clock.monotonicMs();
     if (found !== undefined) {
@@ -64,7 +64,7 @@ export class Discovery {
     return this.refresh(nowMs);
   }
 
-  private refresh(nowMs: number): Promise<FoundProvider> {
+  private refresh(nowMs: number): Promise<DiscoveredProvider> {
     if (this.refreshing !== undefined) return this.refreshing;
     if (nowMs < this.notBeforeMs) return Promise.reject(this.rejection ?? unavailable());
     const refreshing = this.find().finally(() => {
@@ -74,7 +74,7 @@ export class Discovery {
     return refreshing;
   }
 
-  private async find(): Promise<FoundProvider> {
+  private async find(): Promise<DiscoveredProvider> {
     try {
       const found = await this.discovered();
       if (this.failures > 0) this.log.info({}, 'The identity provider is reachable again.');
@@ -95,14 +95,14 @@ export class Discovery {
     }
   }
 
-  private async discovered(): Promise<FoundProvider> {
+  private async discovered(): Promise<DiscoveredProvider> {
     const [openid, jose] = await Promise.all([import('openid-client'), import('jose')]);
     const server = new URL(this.options.issuer);
     const isPlain = server.protocol === 'http:';
     const configuration = await openid.discovery(
       server,
       this.options.clientId,
-      { [openid.clockTolerance]: CLOCKS_DIFFER_SECONDS },
+      { [openid.clockTolerance]: CLOCK_SKEW_SECONDS },
       this.authentication(openid),
       {
         timeout: CALL_SECONDS_MAX,

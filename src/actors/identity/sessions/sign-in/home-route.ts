@@ -20,7 +20,7 @@ export const home: Route = defineRoute({
   problemLink: { href: '/', text: 'Try again' },
   answers: [{ status: 200, description: 'The page.', mediaType: 'text/html', body: string() }],
   handle: async (call, { signIn, ask }) => {
-    const person = await signIn.whoIs(call.cookies(), ask);
+    const person = await signIn.currentUser(call.cookies(), ask);
     const text = htmlPage('Welcome', person === undefined ? SIGNED_OUT : linesOf(person));
     return { status: 200, headers: FORM_PAGE_HEADERS, body: Buffer.from(text) };
   },

@@ -105,7 +105,7 @@ const openLink = defineRoute({
       throw refused(sessionProblems.login_state_invalid, detail);
     }
     const { user, groups } = linked;
-    const signedIn = await signIn.makeSession(ask, { user, groups, attempt: digestOf(secret) });
+    const signedIn = await signIn.createSession(ask, { user, groups, attempt: digestOf(secret) });
     const location = (await status()).demo === true ? '/console' : '/';
     const headers = { location, 'set-cookie': signedInCookies(signedIn, signIn.scope) };
     return { status: 303, headers };

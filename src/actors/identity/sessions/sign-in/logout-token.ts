@@ -3,7 +3,7 @@ import { isRecord } from '../../../../runtime/is-record.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { refused } from '../../../../runtime/problem.js';
 import type { SignOutByProvider } from '../contract.js';
-import { CLOCKS_DIFFER_SECONDS, type FoundProvider } from './discovery.js';
+import { CLOCK_SKEW_SECONDS, type DiscoveredProvider } from './discovery.js';
 import { signInProblems } from './problems.js';
 import { causeOf } from './provider-failure.js';
 
@@ -18,9 +18,9 @@ const AGE_SECONDS_MAX = 600;
  * Throws `logout_token_invalid`, or the error from fetching the keys. The signature must match one
  * of the provider's public keys, so `none` and shared-secret algorithms never verify.
  */
-export async function logoutNoticeIn(
+export async function verifyLogoutToken(
   token: string,
-  { jose, keys, metadata }: FoundProvider,
+  { jose, keys, metadata }: DiscoveredProvider,
   audience: string,
   log: Log,
 ): Promise<SignOutByProvider> {
@@ -30,7 +30,7 @@ export async function logoutNoticeIn(
     audience,
     requiredClaims: ['iat', 'events'],
     maxTokenAge: AGE_SECONDS_MAX,
-    clockTolerance: CLOCKS_DIFFER_SECONDS,
+    clockTolerance: CLOCK_SKEW_SECONDS,
   });
   const { payload, protectedHeader } = await verified.catch((error: unknown) => {
     if (isOutage(error, jose)) throw error;
@@ -50,7 +50,7 @@ export async function logoutNoticeIn(
 }
 
 /** Whether the keys could not be fetched, in which case the token may still be valid. */
-function isOutage(error: unknown, { errors }: FoundProvider['jose']): boolean {
+function isOutage(error: unknown, { errors }: DiscoveredProvider['jose']): boolean {
   if (!(error instanceof errors.JOSEError) || error instanceof errors.JWKSTimeout) return true;
   return error.code === errors.JOSEError.code;
 }

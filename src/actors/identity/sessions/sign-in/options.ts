@@ -238,7 +238,7 @@ function readCookieDomain(given: Given, publicUrl: URL | undefined): string | nu
   if (publicUrl === undefined) {
     throw new UsageError(`${origin} requires --public-url https://halo.${domain}`);
   }
-  if (publicUrl.protocol === 'https:' && isBelow(publicUrl.hostname, domain)) return domain;
+  if (publicUrl.protocol === 'https:' && isWithinDomain(publicUrl.hostname, domain)) return domain;
   throw new UsageError(
     `${origin} does not contain the host of ${given.origin('public-url')}, so browsers would ` +
       `reject the cookie: use --public-url https://halo.${domain}, or another domain`,
@@ -246,6 +246,6 @@ function readCookieDomain(given: Given, publicUrl: URL | undefined): string | nu
 }
 
 /** Whether the host is the domain or one of its subdomains. */
-export function isBelow(host: string, domain: string): boolean {
+export function isWithinDomain(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`);
 }

@@ -7,9 +7,9 @@ import type { SignOutByProvider } from '../contract.js';
 import { sessionProblems } from '../problems.js';
 import { type Claims, isIncomplete, namesUser, withUserInfo } from './claims.js';
 import { readClientSecret } from './client-secret.js';
-import { CLOCKS_DIFFER_SECONDS, Discovery, type FoundProvider } from './discovery.js';
+import { CLOCK_SKEW_SECONDS, type DiscoveredProvider, Discovery } from './discovery.js';
 import type { LoginState } from './login-state.js';
-import { logoutNoticeIn } from './logout-token.js';
+import { verifyLogoutToken } from './logout-token.js';
 import type { ProviderOptions } from './options.js';
 import { ProviderCalls, unavailable } from './provider-calls.js';
 import { causeOf, failedAtProvider, httpStatusOf, oauthError } from './provider-failure.js';
@@ -22,7 +22,7 @@ export interface ProviderResponse {
 }
 
 /** A verified sign-in. */
-export interface ProvenSignIn {
+export interface VerifiedSignIn {
   readonly issuer: string;
   readonly subject: string;
   readonly session: string | undefined;
@@ -79,7 +79,7 @@ export class Provider {
   /**
    * Exchanges the authorization code. Rejects with `login_state_invalid` if it was already used.
    */
-  prove(response: ProviderResponse, state: LoginState): Promise<ProvenSignIn> {
+  exchangeCode(response: ProviderResponse, state: LoginState): Promise<VerifiedSignIn> {
     return this.withProvider(async (found) => {
       requireIssuer(found, response);
       await this.readSecret();
@@ -114,7 +114,7 @@ export class Provider {
   /** Verifies a back-channel logout token. Rejects with `logout_token_invalid`. */
   signedOut(token: string): Promise<SignOutByProvider> {
     return this.withProvider((found) =>
-      logoutNoticeIn(token, found, this.options.clientId, this.log),
+      verifyLogoutToken(token, found, this.options.clientId, this.log),
     );
   }
 
@@ -132,7 +132,7 @@ export class Provider {
     return `${this.origin}/auth/callback`;
   }
 
-  private withProvider<T>(work: (found: FoundProvider) => Promise<T>): Promise<T> {
+  private withProvider<T>(work: (found: DiscoveredProvider) => Promise<T>): Promise<T> {
     return this.calls.bounded(async () => {
       const found = await this.discovery.provider();
       try {
@@ -145,7 +145,7 @@ export class Provider {
 
   /** Tries both Basic and POST client authentication, since not all providers advertise theirs. */
   private async exchange(
-    { openid, configuration }: FoundProvider,
+    { openid, configuration }: DiscoveredProvider,
     response: ProviderResponse,
     state: LoginState,
   ): ReturnType<typeof openid.authorizationCodeGrant> {
@@ -167,11 +167,11 @@ export class Provider {
   }
 
   private async verifyIdToken(
-    { jose, keys, metadata }: FoundProvider,
+    { jose, keys, metadata }: DiscoveredProvider,
     token: string,
   ): Promise<void> {
     const expected = { issuer: metadata.issuer, audience: this.options.clientId };
-    const checks = { ...expected, clockTolerance: CLOCKS_DIFFER_SECONDS };
+    const checks = { ...expected, clockTolerance: CLOCK_SKEW_SECONDS };
     try {
       await jose.jwtVerify(token, keys, checks);
     } catch (error) {
@@ -184,7 +184,7 @@ export class Provider {
 
   /** Adds claims from the userinfo endpoint, because many providers keep the ID token minimal. */
   private async complete(
-    { openid, configuration, metadata }: FoundProvider,
+    { openid, configuration, metadata }: DiscoveredProvider,
     accessToken: string,
     claims: openid.IDToken,
   ): Promise<Claims> {
@@ -205,7 +205,7 @@ export class Provider {
 }
 
 /** Prevents mix-up attacks, in which another provider sent the response (RFC 9207 §2.4). */
-function requireIssuer({ metadata }: FoundProvider, { iss }: ProviderResponse): void {
+function requireIssuer({ metadata }: DiscoveredProvider, { iss }: ProviderResponse): void {
   const isExpected = metadata['authorization_response_iss_parameter_supported'] === true;
   if (iss === undefined ? isExpected : iss !== metadata.issuer) {
     throw refused(sessionProblems.login_state_invalid);

@@ -3,7 +3,7 @@
  * it may point only to this server or to hosts that share its cookie domain. It is parsed as
  * browsers parse it (WHATWG URL), not by its appearance.
  */
-import { isBelow } from './options.js';
+import { isWithinDomain } from './options.js';
 
 /** The address travels encrypted in the provider's URL, which many servers limit to 8 KB. */
 const LENGTH_MAX = 2_000;
@@ -37,7 +37,8 @@ export function pageOfSiblingHost(
   const isPath = requested === '' || requested.startsWith('/');
   if (cookieDomain === null || !isPath || !URL.canParse(`https://${host}`)) return undefined;
   const at = new URL(`https://${host}`);
-  if (at.host === new URL(origin).host || !isBelow(at.hostname, cookieDomain)) return undefined;
+  if (at.host === new URL(origin).host || !isWithinDomain(at.hostname, cookieDomain))
+    return undefined;
   return `${at.origin}${requested || '/'}`;
 }
 
@@ -56,6 +57,6 @@ function localPath(requested: string): string | undefined {
 
 function siblingUrl(requested: string, domain: string): string | undefined {
   const url = URL.canParse(requested) ? new URL(requested) : undefined;
-  const isSibling = url?.protocol === 'https:' && isBelow(url.hostname, domain);
+  const isSibling = url?.protocol === 'https:' && isWithinDomain(url.hostname, domain);
   return isSibling && url.username === '' && url.password === '' ? url.href : undefined;
 }

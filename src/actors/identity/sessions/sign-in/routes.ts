@@ -117,11 +117,11 @@ const callback = defineRoute({
   ],
   handle: async (call, { signIn, ask }) => {
     const { query } = call;
-    call.setProblemLink(signIn.againFrom(query.state));
+    call.setProblemLink(signIn.retryUrl(query.state));
     const finishing = signIn.finish(query, call.cookies(), ask).catch((error: unknown) => {
       // The provider still has a session, and would sign the same account in again.
       if (error instanceof CodedError && ACCOUNT_ERRORS.has(error.code)) {
-        call.setProblemLink(signIn.againFrom(query.state, true), 'Sign in with another account');
+        call.setProblemLink(signIn.retryUrl(query.state, true), 'Sign in with another account');
       }
       throw error;
     });

@@ -16,7 +16,7 @@ import {
   type SignedIn,
   type SignedInPerson,
   sessions,
-  personIn as signedInPerson,
+  unpackPerson as signedInPerson,
 } from '../contract.js';
 import { sessionProblems } from '../problems.js';
 import { personIn } from './claims.js';
@@ -97,7 +97,7 @@ export class SignIn {
   }
 
   /** The URL that restarts a failed sign-in, optionally with another account. */
-  againFrom(sealed = '', withOtherAccount = false): string {
+  retryUrl(sealed = '', withOtherAccount = false): string {
     const returnTo = this.states.returnToOf(sealed) ?? '/';
     const query = [
       ...(withOtherAccount ? [`account=${OTHER_ACCOUNT}`] : []),
@@ -125,13 +125,14 @@ export class SignIn {
         signInProblems.identity_provider_rejected,
       ].some(({ code }) => code === codeOf(error));
       const location = isUsed ? this.states.returnToOf(sealed) : undefined;
-      if (location === undefined || (await this.whoIs(cookies, ask)) === undefined) throw error;
+      if (location === undefined || (await this.currentUser(cookies, ask)) === undefined)
+        throw error;
       return { location };
     }
   }
 
   /** The browser's signed-in user, if any. */
-  async whoIs(cookies: Cookies, ask: Ask): Promise<SignedInPerson | undefined> {
+  async currentUser(cookies: Cookies, ask: Ask): Promise<SignedInPerson | undefined> {
     const secret = cookies.get(sessionCookie(this.scope));
     if (secret === undefined || secret === '') return undefined;
     try {
@@ -146,7 +147,7 @@ export class SignIn {
 
   /** Ends the cookies' sessions on every replica, and returns the redirect target. */
   async end(cookies: Cookies, ask: Ask): Promise<string> {
-    const held = [sessionCookie(this.scope), COOKIE_NAMES.ofNeighbours];
+    const held = [sessionCookie(this.scope), COOKIE_NAMES.ofDomain];
     const secrets = held.flatMap((name) => cookies.get(name) || []);
     if (secrets.length === 0) return '/';
     const { sealedIdToken } = await ask(sessions).signOut({ digests: secrets.map(digestOf) });
@@ -167,7 +168,7 @@ export class SignIn {
   }
 
   /** Creates at most one session per `attempt`. */
-  makeSession(
+  createSession(
     ask: Ask,
     who: Pick<SessionSignIn, 'user' | 'groups' | 'attempt' | 'provider'>,
   ): Promise<SignedIn> {
@@ -210,7 +211,7 @@ export class SignIn {
     state: LoginState,
     { attempt, ask }: { readonly attempt: string; readonly ask: Ask },
   ): Promise<SignedIn> {
-    const proven = await provider.prove(answer, state);
+    const proven = await provider.exchangeCode(answer, state);
     const { issuer, subject, session, issuedAtMs, idToken, claims } = proven;
     const { user, groups, lacksGroups } = personIn(claims, provider.options);
     if (lacksGroups) {
@@ -221,7 +222,7 @@ export class SignIn {
     }
     const sealedIdToken = this.seal.seal(ID_TOKEN, idToken);
     const known = session === undefined ? {} : { session };
-    return this.makeSession(ask, {
+    return this.createSession(ask, {
       user,
       groups,
       attempt,

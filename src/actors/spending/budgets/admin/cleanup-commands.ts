@@ -3,7 +3,7 @@ import type { Api } from '../../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
-import { itemsOf, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
 import { type Received, readAs } from '../../../../command-line/read-response.js';
 import { reasonOf } from '../../../../command-line/reason-option.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
@@ -47,7 +47,7 @@ const HOLDS: CommandSpec = {
     const limit = limitOf(given);
     const query = { budget, subject, gateway: given.text('gateway'), expired, limit };
     return async (api) => {
-      const value = await itemsOf(api, PATH, openHold, query, PAGE_MAX);
+      const value = await fetchItems(api, PATH, openHold, query, PAGE_MAX);
       const rows = value.items.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
       const text = rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
       return { value, text: text + moreText(value.more, limit) };
@@ -81,7 +81,7 @@ const RELEASE: CommandSpec = {
 
 async function expiredHolds(api: Api, gateway: string): Promise<string[]> {
   const query = { gateway, expired: 'true', limit: Number.POSITIVE_INFINITY };
-  return (await itemsOf(api, PATH, openHold, query, PAGE_MAX)).items.map(({ id }) => id);
+  return (await fetchItems(api, PATH, openHold, query, PAGE_MAX)).items.map(({ id }) => id);
 }
 
 const PURGE: CommandSpec = {

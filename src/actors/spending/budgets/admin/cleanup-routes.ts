@@ -41,7 +41,7 @@ const listHolds = defineRoute({
   ],
   problems: [budgets_awaited],
   handle: async ({ query }, { ask }) => {
-    const { limit, after } = pages.asked(query);
+    const { limit, after } = pages.parse(query);
     const { budget, subject, gateway } = query;
     const expired = query.expired === undefined ? undefined : query.expired === 'true';
     const request = { budget, subject, gateway, expired, limit, after: parseHoldCursor(after) };
@@ -109,7 +109,7 @@ const purgeBudget = defineRoute({
   handle: async (call, { ask }) => {
     const { idleDays, reason } = call.body;
     const budget = call.path.name;
-    const { after = '' } = pages.asked(call.body);
+    const { after = '' } = pages.parse(call.body);
     if (after.includes('\0')) throw cursorInvalid();
     const subjects = await ask(budgets).subjectNames({ budget, after, limit: PURGE_PAGE });
     const request = { ...asAdmin(call), budget, subjects, idleDays, reason };

@@ -3,7 +3,7 @@
 import { type Api, ApiError } from '../../../../command-line/api.js';
 import type { CommandOutput } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
-import { itemsOf } from '../../../../command-line/pages.js';
+import { fetchItems } from '../../../../command-line/pages.js';
 import { type Received, readAs } from '../../../../command-line/read-response.js';
 import { dollarsText } from '../dollars.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
@@ -73,7 +73,7 @@ export async function listBudgets(api: Api): Promise<CommandOutput> {
 /** Lists usage per subject, ordered by name. */
 export async function listSubjects(api: Api, budget: string): Promise<CommandOutput> {
   const query = { limit: SUBJECTS_MAX };
-  const value = await itemsOf(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
+  const value = await fetchItems(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
   const rows = value.items;
   const more = value.more ? `More than ${SUBJECTS_MAX} subjects. Specify one to explain.\n` : '';
   const columns = subjectColumns(await unitOf(api, budget));

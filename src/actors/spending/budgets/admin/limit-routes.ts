@@ -101,7 +101,7 @@ const getBudget = defineRoute({
       const subject = await ask(budgets).explain({ budget: name, subject: explain });
       return { status: 200, view: { budget, ...subjectView(subject) } };
     }
-    const { limit, after = '' } = pages.asked(call.query);
+    const { limit, after = '' } = pages.parse(call.query);
     if (call.query.sort === 'used') {
       const request = { budget: name, after: parseRankCursor(after), limit: limit + 1 };
       const ranked = await ask(budgets).ranked(request);

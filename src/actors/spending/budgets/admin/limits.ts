@@ -3,7 +3,7 @@
 import { refused } from '../../../../runtime/problem.js';
 import { actTime } from '../../../../writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
-import { type BudgetsDraft, found } from '../draft.js';
+import { type BudgetsDraft, resolveSubject } from '../draft.js';
 import { budgetProblems } from '../problems.js';
 import { defaultLimit } from '../settings.js';
 
@@ -11,7 +11,7 @@ import { defaultLimit } from '../settings.js';
 export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   const { unit, known } = draft;
   const { limit, untilMs = null, by } = request;
-  const { budget, subject } = found(known, request);
+  const { budget, subject } = resolveSubject(known, request);
   if (untilMs !== null && untilMs <= unit.nowMs) {
     throw refused(budgetProblems.limit_already_expired);
   }
@@ -31,7 +31,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
         replaced: replacedLimit(replaced),
       },
     });
-    row.limitTo({ limit, untilMs, reason, by: by.id, atMs: unit.nowMs }, budget);
+    row.setOverride({ limit, untilMs, reason, by: by.id, atMs: unit.nowMs }, budget);
   }
   return draft.use(budget, subject).view();
 }
@@ -41,7 +41,7 @@ export function removeLimit(
   draft: BudgetsDraft,
   request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
 ): SubjectView {
-  const { budget, subject } = found(draft.known, request);
+  const { budget, subject } = resolveSubject(draft.known, request);
   const row = draft.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
   if (removed !== null) {
@@ -50,7 +50,7 @@ export function removeLimit(
       by: request.by,
       data: { budget: budget.name, subject, limit: defaultLimit(budget, subject), removed },
     });
-    row.limitTo(undefined, budget);
+    row.setOverride(undefined, budget);
   }
   return draft.use(budget, subject).view();
 }
@@ -61,7 +61,7 @@ export function adjustUse(
   request: AdjustUsage,
 ): { readonly applied: number; readonly used: number } {
   const { unit, known } = draft;
-  const { budget, subject } = found(known, request);
+  const { budget, subject } = resolveSubject(known, request);
   const use = draft.use(budget, subject);
   const before = use.used;
   const applied = Math.min(Math.max(request.amount, -before), Number.MAX_SAFE_INTEGER - before);

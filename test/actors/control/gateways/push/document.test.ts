@@ -43,7 +43,7 @@ t.test('each version is serialized once, with a current asOf', async (t) => {
   };
   const document = new KillListDocument(feedOf(mirror));
   const first = JSON.parse((await document.current()).body().toString());
-  mirror.hear({ type: 'unchanged', epoch: EPOCH, version: 1, asOfMs: 1_790_000_005_000 });
+  mirror.applyBroadcast({ type: 'unchanged', epoch: EPOCH, version: 1, asOfMs: 1_790_000_005_000 });
   const second = JSON.parse((await document.current()).body().toString());
   t.equal(listed, 1);
   t.equal(first.asOf, '2026-09-21T14:13:20.001Z');

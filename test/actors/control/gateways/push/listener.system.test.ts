@@ -31,7 +31,7 @@ t.test('a silent listener is replaced while polling delivers changes', async (t)
     if (chunk.includes('LISTEN halo_hint')) listeners.add(link);
     return link === silent ? 'drop' : 'pass';
   });
-  proxy.watchAnswers((_chunk, link) => (link === silent ? 'drop' : 'pass'));
+  proxy.watchResponses((_chunk, link) => (link === silent ? 'drop' : 'pass'));
   const [near] = cluster.servers as [HaloServer];
   const server = await cluster.add(['--database-direct-url-file', directFile]);
   const { token } = await newGateway(near);

@@ -83,21 +83,22 @@ t.test('every gateway converges despite lost and repeated broadcasts', async (t)
       const history = new History(done);
       const last = history.views.length - 1;
       const mirror = new KillListMirror();
-      t.equal(mirror.hear(history.broadcast(0, 0)), 'gap');
+      t.equal(mirror.applyBroadcast(history.broadcast(0, 0)), 'gap');
       mirror.replace(history.views[0]!);
       let at = 0;
       let before = 0;
       for (const { how, count } of broadcast) {
         const to = Math.min(last, at + count);
         const versionBefore = mirror.version;
-        if (how === 'again') mirror.hear(history.broadcast(before, at));
-        else if (how === 'old') mirror.hear(history.broadcast(0, Math.min(count, before)));
+        if (how === 'again') mirror.applyBroadcast(history.broadcast(before, at));
+        else if (how === 'old')
+          mirror.applyBroadcast(history.broadcast(0, Math.min(count, before)));
         else if (how === 'list') {
           at = to;
           mirror.replace(history.views[at]!);
         } else if (how === 'old list') mirror.replace(history.views[before]!);
         else {
-          if (how === 'news' && mirror.hear(history.broadcast(at, to)) === 'gap') {
+          if (how === 'news' && mirror.applyBroadcast(history.broadcast(at, to)) === 'gap') {
             mirror.replace(history.views[to]!);
           }
           before = at;
@@ -133,7 +134,7 @@ t.test('a delta contains only the net change', async (t) => {
   ]);
   const mirror = new KillListMirror();
   mirror.replace(history.views[0]!);
-  for (let at = 0; at < 5; at += 1) mirror.hear(history.broadcast(at, at + 1));
+  for (let at = 0; at < 5; at += 1) mirror.applyBroadcast(history.broadcast(at, at + 1));
   t.match(mirror.deltaFrom(0), { from: 0, version: 5, lift: [] });
   t.same(
     mirror.deltaFrom(0)?.set.map(({ id }) => id),
@@ -149,7 +150,7 @@ t.test('the change history is bounded, and older versions get no delta', async (
   const history = new History(acts);
   const mirror = new KillListMirror();
   mirror.replace(history.views[0]!);
-  for (const at of acts.keys()) mirror.hear(history.broadcast(at, at + 1));
+  for (const at of acts.keys()) mirror.applyBroadcast(history.broadcast(at, at + 1));
   t.equal(mirror.deltaFrom(49), undefined);
   t.equal(mirror.deltaFrom(50)?.set.length, CHANGES_KEPT_MAX);
 });
@@ -159,9 +160,9 @@ t.test('a new epoch empties the mirror until its list arrives', async (t) => {
   const mirror = new KillListMirror();
   mirror.replace(history.views[1]!);
   const other = { epoch: 'fedcba9876543210', version: 0, asOfMs: 9 };
-  t.equal(mirror.hear({ type: 'unchanged', ...other }), 'other-epoch');
+  t.equal(mirror.applyBroadcast({ type: 'unchanged', ...other }), 'other-epoch');
   t.equal(mirror.position, undefined);
-  t.equal(mirror.hear({ type: 'unchanged', ...other }), 'gap');
+  t.equal(mirror.applyBroadcast({ type: 'unchanged', ...other }), 'gap');
   t.equal(mirror.replace({ ...other, entries: [] }), 'changed');
   t.same(mirror.list(), []);
 });
@@ -170,7 +171,7 @@ t.test('asOf follows the storage clock, even when it is set back', async (t) => 
   const mirror = new KillListMirror();
   mirror.replace({ epoch: EPOCH, version: 0, asOfMs: 90_000, entries: [] });
   const confirm = (asOfMs: number) =>
-    mirror.hear({ type: 'unchanged', epoch: EPOCH, version: 0, asOfMs });
+    mirror.applyBroadcast({ type: 'unchanged', epoch: EPOCH, version: 0, asOfMs });
   confirm(95_000);
   t.equal(mirror.asOfMs, 95_000);
   t.equal(confirm(10_000), 'confirmed');

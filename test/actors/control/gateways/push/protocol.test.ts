@@ -95,7 +95,7 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
 t.test('new connections wait for a catch-up read, shared per event-loop iteration', async (t) => {
   const push = await start(t);
   const before = push.asked.length;
-  push.telling = false;
+  push.isBroadcasting = false;
   push.kill('a');
   const clients = await Promise.all(
     Array.from({ length: 50 }, () => push.open({ since: `${push.epoch}.0` })),
@@ -224,13 +224,13 @@ t.test('an invalidated token closes only its own connections', async (t) => {
   const token = freshSecret('gateway');
   push.tokens.set(digestOf(token), 'gw_2');
   const [kept, removed] = [await push.open(), await push.open({ token })];
-  push.front.server.hear('gateways', { type: 'ended', credentials: [digestOf(token)] });
+  push.front.server.onBroadcast('gateways', { type: 'ended', credentials: [digestOf(token)] });
   await until(() => removed.closed !== undefined);
   t.equal(removed.closed?.code, 4403);
   t.equal(kept.closed, undefined);
   const missed = await push.open({ token });
   const live = { type: 'live', credentials: [digestOf(GATEWAY_TOKEN)] };
-  push.front.server.hear('gateways', live);
+  push.front.server.onBroadcast('gateways', live);
   await until(() => missed.closed !== undefined);
   t.equal(missed.closed?.code, 4403, 'also when the actor was down when it ended');
   t.equal(kept.closed, undefined);
@@ -281,10 +281,10 @@ t.test('missed broadcasts cause one list reload and a delta to open connections'
   const push = await start(t);
   const client = await push.open({ list: new GatewayList() });
   await until(() => client.frames.length > 0);
-  push.telling = false;
+  push.isBroadcasting = false;
   push.kill('a', 'b');
   push.lift('a');
-  push.telling = true;
+  push.isBroadcasting = true;
   push.kill('c');
   await until(() => client.list.version === 4);
   t.same(client.list.names, ['agent/b', 'agent/c']);

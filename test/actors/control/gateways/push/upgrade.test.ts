@@ -6,12 +6,12 @@
 import type { HttpResponse, us_socket_context_t, WebSocket } from 'uWebSockets.js';
 import t from 'tap';
 import type {
-  KillStream,
+  PushConnection,
   StreamSocketData,
 } from '../../../../../src/actors/control/gateways/push/kill-stream.js';
 import { UpgradeBatch } from '../../../../../src/actors/control/gateways/push/upgrade-batch.js';
 import { systemClock } from '../../../../../src/runtime/time/clock.js';
-import { type Asked, startFront, until } from '../../../../fixtures/http/http-front.js';
+import { type MockCall, startFront, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { type NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
 
@@ -20,7 +20,7 @@ const STREAMS = 100;
 const WAVES = 10;
 
 const HANDSHAKE = { key: 'k', extensions: '', context: {} as us_socket_context_t };
-const DATA: StreamSocketData = { stream: { credential: 'c' } as KillStream };
+const DATA: StreamSocketData = { stream: { credential: 'c' } as PushConnection };
 
 t.test('a response is upgraded outside its cork, in another connection’s callback', async (t) => {
   const events: string[] = [];
@@ -105,7 +105,7 @@ t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => 
 });
 
 t.test('the per-token limit holds for hundreds of simultaneous upgrades', async (t) => {
-  const calls: Asked[] = [];
+  const calls: MockCall[] = [];
   const front = await startFront({
     gateways: (one) => {
       if (one.kind === 'authenticate') calls.push(one);

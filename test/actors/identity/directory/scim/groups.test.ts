@@ -1,7 +1,7 @@
 /** SCIM groups apply to signed-in users immediately, on every replica. */
 import t from 'tap';
 import { directory } from '../../../../../src/actors/identity/directory/contract.js';
-import { personIn, sessions } from '../../../../../src/actors/identity/sessions/contract.js';
+import { sessions, unpackPerson } from '../../../../../src/actors/identity/sessions/contract.js';
 import { digestOf } from '../../../../../src/credentials/secrets.js';
 import type { Ask } from '../../../../../src/runtime/actors/contract.js';
 import { isFailure } from '../../../../../src/runtime/failure.js';
@@ -23,7 +23,7 @@ function groupsAndRoles(ask: Ask, secret: string): Promise<string> {
     ask(sessions).authenticate(digestOf(secret), {
       answered: (answer) => {
         if (isFailure(answer)) return resolve(answer.failure);
-        const { groups, roles } = personIn(answer as string);
+        const { groups, roles } = unpackPerson(answer as string);
         resolve(`${[...groups].sort().join()} > ${roles.join()}`);
       },
     });

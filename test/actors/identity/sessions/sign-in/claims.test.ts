@@ -29,7 +29,9 @@ t.test('groups are found in nested and object-valued claims', (t) => {
 
 t.test('userinfo completes the ID token and never weakens it', async (t) => {
   let token: Record<string, unknown> = {};
-  const found = await startSignIn(t, { provider: { isWordy: true, claims: () => token } });
+  const found = await startSignIn(t, {
+    provider: { hasAllClaimsInToken: true, claims: () => token },
+  });
   const bob = 'bob@example.com';
   const cases: ReadonlyArray<[token: object, status: number, info: object, user?: string]> = [
     [ANN, 200, { email: bob }, ANN.email],

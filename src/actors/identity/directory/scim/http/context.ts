@@ -31,6 +31,6 @@ export function baseOf(
 }
 
 /** The SCIM client, identified by the name of its token. */
-export function directoryService(caller: RouteCaller): Party {
+export function scimClient(caller: RouteCaller): Party {
   return { type: 'directory-service', id: caller.kind === 'scim' ? caller.name : '' };
 }

@@ -28,19 +28,19 @@ const TRAILING_CONDITION = /\]\.([\w-]+\s+(?:pr\b|\w+\s+[^\s()[\]]+))/gi;
 /** Throws `directory_filter_invalid`. */
 export function conditionsOf(filter: string): readonly Condition[] {
   if (filter.length > LENGTH_MAX)
-    throw invalid(`The filter is longer than ${LENGTH_MAX} characters.`);
+    throw filterInvalid(`The filter is longer than ${LENGTH_MAX} characters.`);
   // The parser does not decode JSON escapes, so it gets an index in place of each string.
   const strings: string[] = [];
   const masked = filter.replace(STRING, (literal) => `"${strings.push(decoded(literal)) - 1}"`);
   if ([...masked].filter((one) => one === '(' || one === '[').length > DEPTH_MAX) {
-    throw invalid(`The filter has more than ${DEPTH_MAX} brackets.`);
+    throw filterInvalid(`The filter has more than ${DEPTH_MAX} brackets.`);
   }
   let parsed: Filter;
   try {
     parsed = parse(masked.replace(TRAILING_CONDITION, ' and $1]'));
   } catch {
     // The parser's message quotes the filter, which may name a user.
-    throw invalid('This is not a SCIM filter, such as userName eq "ann@example.com".');
+    throw filterInvalid('This is not a SCIM filter, such as userName eq "ann@example.com".');
   }
   return conditionsIn(parsed, strings);
 }
@@ -49,7 +49,7 @@ function decoded(literal: string): string {
   try {
     return JSON.parse(literal) as string;
   } catch {
-    throw invalid('Strings in a filter are JSON strings: write a backslash as two.');
+    throw filterInvalid('Strings in a filter are JSON strings: write a backslash as two.');
   }
 }
 
@@ -65,14 +65,14 @@ function conditionsIn(filter: Filter, strings: readonly string[]): readonly Cond
       const { attrPath, compValue } = filter;
       const equals = typeof compValue === 'string' ? strings[Number(compValue)] : compValue;
       if (typeof equals !== 'string' && typeof equals !== 'boolean') {
-        throw invalid('An attribute can be compared only with a string, true or false.');
+        throw filterInvalid('An attribute can be compared only with a string, true or false.');
       }
       return [{ attribute: attributeName(attrPath), equals }];
     }
     case 'pr':
       return [{ attribute: attributeName(filter.attrPath) }];
     default:
-      throw invalid('Only the operators eq, pr and and are supported.');
+      throw filterInvalid('Only the operators eq, pr and and are supported.');
   }
 }
 
@@ -83,6 +83,6 @@ function attributeName(path: string): string {
   return name.slice(schema.length);
 }
 
-export function invalid(why: string): Error {
+export function filterInvalid(why: string): Error {
   return refused(scimProblems.directory_filter_invalid, why);
 }

@@ -6,9 +6,15 @@ import { directory } from '../../contract.js';
 import { CORE_GROUP } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { locationOf, selectAttributes, serializeGroup, serializePage } from '../serialize.js';
-import { baseOf, directoryService, GROUP_BYTES_MAX, SCIM_PATH } from './context.js';
-import { type GroupChange, groupChangeIn, groupIn } from './parse-group.js';
-import { listQuery, parseListQuery, wantedBy, wantedQuery, wantsMembers } from './query.js';
+import { baseOf, GROUP_BYTES_MAX, SCIM_PATH, scimClient } from './context.js';
+import { type GroupChange, parseGroup, parseGroupPatch } from './parse-group.js';
+import {
+  listQuery,
+  parseAttributeSelection,
+  parseListQuery,
+  wantedQuery,
+  wantsMembers,
+} from './query.js';
 import { applyOrRemove, groupRemovalsIn } from './removals.js';
 import { ONE } from './user-routes.js';
 
@@ -29,7 +35,7 @@ const listGroups = defineRoute({
   answers: [{ status: 200, description: 'One page.' }],
   problems: [scimProblems.directory_filter_invalid],
   handle: async (call, context) => {
-    const wanted = wantedBy(call.query);
+    const wanted = parseAttributeSelection(call.query);
     const request = { ...parseListQuery(call.query), withMembers: wantsMembers(wanted) };
     const found = await context.ask(directory).findGroups(request);
     const base = baseOf(call, context);
@@ -49,7 +55,7 @@ const getGroup = defineRoute({
   answers: [{ status: 200, description: 'The group.' }],
   problems: [scimProblems.directory_entry_not_found],
   handle: async (call, context) => {
-    const wanted = wantedBy(call.query);
+    const wanted = parseAttributeSelection(call.query);
     const request = { ...call.path, withMembers: wantsMembers(wanted) };
     const group = await context.ask(directory).getGroup(request);
     return {
@@ -75,12 +81,12 @@ const createGroup = defineRoute({
   answers: [{ status: 201, description: 'The group.' }],
   problems: WRITTEN,
   handle: async (call, context) => {
-    const wanted = wantedBy(call.query);
+    const wanted = parseAttributeSelection(call.query);
     const created = await context.ask(directory).createGroup({
       id: uuidV7(context.random, context.clock.wallMs()),
-      group: groupIn(call.body),
+      group: parseGroup(call.body),
       withMembers: wantsMembers(wanted),
-      by: directoryService(call.caller),
+      by: scimClient(call.caller),
     });
     const base = baseOf(call, context);
     const headers = { location: locationOf(base, 'Group', created.id) };
@@ -103,12 +109,12 @@ const replaceGroup = defineRoute({
   answers: [{ status: 200, description: 'The updated group.' }],
   problems: [scimProblems.directory_entry_not_found, ...WRITTEN],
   handle: async (call, context) => {
-    const wanted = wantedBy(call.query);
-    const by = directoryService(call.caller);
+    const wanted = parseAttributeSelection(call.query);
+    const by = scimClient(call.caller);
     const target = { ...call.path, withMembers: wantsMembers(wanted), by };
     const group = await applyOrRemove(
       (change: GroupChange) => context.ask(directory).changeGroup({ ...target, change }),
-      () => groupIn(call.body),
+      () => parseGroup(call.body),
       () => groupRemovalsIn('PUT', call.body),
     );
     return {
@@ -144,13 +150,13 @@ const changeGroup = defineRoute({
     ...WRITTEN,
   ],
   handle: async (call, context) => {
-    const wanted = wantedBy(call.query);
+    const wanted = parseAttributeSelection(call.query);
     const hasBody = wanted.only !== undefined;
-    const by = directoryService(call.caller);
+    const by = scimClient(call.caller);
     const target = { ...call.path, withMembers: hasBody && wantsMembers(wanted), by };
     const group = await applyOrRemove(
       (change: GroupChange) => context.ask(directory).changeGroup({ ...target, change }),
-      () => groupChangeIn(call.body),
+      () => parseGroupPatch(call.body),
       () => groupRemovalsIn('PATCH', call.body),
     );
     if (!hasBody) return { status: 204 };
@@ -171,7 +177,7 @@ const deleteGroup = defineRoute({
   answers: [{ status: 204, description: 'The group and its memberships were deleted.' }],
   problems: [scimProblems.directory_entry_not_found],
   handle: async (call, { ask }) => {
-    await ask(directory).deleteGroup({ ...call.path, by: directoryService(call.caller) });
+    await ask(directory).deleteGroup({ ...call.path, by: scimClient(call.caller) });
     return { status: 204 };
   },
 });

@@ -30,7 +30,7 @@ export type NewGroup = GroupChange & { readonly displayName: string };
  * Parses a POST or PUT body. Omitted attributes stay unchanged, because authentik renames a group
  * without sending its members.
  */
-export function groupIn(body: Received): NewGroup {
+export function parseGroup(body: Received): NewGroup {
   const members = memberOf(body, 'members');
   const externalId = memberOf(body, 'externalId');
   return {
@@ -41,7 +41,7 @@ export function groupIn(body: Received): NewGroup {
 }
 
 /** Parses a PATCH body. */
-export function groupChangeIn(body: Received): GroupChange {
+export function parseGroupPatch(body: Received): GroupChange {
   const change: { -readonly [Name in keyof GroupChange]: GroupChange[Name] } = {};
   const members: MembersEdit[] = [];
   for (const operation of operationsOf(body)) {

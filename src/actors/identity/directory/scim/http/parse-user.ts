@@ -9,15 +9,15 @@ import {
   CORE_USER,
   ENTERPRISE_ATTRIBUTES,
   ENTERPRISE_USER,
-  type Kept,
   PERSON_ATTRIBUTES,
+  type StoredAttributes,
 } from '../attributes.js';
 import type { Edit, Where } from '../edits.js';
 import { scimProblems } from '../problems.js';
 import type { Condition } from './filters.js';
 import { memberOf, type Operation, operationsOf, requireValue, simpleValue } from './operations.js';
 import { isSchema, nameIn, pathInvalid } from './paths.js';
-import { flag, keptValue, onlyOne, type Received, text, valueInvalid } from './values.js';
+import { flag, onlyOne, type Received, storedValue, text, valueInvalid } from './values.js';
 
 /** A full or partial update of a user. */
 export interface PersonChange {
@@ -51,7 +51,7 @@ export function externalIdOf(value: unknown): string | null {
 }
 
 /** Parses a POST or PUT body. An omitted `active` or `externalId` stays unchanged. */
-export function personIn(body: Received): NewPerson {
+export function parseUser(body: Received): NewPerson {
   const active = memberOf(body, 'active');
   const externalId = memberOf(body, 'externalId');
   return {
@@ -62,18 +62,18 @@ export function personIn(body: Received): NewPerson {
   };
 }
 
-function keptIn(body: Received): Kept {
+function keptIn(body: Received): StoredAttributes {
   const kept = keptOf(PERSON_ATTRIBUTES, body);
   const enterprise = memberOf(body, ENTERPRISE_USER);
   const extension = isRecord(enterprise) ? keptOf(ENTERPRISE_ATTRIBUTES, enterprise) : {};
   return Object.keys(extension).length === 0 ? kept : { ...kept, [ENTERPRISE_USER]: extension };
 }
 
-function keptOf(attributes: readonly Attribute[], object: Received): Kept {
-  const kept: Kept = {};
+function keptOf(attributes: readonly Attribute[], object: Received): StoredAttributes {
+  const kept: StoredAttributes = {};
   for (const [key, value] of Object.entries(object)) {
     const attribute = attributeOf(attributes, key);
-    const known = attribute && keptValue(attribute, value);
+    const known = attribute && storedValue(attribute, value);
     if (attribute !== undefined && known !== undefined) kept[attribute.name] = known;
   }
   return kept;
@@ -85,7 +85,7 @@ const WITHOUT_EXTENSION = ENTERPRISE_ATTRIBUTES.map(
 );
 
 /** Parses a PATCH body. */
-export function personChangeIn(body: Received): PersonChange {
+export function parseUserPatch(body: Received): PersonChange {
   const change: { -readonly [Name in keyof PersonChange]: PersonChange[Name] } = {};
   const edits: Edit[] = [];
   for (const operation of operationsOf(body)) {
@@ -118,14 +118,14 @@ function editsOf(operation: Operation): readonly Edit[] {
   const { name, parts, isMany = false } = attribute;
   const edit = { op, isEnterprise: ofCore === undefined, name, isMany };
   if (parts === undefined) {
-    return [{ ...edit, value: keptValue(attribute, simpleValue(operation, false)) }];
+    return [{ ...edit, value: storedValue(attribute, simpleValue(operation, false)) }];
   }
   if (path.where !== undefined && !isMany) throw pathInvalid(`${name} is not multi-valued.`);
   const where = path.where === undefined ? {} : { where: whereOf(name, parts, path.where) };
   const editOfPart = (partName: string, partValue: unknown): readonly Edit[] => {
     const part = attributeOf(parts, partName);
     if (part === undefined) return [];
-    const kept = op === 'remove' ? undefined : keptValue(part, partValue);
+    const kept = op === 'remove' ? undefined : storedValue(part, partValue);
     return [{ ...edit, ...where, part: part.name, value: kept }];
   };
   if (path.part !== undefined) return editOfPart(path.part, value);
@@ -135,7 +135,7 @@ function editsOf(operation: Operation): readonly Edit[] {
   if (isMany) return [{ ...edit, ...where, value: memberValue(attribute, value) }];
   // Sub-attributes that the value does not name stay unchanged (RFC 7644 §3.5.2.3).
   const one = onlyOne(value);
-  const named = isRecord(one) ? one : (keptValue(attribute, one) as Received | undefined);
+  const named = isRecord(one) ? one : (storedValue(attribute, one) as Received | undefined);
   if (named === undefined) return [edit];
   return Object.entries(named).flatMap(([key, partValue]) => editOfPart(key, partValue));
 }
@@ -143,14 +143,14 @@ function editsOf(operation: Operation): readonly Edit[] {
 /** Undefined if no value was sent: a `remove` then removes every value. */
 function listValue(attribute: Attribute, { value }: Operation): readonly Received[] | undefined {
   if (value === undefined || value === null) return undefined;
-  const all = (keptValue(attribute, value) ?? []) as readonly Received[];
+  const all = (storedValue(attribute, value) ?? []) as readonly Received[];
   if (all.filter((one) => one['primary'] === true).length <= 1) return all;
   throw valueInvalid(attribute.name, 'a list with at most one primary value');
 }
 
 function memberValue(attribute: Attribute, value: unknown): unknown {
   const { isMany: _list, ...one } = attribute;
-  return keptValue(one, value);
+  return storedValue(one, value);
 }
 
 function whereOf(
@@ -164,7 +164,7 @@ function whereOf(
     if (part === undefined || equals === undefined || part.name in where) {
       throw pathInvalid(`Select values of ${name} with eq, once for each sub-attribute.`);
     }
-    where[part.name] = keptValue(part, equals) ?? equals;
+    where[part.name] = storedValue(part, equals) ?? equals;
   }
   return where;
 }

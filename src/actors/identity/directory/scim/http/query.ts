@@ -3,7 +3,7 @@ import { optional } from 'superstruct';
 import { fields, opaque } from '../../../../../http/schema/schema.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import type { FindEntries } from '../calls.js';
-import type { Wanted } from '../serialize.js';
+import type { AttributeSelection } from '../serialize.js';
 import { conditionsOf } from './filters.js';
 import { valueInvalid } from './values.js';
 
@@ -28,7 +28,10 @@ export interface WantedQuery {
 }
 
 /** Including a sub-attribute includes its whole attribute. Excluding one has no effect. */
-export function wantedBy({ attributes, excludedAttributes }: WantedQuery): Wanted {
+export function parseAttributeSelection({
+  attributes,
+  excludedAttributes,
+}: WantedQuery): AttributeSelection {
   const without = namesIn(excludedAttributes).filter(({ isWhole }) => isWhole);
   return {
     only: attributes === undefined ? undefined : new Set(namesIn(attributes).map(nameOf)),
@@ -60,7 +63,7 @@ function namesIn(list = ''): readonly AttributeRef[] {
 }
 
 /** Whether the response needs the members, which can be expensive to list. */
-export function wantsMembers({ only, without }: Wanted): boolean {
+export function wantsMembers({ only, without }: AttributeSelection): boolean {
   return !without.has('members') && (only === undefined || only.has('members'));
 }
 

@@ -10,9 +10,9 @@ import { CORE_USER } from '../attributes.js';
 import type { PersonView } from '../calls.js';
 import { scimProblems } from '../problems.js';
 import { locationOf, selectAttributes, serializePage, serializeUser } from '../serialize.js';
-import { baseOf, directoryService, PERSON_BYTES_MAX, SCIM_PATH } from './context.js';
-import { type PersonChange, personChangeIn, personIn } from './parse-user.js';
-import { listQuery, parseListQuery, wantedBy, wantedQuery } from './query.js';
+import { baseOf, PERSON_BYTES_MAX, SCIM_PATH, scimClient } from './context.js';
+import { type PersonChange, parseUser, parseUserPatch } from './parse-user.js';
+import { listQuery, parseAttributeSelection, parseListQuery, wantedQuery } from './query.js';
 import { applyOrRemove, userRemovalIn } from './removals.js';
 
 const PATH = `${SCIM_PATH}/Users`;
@@ -58,7 +58,7 @@ const listPeople = defineRoute({
     const request = parseListQuery(call.query);
     const found = await context.ask(directory).findPeople(request);
     const base = baseOf(call, context);
-    const wanted = wantedBy(call.query);
+    const wanted = parseAttributeSelection(call.query);
     const show = (one: (typeof found.items)[number]) =>
       selectAttributes(serializeUser(base, one), wanted);
     return { status: 200, body: serializePage(found, request.skip, show) };
@@ -78,7 +78,7 @@ const getPerson = defineRoute({
     const person = await context.ask(directory).getPerson(call.path.id);
     const body = selectAttributes(
       serializeUser(baseOf(call, context), person),
-      wantedBy(call.query),
+      parseAttributeSelection(call.query),
     );
     return { status: 200, body };
   },
@@ -98,9 +98,9 @@ const createPerson = defineRoute({
   answers: [{ status: 201, description: 'The user.' }],
   problems: [scimProblems.user_name_taken, scimProblems.directory_value_invalid],
   handle: async (call, context) => {
-    const person = personIn(call.body);
+    const person = parseUser(call.body);
     const id = uuidV7(context.random, context.clock.wallMs());
-    const input = { id, person, by: directoryService(call.caller) };
+    const input = { id, person, by: scimClient(call.caller) };
     const request = context.ask(directory);
     const create = person.active === false ? request.createInactivePerson : request.createPerson;
     const created = await create(input);
@@ -134,16 +134,16 @@ function changePerson(method: 'PUT' | 'PATCH'): Route {
       scimProblems.directory_attribute_fixed,
     ],
     handle: async (call, context) => {
-      const target = { id: call.path.id, by: directoryService(call.caller) };
+      const target = { id: call.path.id, by: scimClient(call.caller) };
       const person = await applyOrRemove(
         (change: PersonChange) => context.ask(directory).changePerson({ ...target, change }),
-        () => (isWhole ? personIn(call.body) : personChangeIn(call.body)),
+        () => (isWhole ? parseUser(call.body) : parseUserPatch(call.body)),
         () => userRemovalIn(method, call.body),
       );
       await copyKills(person, context.ask);
       const body = selectAttributes(
         serializeUser(baseOf(call, context), person),
-        wantedBy(call.query),
+        parseAttributeSelection(call.query),
       );
       return { status: 200, body };
     },
@@ -160,7 +160,7 @@ const deletePerson = defineRoute({
   answers: [{ status: 204, description: 'The user was deleted and deprovisioned.' }],
   problems: [scimProblems.directory_entry_not_found],
   handle: async (call, { ask }) => {
-    await ask(directory).deletePerson({ ...call.path, by: directoryService(call.caller) });
+    await ask(directory).deletePerson({ ...call.path, by: scimClient(call.caller) });
     return { status: 204 };
   },
 });

@@ -21,7 +21,7 @@ export function valueInvalid(name: string, expected: string): Error {
 }
 
 /** Normalizes a value for storage. Returns undefined for null or an empty string. */
-export function keptValue(attribute: Attribute, value: unknown): unknown {
+export function storedValue(attribute: Attribute, value: unknown): unknown {
   if (attribute.isMany !== true) return keptOne(attribute, onlyOne(value));
   if (value === null || value === undefined) return undefined;
   const all = Array.isArray(value) ? value : [value];
