@@ -28,7 +28,10 @@ export function downloadTo(client: Socket, pass: Pass, resume: () => void): OnRe
   };
 }
 
-/** `upstream` is paused, and reads with `downloadTo`. Resolves when both sockets are closed, with the reason if the pass ended the tunnel. */
+/**
+ * `upstream` is paused, and reads with `downloadTo`. Resolves when both sockets are closed, with
+ * the reason if the pass ended the tunnel.
+ */
 export function runTunnel(
   client: Socket,
   upstream: Socket,
