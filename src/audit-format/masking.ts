@@ -12,13 +12,12 @@ import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
 import { DEPTH_MAX, MASK_PREFIX } from './format.js';
 
 /**
- * What takes the place of a masked value. `remove` leaves nothing of it; `recognise` leaves an HMAC
- * by which the same value can be recognised, since a plain hash of something guessable can be
- * reversed.
+ * `remove` leaves nothing of the value. `recognise` leaves an HMAC, so that equal values can be
+ * correlated; a plain hash of a guessable value could be reversed.
  */
 export type MaskingMode = 'remove' | 'recognise';
 
-/** A field whose value is masked whole, whatever its type (null stays: nothing was there). */
+/** Masks a field's whole value, of any type except null. */
 export interface FieldRule {
   /**
    * A name at any depth (`password`), the end of a name (`*password`), or a path from `data`
@@ -27,103 +26,100 @@ export interface FieldRule {
    */
   readonly field: string;
   readonly treatment: MaskingMode;
-  /** Types of values that say nothing of a secret: they stay, also in lists and objects of them. */
+  /** Value types that cannot be secrets and stay unmasked, also inside lists and objects. */
   readonly stays?: ReadonlyArray<'boolean' | 'number'>;
 }
 
 /** A pattern whose matches are masked inside every string and every name. */
 export interface PatternRule {
-  /** What it finds, for people. */
+  /** A description for error messages. */
   readonly name: string;
-  /** Source of a regular expression, with the flags `gu`. Must be linear: callers choose texts. */
+  /**
+   * A regular expression, with the flags `gu`. Must run in linear time: callers choose the input.
+   */
   readonly pattern: string;
   readonly ignoresCase?: boolean;
-  /** Source of a quicker one, which finds something in every text in which this one does. */
+  /** A faster prefilter expression that matches every string that `pattern` matches. */
   readonly sign?: string;
   readonly treatment: MaskingMode;
 }
 
-/** A named set of rules. */
 export interface MaskingProfile {
   readonly name: string;
   readonly fields: readonly FieldRule[];
   readonly patterns: readonly PatternRule[];
 }
 
-/** The key of the HMACs that recognise: derived from the signing key, so each replica has it. */
+/** The HMAC key. It is derived from the signing key, so every replica has it. */
 export interface MaskingKey {
   readonly keyId: string;
   readonly secret: Uint8Array;
 }
 
-/** Data without what the profile masks. */
 export interface Masked {
   readonly value: Json;
-  /** Where it is not as it was given: JSON pointers (RFC 6901), in document order. */
+  /** JSON pointers (RFC 6901) to the changed values, in document order. */
   readonly pointers: readonly string[];
 }
 
-/** A profile made ready. */
+/** A compiled profile. */
 export interface Masking {
   readonly profile: string;
   /**
-   * Masks a value that will stand at `/<name>` of an event. Lone surrogates become U+FFFD: no text
-   * that a caller can send makes evidence impossible. Throws `CodedError` `evidence_invalid` for
-   * what is not JSON or nests too deep.
+   * Masks the value at `/<name>` of an event. Lone surrogates become U+FFFD, so that no caller's
+   * string can prevent an audit record. Throws `evidence_invalid` for a value that is not JSON or
+   * nests too deeply.
    */
   mask(value: unknown, name: string): Masked;
 }
 
-/** The label under which a signing key gives the key of the HMACs: `Keyring.derive`. */
+/** The `Keyring.derive` label of the HMAC key. */
 export const MASKING_LABEL = 'evidence-masking';
-/** Rules that an operator can read through; and each of them is tried on every name or string. */
+/** Bounded because every rule is tried on every name or string. */
 const FIELDS_MAX = 256;
 const PATTERNS_MAX = 64;
 const PATTERN_CHARACTERS_MAX = 4096;
-/** 128 bits of an HMAC recognise a value and keep a record short. */
+/** 128 bits identify a value and keep the record short. */
 const MAC_DIGITS = 32;
-/**
- * Names and short texts that are known: events repeat most of theirs. Callers may invent more, so
- * what is known is forgotten when there is too much of it.
- */
+/** Cache size for names and short strings, which events mostly repeat. Callers can invent more. */
 const KNOWN_TEXTS_MAX = 1024;
-/** A longer one seldom comes again, and would stay in memory. */
+/** Longer strings rarely repeat and are not cached. */
 const KNOWN_CHARACTERS_MAX = 64;
-/** Stands for a value of which nothing is left. */
 const REMOVED = '[masked]';
 
 /**
- * Makes a profile ready. Throws `CodedError` `masking_profile_invalid`, which names the rule.
- * `key` is `Keyring.derive(MASKING_LABEL)` or as good.
+ * Throws `masking_profile_invalid`, naming the rule. `key` is `Keyring.derive(MASKING_LABEL)` or
+ * equivalent.
  */
 export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Masking {
-  if (profile.fields.length > FIELDS_MAX) throw refused(`more than ${FIELDS_MAX} fields`);
-  if (profile.patterns.length > PATTERNS_MAX) throw refused(`more than ${PATTERNS_MAX} patterns`);
+  if (profile.fields.length > FIELDS_MAX) throw invalidProfile(`more than ${FIELDS_MAX} fields`);
+  if (profile.patterns.length > PATTERNS_MAX)
+    throw invalidProfile(`more than ${PATTERNS_MAX} patterns`);
   const fields = prepareFields(profile.fields);
   const patterns = profile.patterns.map((rule) => ({
     expression: compile(rule),
     treatment: rule.treatment,
   }));
-  const stand = (treatment: MaskingMode, text: string): string =>
+  const replacement = (treatment: MaskingMode, text: string): string =>
     treatment === 'remove' ? REMOVED : `[hmac-sha256:${key.keyId}:${macOf(key.secret, text)}]`;
-  const signs = signsOf(profile.patterns);
+  const prefilters = prefiltersOf(profile.patterns);
   const clean = new BoundedCache<string, true>(KNOWN_TEXTS_MAX);
   const maskText = (text: string): string => {
     if (clean.has(text)) return text;
     let masked = text.toWellFormed();
-    if (!signs.some((sign) => sign.test(masked))) {
+    if (!prefilters.some((sign) => sign.test(masked))) {
       if (masked.length <= KNOWN_CHARACTERS_MAX) clean.set(masked, true);
       return masked;
     }
     for (const { expression, treatment } of patterns) {
-      masked = masked.replace(expression, (match) => stand(treatment, match));
+      masked = masked.replace(expression, (match) => replacement(treatment, match));
     }
     return masked;
   };
   return {
     profile: profile.name,
     mask: (value, name) => {
-      const walk = new Walk(fields, maskText, stand);
+      const walk = new Walk(fields, maskText, replacement);
       const masked = walk.maskValue(value, new Place(undefined, name));
       return { value: masked, pointers: [...walk.pointers] };
     },
@@ -136,29 +132,31 @@ function macOf(secret: Uint8Array, text: string): string {
 }
 
 function compile(rule: PatternRule): RegExp {
-  if (rule.pattern.length > PATTERN_CHARACTERS_MAX) throw refused(`${rule.name} is too long`);
+  if (rule.pattern.length > PATTERN_CHARACTERS_MAX)
+    throw invalidProfile(`${rule.name} is too long`);
   let expression: RegExp;
   try {
     expression = new RegExp(rule.pattern, rule.ignoresCase === true ? 'giu' : 'gu');
   } catch (cause) {
-    throw refused(`the pattern of ${rule.name} is not a valid regular expression`, cause);
+    throw invalidProfile(`the pattern of ${rule.name} is not a valid regular expression`, cause);
   }
-  if (expression.test('')) throw refused(`the pattern of ${rule.name} matches the empty string`);
+  if (expression.test(''))
+    throw invalidProfile(`the pattern of ${rule.name} matches the empty string`);
   return expression;
 }
 
-/** What means something else beside other patterns: a reference back, a name of a group. */
+/** Backreferences and named groups, which change meaning when patterns are combined. */
 const NOT_COMBINABLE = /\\[1-9k]|\(\?<[^=!]/;
 
-/** Whether there is a match is all the same if it takes what must stand before it with it. */
+/** For a yes-or-no test, a leading lookbehind is equivalent to an ordinary group. */
 const LOOK_BEHIND = /^\(\?<=/;
 
 /**
- * Expressions of which one finds something in a text where any of the patterns does, so that a text
- * without secrets, as nearly all are, is looked through a few times at most. Signs are by
- * themselves: where all begins with few characters, the engine passes over most of a text.
+ * Prefilters, one of which matches wherever any pattern does, so that a string without secrets is
+ * scanned at most three times. `sign` expressions are combined separately: they start with few
+ * distinct characters, which lets the regex engine skip most of a string.
  */
-function signsOf(rules: readonly PatternRule[]): readonly RegExp[] {
+function prefiltersOf(rules: readonly PatternRule[]): readonly RegExp[] {
   const others = rules.filter(({ sign }) => sign === undefined);
   if (others.some((rule) => rule.ignoresCase === true || NOT_COMBINABLE.test(rule.pattern))) {
     return [/^/];
@@ -175,18 +173,18 @@ function signsOf(rules: readonly PatternRule[]): readonly RegExp[] {
     .map((sources) => new RegExp(sources.map((source) => `(?:${source})`).join('|'), 'u'));
 }
 
-function refused(why: string, cause?: unknown): CodedError {
+function invalidProfile(why: string, cause?: unknown): CodedError {
   return new CodedError('masking_profile_invalid', `the masking profile cannot be used: ${why}`, {
     cause,
   });
 }
 
-/** Field rules by how they are found. */
+/** Field rules, grouped by how they match. */
 interface Fields {
   readonly names: ReadonlyMap<string, FieldRule>;
   readonly endings: ReadonlyArray<readonly [ending: string, rule: FieldRule]>;
   readonly paths: ReadonlyArray<readonly [path: readonly string[], rule: FieldRule]>;
-  /** What `names` and `endings` say of a name as it is given: the same ones come all the time. */
+  /** Caches lookups in `names` and `endings` by the original name. */
   readonly known: Map<string, FieldRule | undefined>;
 }
 
@@ -198,12 +196,13 @@ function prepareFields(rules: readonly FieldRule[]): Fields {
     const { field } = rule;
     if (field.startsWith('/')) {
       const path = field.slice(1).split('/').map(readPathName);
-      if (path.some((name) => name === '')) throw refused(`the path ${field} has an empty name`);
+      if (path.some((name) => name === ''))
+        throw invalidProfile(`the path ${field} has an empty name`);
       paths.push([path, rule]);
       continue;
     }
     const name = unnumbered(field);
-    if (name === '') throw refused('a field has no name');
+    if (name === '') throw invalidProfile('a field has no name');
     if (field.startsWith('*')) endings.push([name, rule]);
     else names.set(name, rule);
   }
@@ -214,7 +213,7 @@ function readPathName(name: string): string {
   return name === '*' ? name : plainName(name.replaceAll('~1', '/').replaceAll('~0', '~'));
 }
 
-/** A name as rules compare it: `X-Api-Key`, `api_key` and `apiKey` end alike. */
+/** Normalizes a name, so that `X-Api-Key`, `api_key` and `apiKey` have the same suffix. */
 function plainName(name: string): string {
   return name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
 }
@@ -227,8 +226,8 @@ function unnumbered(name: string): string {
 /** As in `tokens: { prompt: 12 }`; another name could be a secret itself. */
 const NAME_OF_VALUE = /^[a-z][A-Za-z_]{0,31}$/;
 
-/** Whether the value, or all that it holds, is of types that stay under this rule. */
-function doesStay({ stays = [] }: FieldRule, value: unknown): boolean {
+/** Whether the value, or everything in it, has a type that the rule exempts. */
+function isExempt({ stays = [] }: FieldRule, value: unknown): boolean {
   const isOf = (one: unknown): boolean => {
     if (typeof one !== 'object' || one === null) return (stays as string[]).includes(typeof one);
     if (Array.isArray(one)) return one.every(isOf);
@@ -237,12 +236,12 @@ function doesStay({ stays = [] }: FieldRule, value: unknown): boolean {
   return stays.length > 0 && isOf(value);
 }
 
-/** Where a value stands; its pointer is only made when something there is masked. */
+/** A value's location. The pointer is built only if the value is masked. */
 class Place {
   constructor(
     readonly parent: Place | undefined,
     readonly name: string,
-    /** What the rules look at: the name as it was given, or what a list says instead of one. */
+    /** The name that rules match: the original name, or one from `optionAt` or `nameInPair`. */
     readonly called = name,
   ) {}
 
@@ -251,7 +250,7 @@ class Place {
     return this.parent === undefined ? own : this.parent.pointer() + own;
   }
 
-  /** Whether the names from below `data` down to here are those of the path. */
+  /** Whether this location matches `path`, which is relative to `data`. */
   fits(path: readonly string[]): boolean {
     let place: Place = this;
     for (let index = path.length - 1; index >= 0; index -= 1) {
@@ -263,14 +262,13 @@ class Place {
   }
 }
 
-/** One walk over one value. */
 class Walk {
   readonly pointers = new Set<string>();
 
   constructor(
     private readonly fields: Fields,
     private readonly maskText: (text: string) => string,
-    private readonly stand: (treatment: MaskingMode, text: string) => string,
+    private readonly replacement: (treatment: MaskingMode, text: string) => string,
   ) {}
 
   maskValue(value: unknown, place: Place, depth = 0): Json {
@@ -278,7 +276,7 @@ class Walk {
     const treatment = this.treatmentOf(place, value);
     if (treatment !== undefined) {
       this.pointers.add(place.pointer());
-      return this.stand(treatment, textOf(value));
+      return this.replacement(treatment, textOf(value));
     }
     if (typeof value === 'string') return this.maskString(value, place);
     if (typeof value !== 'object' || value === null) return value as Json;
@@ -296,7 +294,7 @@ class Walk {
     return masked;
   }
 
-  /** What needs no masking, as nearly everything, is not copied. */
+  /** Copies the object only if something in it is masked. */
   private maskObject(value: object, place: Place, depth: number): JsonObject {
     if (Object.getPrototypeOf(value) !== Object.prototype) checkPlain(value);
     const members = value as JsonObject;
@@ -323,11 +321,11 @@ class Walk {
       if (shown !== name) this.pointers.add(new Place(place, shown).pointer());
       members.set(shown, this.maskValue(member, new Place(place, shown, name), depth + 1));
     }
-    // `fromEntries` makes a member of `__proto__` where an assignment would not.
+    // Unlike assignment, `fromEntries` keeps `__proto__` as an ordinary member.
     return Object.fromEntries(members);
   }
 
-  /** Two masked names of one object can look alike: the second gets a number. */
+  /** Two names in one object can mask to the same string, so the second gets a number. */
   private freeName(name: string, taken: ReadonlyMap<string, Json>): string {
     let free = name;
     for (let count = 2; taken.has(free); count += 1) free = `${name} ${count}`;
@@ -338,7 +336,7 @@ class Walk {
     if (place.parent === undefined || value === null) return undefined;
     const { paths } = this.fields;
     const rule = this.ruleOfName(place.called) ?? paths.find(([path]) => place.fits(path))?.[1];
-    return rule === undefined || doesStay(rule, value) ? undefined : rule.treatment;
+    return rule === undefined || isExempt(rule, value) ? undefined : rule.treatment;
   }
 
   private ruleOfName(given: string): FieldRule | undefined {
@@ -352,13 +350,13 @@ class Walk {
   }
 }
 
-/** The option whose value that item is, as in `['--password', …]`. */
+/** The option that precedes this item, as in `['--password', …]`. */
 function optionAt(items: readonly unknown[], index: number): string | undefined {
   const before = items[index - 1];
   return typeof before === 'string' && before.startsWith('-') ? before : undefined;
 }
 
-/** What a pair calls its value, as headers and variables do: `{ name: 'Cookie', value: … }`. */
+/** The name in a name-value pair, such as `{ name: 'Cookie', value: … }`. */
 function nameInPair({ name, key }: JsonObject): string | undefined {
   return typeof name === 'string' ? name : typeof key === 'string' ? key : undefined;
 }

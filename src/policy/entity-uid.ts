@@ -1,10 +1,8 @@
-/** A Cedar entity's type and ID. */
 export interface EntityUid {
   readonly type: string;
   readonly id: string;
 }
 
-/** A key for maps. */
 export function entityKey({ type, id }: EntityUid): string {
   return `${type}::${JSON.stringify(id)}`;
 }

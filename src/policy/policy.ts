@@ -35,7 +35,7 @@ import { SCHEMA_FILE } from './validation/cedar-source.js';
 import { type CheckedPolicy, checkPolicy, type ReadyPolicy } from './validation/check-policy.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './validation/issue.js';
 
-/** Who asks; policies see it as `context.caller`, where the schema declares that. */
+/** Policies see it as `context.caller`, if the schema declares that. */
 export interface PolicyCaller {
   readonly type: string;
   readonly id: string;
@@ -43,25 +43,23 @@ export interface PolicyCaller {
 
 export type { Owners };
 
-/** What the policies say. */
 export interface PolicyVerdict {
   readonly decision: 'allow' | 'deny' | 'needs_approval';
   /** Ids of the policies that decided, or one of `no_policy_permits`, `request_invalid` … */
   readonly reasons: readonly string[];
 }
 
-/** An accepted policy. */
 export interface Policy {
   /** SHA-256 over all its files, in hexadecimal. */
   readonly digest: string;
-  /** All its files: see `packPolicy`. */
+  /** All its files, compressed by `packPolicy`. */
   readonly packed: string;
   readonly policies: number;
   readonly approvalTtlMs: number;
   /**
-   * `atMs`: when it is asked (ms since the Unix epoch), which policies may look at. `grantsOf`:
-   * what these people have been given at that time; asked only where policies can see it.
-   * `posture`: the value of `principal.posture`, used only if `hasPosture`.
+   * `atMs`: the request time in ms since the Unix epoch. `grantsOf`: the owners' grants at that
+   * time, called only if policies can see them. `posture`: the value of `principal.posture`, used
+   * only if `hasPosture`.
    */
   decide(
     request: PolicyRequest,
@@ -73,13 +71,13 @@ export interface Policy {
   ): PolicyVerdict;
   /** Whether `decide` denies the request at any time and with any arguments. */
   alwaysDenies(...request: Parameters<Policy['decide']>): boolean;
-  /** See `normalizeRequest`: what is decided about, and to be recorded. */
+  /** The request as it is evaluated and recorded: see `normalizeRequest`. */
   asRead(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest;
-  /** A stream's settings from the same version of the policy directory. */
+  /** A module's settings from the same version of the policy directory. */
   settings<Settings>(file: SettingsFile<Settings>): Settings;
-  /** Whether that principal is the device's own, or its user's. */
+  /** Whether the principal belongs to the device or to its user. */
   isOwn(principal: EntityUid, device: { readonly id: string; readonly user: string }): boolean;
-  /** Whose that principal is, at whatever distance, itself included. */
+  /** Direct and indirect owners, including the principal itself. */
   ownersOf(principal: EntityUid): Owners;
   /** Whether the server supplies `posture` for principals of that type. */
   hasPosture(type: string): boolean;
@@ -87,7 +85,7 @@ export interface Policy {
   actionKey(action: string): string | undefined;
 }
 
-/** An accepted policy and what is doubtful about it, or why there is none. */
+/** An accepted policy with its warnings, or the errors that rejected it. */
 export type PolicyOutcome =
   | { readonly policy: Policy; readonly digest: string; readonly issues: readonly PolicyIssue[] }
   | {
@@ -96,15 +94,14 @@ export type PolicyOutcome =
       readonly issues: readonly PolicyIssue[];
     };
 
-/** What the library says of a request that does not fit the schema, in characters. */
+/** In characters. */
 const REASON_MAX = 512;
-/** Of a directory that has files of streams and no policy. */
+/** For a directory that has only settings files. */
 const NO_POLICY: PolicyVerdict = { decision: 'deny', reasons: ['no_policy'] };
-/** What became of a request that the engine died of, and of one that found none. */
-const ENGINE_DIED = deniedFor('the policy engine died of it');
-const ENGINE_MISSING = deniedFor('there is no policy engine at the moment');
+const ENGINE_CRASHED = deniedFor('the request crashed the policy engine');
+const ENGINE_MISSING = deniedFor('the policy engine is restarting');
 
-/** Checks and opens a policy here and now: for commands, which keep nobody waiting. */
+/** Validates and opens a policy on the calling thread. For CLI commands, which may block. */
 export function acceptPolicy(
   files: readonly PolicyFile[],
   settingsFiles: readonly SettingsFile<unknown>[] = [],
@@ -112,15 +109,14 @@ export function acceptPolicy(
   return openPolicy(checkPolicy(files, settingsFiles));
 }
 
-/** What decides for one policy. Some 15 ms and 10 MB. */
+/** Takes about 15 ms and 10 MB. */
 export function newEngine(): Cedar {
   return newCedar();
 }
 
 /**
- * The policy that was checked, with an engine that no other has. Some 10 ms, however many policies
- * and entities there are: the engine reads policies when a request needs them. Policies that were
- * opened before go on deciding, whatever the texts are.
+ * Opens a validated policy with its own engine, so that it cannot crash policies opened earlier.
+ * Takes about 10 ms at any size, because the engine parses policies on demand.
  */
 export function openPolicy(
   checked: CheckedPolicy,
@@ -131,32 +127,32 @@ export function openPolicy(
   if (ready === undefined) return { policy: undefined, digest, issues };
   const { schema } = ready;
   const cedar = engine ?? newEngine();
-  const refused = (issue: PolicyIssue): PolicyOutcome => {
+  const rejected = (issue: PolicyIssue): PolicyOutcome => {
     return { policy: undefined, digest, issues: [issue, ...issues] };
   };
   try {
-    const answer = callCedar(
+    const result = callCedar(
       () => ({ file: SCHEMA_FILE, line: 1, column: 1 }),
       () => cedar.preparseSchema(SCHEMA_NAME, schema),
     );
-    if (answer.type === 'failure') {
-      return refused(fileIssue(SCHEMA_FILE, answer.errors[0]?.message ?? 'it cannot be read'));
+    if (result.type === 'failure') {
+      return rejected(fileIssue(SCHEMA_FILE, result.errors[0]?.message ?? 'it cannot be read'));
     }
   } catch (error) {
-    if (error instanceof CedarCrash) return refused(error.issue);
+    if (error instanceof CedarCrash) return rejected(error.issue);
     throw error;
   }
-  const lasting = new RestartingEngine(cedar, ready, environment);
-  return { policy: new CedarPolicy(digest, lasting, ready, environment.clock), digest, issues };
+  const restarting = new RestartingEngine(cedar, ready, environment);
+  return { policy: new CedarPolicy(digest, restarting, ready, environment.clock), digest, issues };
 }
 
-/** Unlike the id of a policy, the reason has a space: `evaluation_failed: …`. */
+/** The space distinguishes this reason from a policy ID. */
 function deniedFor(why: string): PolicyVerdict {
   return { decision: 'deny', reasons: [`evaluation_failed: ${why}`] };
 }
 
-/** Whether that was said of one request alone: its words may be about what others do not have. */
-function isOfOne({ reasons }: PolicyVerdict): boolean {
+/** An error reason may describe details of one request, so its class must not share it. */
+function isRequestSpecific({ reasons }: PolicyVerdict): boolean {
   return reasons.some((reason) => reason.includes(' '));
 }
 
@@ -183,7 +179,7 @@ class CedarPolicy implements Policy {
     this.approvalTtlMs = ready.approvalTtlMs;
     this.declared = new DeclaredTexts(ready.declared);
     this.entities = new RequestEntities(ready, this.declared);
-    this.classes = new RequestClasses(ready, (question) => this.entities.marksOf(question));
+    this.classes = new RequestClasses(ready, (fullQuery) => this.entities.marksOf(fullQuery));
     this.server = new ServerContext(ready.timeZone);
     this.faults = new RequestFaults(ready.schema);
   }
@@ -205,8 +201,8 @@ class CedarPolicy implements Policy {
     membership?: Membership,
   ): PolicyVerdict {
     const query = this.entities.withGroups(
-      toQuery(this.ready.actions, request, (said, names) =>
-        this.server.added(said, names, caller, atMs),
+      toQuery(this.ready.actions, request, (supplied, names) =>
+        this.server.added(supplied, names, caller, atMs),
       ),
       membership,
     );
@@ -216,21 +212,21 @@ class CedarPolicy implements Policy {
       const reason = `request_invalid: ${name} must be ${misfit.expected}`;
       return { decision: 'deny', reasons: [reason.slice(0, REASON_MAX)] };
     }
-    const asked = this.hasPosture(query.principal.type) ? { ...query, posture } : query;
-    const hasGrants = this.ready.actions.granted.has(asked.principal.type);
-    const question = hasGrants
-      ? { ...asked, grants: grantsOf(this.ownersOf(asked.principal)) }
-      : asked;
-    const shared = this.classes.of(question);
+    const withPosture = this.hasPosture(query.principal.type) ? { ...query, posture } : query;
+    const hasGrants = this.ready.actions.granted.has(withPosture.principal.type);
+    const fullQuery = hasGrants
+      ? { ...withPosture, grants: grantsOf(this.ownersOf(withPosture.principal)) }
+      : withPosture;
+    const shared = this.classes.of(fullQuery);
     const sharedName = shared === undefined ? undefined : nameOf(shared);
     const known = sharedName === undefined ? undefined : this.known.get(sharedName);
     if (known !== undefined) return known;
-    const ownName = nameOf(this.classes.alone(question));
+    const ownName = nameOf(this.classes.alone(fullQuery));
     const before = this.known.get(ownName);
     if (before !== undefined) return before;
-    const verdict = this.judgeOrDie(question);
+    const verdict = this.tryEvaluate(fullQuery);
     if (verdict === undefined) return ENGINE_MISSING;
-    this.known.set(isOfOne(verdict) ? ownName : (sharedName ?? ownName), verdict);
+    this.known.set(isRequestSpecific(verdict) ? ownName : (sharedName ?? ownName), verdict);
     return verdict;
   }
 
@@ -257,33 +253,33 @@ class CedarPolicy implements Policy {
     return misfits.find(({ path }) => guards.some((guard) => isGuarded(guard, path)));
   }
 
-  /** Undefined: ask again later. */
-  private judgeOrDie(question: PolicyQuery): PolicyVerdict | undefined {
+  /** Undefined while the engine restarts. That result must not be cached. */
+  private tryEvaluate(fullQuery: PolicyQuery): PolicyVerdict | undefined {
     try {
-      return this.judge(question);
+      return this.evaluate(fullQuery);
     } catch (error) {
       if (error instanceof EngineMissing) return undefined;
-      // To be remembered: the same request again would end the next engine too.
-      if (error instanceof EngineCrash) return ENGINE_DIED;
+      // Cached, because the same request would crash the next engine too.
+      if (error instanceof EngineCrash) return ENGINE_CRASHED;
       throw error;
     }
   }
 
-  private judge(question: PolicyQuery): PolicyVerdict {
+  private evaluate(fullQuery: PolicyQuery): PolicyVerdict {
     if (this.policies === 0) return NO_POLICY;
-    const { principal, action, resource, context } = question;
-    if (principal.id === resource.id && this.entities.setsPrincipalAttributes(question)) {
+    const { principal, action, resource, context } = fullQuery;
+    if (principal.id === resource.id && this.entities.setsPrincipalAttributes(fullQuery)) {
       return { decision: 'deny', reasons: ['request_invalid: attributes of the principal'] };
     }
-    const missing = this.entities.missing(question);
+    const missing = this.entities.missing(fullQuery);
     if (missing !== undefined) {
       return { decision: 'deny', reasons: [`request_invalid: there is no ${missing}`] };
     }
-    const slice = this.cedar.sliceOf(this.entities.marksOf(question));
-    const entities = this.entities.forEngine(question, slice.reach);
-    const shape = entities.length === 0 ? this.shapeOf(question, slice.reach) : undefined;
+    const slice = this.cedar.sliceOf(this.entities.marksOf(fullQuery));
+    const entities = this.entities.forEngine(fullQuery, slice.reach);
+    const shape = entities.length === 0 ? this.shapeOf(fullQuery, slice.reach) : undefined;
     const isKnown = shape !== undefined && this.shapes.has(shape);
-    const answer = this.cedar.statefulIsAuthorized({
+    const result = this.cedar.statefulIsAuthorized({
       principal: { ...principal },
       action: { ...action },
       resource: { ...resource },
@@ -294,19 +290,19 @@ class CedarPolicy implements Policy {
         ? { validateRequest: false }
         : { preparsedSchemaName: SCHEMA_NAME, validateRequest: true }),
     });
-    if (answer.type === 'failure') {
+    if (result.type === 'failure') {
       const attrs = this.entities.withGrants(
-        question,
+        fullQuery,
         resource,
-        this.entities.attrsOf(question)(entityKey(resource)),
+        this.entities.attrsOf(fullQuery)(entityKey(resource)),
       );
       const why =
-        this.faults.of({ ...question, attrs }) ??
-        answer.errors.map(({ message }) => withoutValues(message)).join('; ');
+        this.faults.of({ ...fullQuery, attrs }) ??
+        result.errors.map(({ message }) => withoutValues(message)).join('; ');
       return { decision: 'deny', reasons: [`request_invalid: ${why}`.slice(0, REASON_MAX)] };
     }
     if (shape !== undefined && !isKnown) this.shapes.add(shape);
-    const { decision, diagnostics } = answer.response;
+    const { decision, diagnostics } = result.response;
     // A forbid that could not be evaluated would otherwise count as one that does not apply.
     const failed = diagnostics.errors.map(
       ({ policyId }) => `evaluation_failed:${idIn(slice, policyId)}`,
@@ -316,12 +312,12 @@ class CedarPolicy implements Policy {
     if (decision === 'deny') {
       return { decision, reasons: reasons.length === 0 ? ['no_policy_permits'] : reasons };
     }
-    const asking = reasons.filter((id) => this.ready.approvals.has(id));
-    if (asking.length > 0) return { decision: 'needs_approval', reasons: asking };
+    const needingApproval = reasons.filter((id) => this.ready.approvals.has(id));
+    if (needingApproval.length > 0) return { decision: 'needs_approval', reasons: needingApproval };
     return { decision: 'allow', reasons };
   }
 
-  /** Undefined where the engine has to see the schema: it knows the groups of actions from it. */
+  /** Undefined if the engine needs the schema, which also defines action groups. */
   private shapeOf(
     { principal, action, resource, context }: PolicyQuery,
     { named }: Reach,

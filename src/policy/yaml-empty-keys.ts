@@ -7,7 +7,6 @@ import type { Struct } from 'superstruct';
 import { isMap, isScalar, isSeq, YAMLSeq } from 'yaml';
 import { isRecord } from '../runtime/is-record.js';
 
-/** Whether a parsed node stands for no value. */
 export function isEmptyNode(node: unknown): boolean {
   return node === null || (isScalar(node) && node.value === null);
 }

@@ -95,11 +95,14 @@ async function decideOnThread(asks: readonly ThreadRequest[]): Promise<ThreadRes
 }
 
 const ALLOWED = { decision: 'allow', reasons: ['agents-call-tools'] };
-const DIED = { decision: 'deny', reasons: ['evaluation_failed: the policy engine died of it'] };
+const DIED = {
+  decision: 'deny',
+  reasons: ['evaluation_failed: the request crashed the policy engine'],
+};
 
 const MISSING = {
   decision: 'deny',
-  reasons: ['evaluation_failed: there is no policy engine at the moment'],
+  reasons: ['evaluation_failed: the policy engine is restarting'],
 };
 
 t.test('a request that crashes the engine is denied, and the next is decided', async (t) => {

@@ -102,7 +102,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   await eventually(says, SOON_MS, 'the replica that has published what was lost');
   await run(asked, 'audit', 'accept-restore');
   const redone = await run(unasked, 'audit', 'redo', evidence);
-  t.match(redone, `${late.id} of dora: has to enrol again\n`);
+  t.match(redone, `${late.id} of dora: must enroll again\n`);
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'the gateway');
   for (const each of [asked, unasked]) {
     t.equal(await each.authenticate(kept.credential), 'in');

@@ -4,7 +4,6 @@ import type { JsonSchema, Leaf } from './schema.js';
 
 type Shape = Readonly<Record<string, Struct<unknown, unknown>>>;
 
-/** Throws an Error naming the kind, so that no route is documented by a guess. */
 export function jsonSchemaOf(struct: Struct<unknown, unknown>): JsonSchema {
   const json = schemaOf(struct);
   const { type } = json;
@@ -33,7 +32,6 @@ function schemaOf(struct: Struct<unknown, unknown>): JsonSchema {
   }
 }
 
-/** Whether a field may be absent. */
 export function isOptional(struct: Struct<unknown, unknown>): boolean {
   return struct.is(undefined);
 }

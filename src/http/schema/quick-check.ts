@@ -7,38 +7,38 @@
 import { is, type Struct } from 'superstruct';
 import { isRecord } from '../../runtime/is-record.js';
 
-/** False: superstruct has to look. */
+/** False means that Superstruct must validate the value, not that it is invalid. */
 export type QuickCheck = (value: unknown) => boolean;
 
 type AnyStruct = Struct<unknown, unknown>;
 type Shape = Readonly<Record<string, AnyStruct>>;
 
-/** By what a struct carries in `schema`, which `optional` keeps. */
+/** Keyed by a struct's `schema`, which `optional` preserves. */
 const leaves = new WeakMap<object, QuickCheck>();
 const shapes = new WeakSet<object>();
-const made = new WeakMap<AnyStruct, QuickCheck>();
+const checks = new WeakMap<AnyStruct, QuickCheck>();
 
-/** From now on values of structs with this schema are valid where `test` says so. */
+/** Registers the check for structs with this schema. */
 export function quickLeaf(schema: object, test: QuickCheck): void {
   leaves.set(schema, test);
 }
 
-/** From now on structs with this schema are objects with exactly these fields. */
+/** Registers a schema as an object with exactly these fields. */
 export function quickShape(schema: object): void {
   shapes.add(schema);
 }
 
-/** Values of this struct are valid where the check says so. */
+/** Registers the check for one struct. */
 export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
-  made.set(struct, check);
+  checks.set(struct, check);
 }
 
-/** The check of a struct; one that knows nothing of it is never sure. */
+/** For an unregistered struct, the check always returns false. */
 export function quickCheck(struct: AnyStruct): QuickCheck {
-  let check = made.get(struct);
+  let check = checks.get(struct);
   if (check === undefined) {
     check = orAbsent(struct, checkOf(struct.schema));
-    made.set(struct, check);
+    checks.set(struct, check);
   }
   return check;
 }

@@ -14,14 +14,13 @@ import { quickCheck, quickLeaf, quickShape, quickStruct } from './quick-check.js
 /** A JSON Schema (2020-12), as OpenAPI 3.1 uses it. */
 export type JsonSchema = { readonly [keyword: string]: unknown };
 
-/** What a leaf carries in `schema`. */
 export interface Leaf {
   readonly json: JsonSchema;
   /** Completes "must be …". */
   readonly expected: string;
 }
 
-/** Of a time, which is a number between threads: see `view.ts`. */
+/** A time, which is a number between threads: see `view.ts`. */
 export interface TimeLeaf extends Leaf {
   readonly isTime: true;
 }
@@ -49,7 +48,7 @@ function leaf<T>(
 
 const unknownField = leaf<never>(UNKNOWN_FIELD, {}, 'omitted: unknown field', () => false);
 
-/** An object with exactly these fields; superstruct's `object`, but with failures of ours. */
+/** An object with exactly these fields. Like Superstruct's `object`, with our error messages. */
 export const fields = strictObject as unknown as typeof object;
 
 function strictObject(shape: Shape): Struct<unknown, unknown> {
@@ -72,7 +71,7 @@ function strictObject(shape: Shape): Struct<unknown, unknown> {
   });
 }
 
-/** A list of `least` to `most` members; superstruct's `array`, but with failures of ours. */
+/** Like Superstruct's `array`, with length bounds and our error messages. */
 export function listOf<T, Schema>(
   member: Struct<T, Schema>,
   least: number,
@@ -106,8 +105,8 @@ export function listOf<T, Schema>(
 }
 
 /**
- * Described as that struct, though anything comes through: for members of a list that are judged
- * one by one, so that the others count.
+ * Documented as the given struct, but accepts anything. For list items that are validated
+ * individually, so that one invalid item does not reject the rest.
  */
 export function asGiven<Schema>({
   type,
@@ -121,14 +120,14 @@ export function asGiven<Schema>({
   return struct;
 }
 
-/** Names and ids are 1 to 256 characters; a character is a Unicode code point. */
+/** In Unicode code points. */
 export const NAME_LENGTH_MAX = 256;
-/** And what some programs take for the end of a line: an export has a record on each. */
+/** Includes Unicode line separators, because exports have one record per line. */
 const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/u;
 
 function isName(value: unknown): boolean {
   if (typeof value !== 'string' || value.length === 0) return false;
-  // A code point is at most two units, so that long texts need not be walked.
+  // A code point is at most two UTF-16 code units, so long strings need no scan.
   if (value.length > 2 * NAME_LENGTH_MAX || !value.isWellFormed() || CONTROL.test(value)) {
     return false;
   }
@@ -138,12 +137,11 @@ function isName(value: unknown): boolean {
 const NAME_EXPECTED = `text of 1 to ${NAME_LENGTH_MAX} characters without control characters`;
 const NAME_JSON: JsonSchema = { type: 'string', minLength: 1, maxLength: NAME_LENGTH_MAX };
 
-/** A name, an id or a reason. */
 export function name(description: string): Struct<string, Leaf> {
   return leaf('name', { ...NAME_JSON, description }, NAME_EXPECTED, isName);
 }
 
-/** A name of which something is left without the white space around it. */
+/** A name that is not only whitespace. */
 export function nameWithText(description: string): Struct<string, Leaf> {
   const isNameWithText = (value: unknown): boolean => isName(value) && /\S/.test(value as string);
   const json = { ...NAME_JSON, pattern: '\\S', description };
@@ -164,13 +162,12 @@ export function userName(): Struct<string, Leaf> {
   );
 }
 
-/** Yes or no, in a body. */
+/** For bodies only. */
 export function yesOrNo(description: string): Struct<boolean, Leaf> {
   const json = { type: 'boolean', description };
   return leaf('boolean', json, 'true or false', (value) => typeof value === 'boolean');
 }
 
-/** Any JSON object: its members are the caller’s own. */
 export function jsonObject(description: string): Struct<Record<string, unknown>, Leaf> {
   return leaf('JSON object', { type: 'object', description }, 'an object', isRecord);
 }
@@ -196,12 +193,10 @@ export function integerBetween(
   );
 }
 
-/** How many, or how much: 0 or more. */
 export function count(description: string): Struct<number, Leaf> {
   return integerBetween(0, Number.MAX_SAFE_INTEGER, description);
 }
 
-/** As `integerBetween`, or null. */
 export function integerOrNull(minimum: number, description: string): Struct<number | null, Leaf> {
   return leaf(
     'integer or null',
@@ -211,7 +206,6 @@ export function integerOrNull(minimum: number, description: string): Struct<numb
   );
 }
 
-/** A part of a whole. */
 export function share(description: string): Struct<number, Leaf> {
   return leaf(
     'share',
@@ -221,7 +215,6 @@ export function share(description: string): Struct<number, Leaf> {
   );
 }
 
-/** Any finite number. */
 export function finiteNumber(description: string): Struct<number, Leaf> {
   return leaf('number', { type: 'number', description }, 'a number', Number.isFinite);
 }
@@ -231,7 +224,7 @@ export function integerFromText(text: string): number | string {
   return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
 }
 
-/** Text of a fixed form; `expected` says the form in words. */
+/** `expected` describes the pattern in words. */
 export function textLike(
   pattern: RegExp,
   expected: string,
@@ -245,7 +238,6 @@ export function textLike(
   );
 }
 
-/** One of some words, also in a query. */
 export function word<const Word extends string>(
   words: readonly Word[],
   description: string,
@@ -272,7 +264,7 @@ export function base64urlBytes(bytes: number, description: string): Struct<strin
   );
 }
 
-/** Any text at all that is well-formed Unicode, up to `lengthMax` units: secrets and cursors. */
+/** Any well-formed string of up to `lengthMax` UTF-16 code units, for secrets and cursors. */
 export function opaque(lengthMax: number, description: string): Struct<string, Leaf> {
   return leaf(
     'opaque',

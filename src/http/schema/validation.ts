@@ -5,12 +5,11 @@ import { httpProblems } from '../problems/problems.js';
 import { quickCheck } from './quick-check.js';
 import { integerFromText, type Leaf, UNKNOWN_FIELD } from './schema.js';
 
-/** More than a person fixes at once; the rest shows at the next attempt. */
 const ERRORS_MAX = 8;
 /** An unknown field's name is repeated only when it cannot be a secret put in the wrong place. */
 const HARMLESS_NAME = /^[A-Za-z][A-Za-z0-9_-]{0,30}$/;
 
-/** The value, made canonical; throws `validation_failed` (422). */
+/** Returns the canonical value, or throws `validation_failed` (422). */
 export function validated<T>(
   place: FieldError['in'],
   value: unknown,
@@ -27,7 +26,7 @@ export function validated<T>(
   throw new HttpProblem(httpProblems.validation_failed, { detail: summary(errors), errors });
 }
 
-/** For rules that no struct states, such as fields that belong together. */
+/** For rules that a struct cannot express, such as dependencies between fields. */
 export function fieldProblem(
   place: FieldError['in'],
   pointer: string,
@@ -37,10 +36,7 @@ export function fieldProblem(
   return new HttpProblem(httpProblems.validation_failed, { detail: summary(errors), errors });
 }
 
-/**
- * Query values are text; those of an integer field become numbers, so that one struct serves.
- * Fields that the struct does not name are left out where they are to be ignored.
- */
+/** Converts the query values of integer fields to numbers, so that one struct can validate them. */
 export function queryValues(
   text: ReadonlyMap<string, string>,
   struct: Struct<unknown, unknown>,

@@ -6,7 +6,7 @@
 import { instantMs, timeText } from '../../runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
 
-/** As much of a struct as matters here; `TYPE` carries the type that it checks. */
+/** The part of a struct that is used here. `TYPE` is the type that it validates. */
 interface Described {
   readonly TYPE: unknown;
   readonly type: string;
@@ -16,7 +16,7 @@ interface Described {
 type Shape = Readonly<Record<string, Described>>;
 type Absent<T> = Extract<T, null | undefined>;
 
-/** The form between threads. Contracts import this type, and nothing of what validates. */
+/** The form between threads. Contracts import only this type, not the validators. */
 export type View<S extends Described> = S['schema'] extends TimeLeaf
   ? number | Absent<S['TYPE']>
   : S['schema'] extends Described
@@ -43,11 +43,10 @@ type NameIn<
 type Flat<T> = { [Name in keyof T]: T[Name] };
 
 type Convert = (value: unknown) => unknown;
-/** What a time becomes, and the name of its field. */
+/** One direction of the conversion: how it maps times and their field names. */
 interface Form {
   readonly time: Convert;
   readonly names: (name: string, isTime: boolean) => readonly [from: string, to: string];
-  /** Of each struct that was needed so far. */
   readonly made: WeakMap<Described, Convert>;
 }
 
@@ -62,17 +61,17 @@ const AS_NUMBER: Form = {
   made: new WeakMap(),
 };
 
-/** Makes what is answered: just what the struct names, with times as text. */
+/** Builds a response body: only the struct's fields, with times as text. */
 export function bodyOf<S extends Described>(struct: S): (view: View<S>) => S['TYPE'] {
-  return known(struct, AS_TEXT);
+  return cachedConverter(struct, AS_TEXT);
 }
 
-/** Makes what an actor is asked with out of what a client sent and the struct has let pass. */
+/** Converts a validated request body to the input of an actor call. */
 export function viewOf<S extends Described>(struct: S): (body: S['TYPE']) => View<S> {
-  return known(struct, AS_NUMBER) as (body: S['TYPE']) => View<S>;
+  return cachedConverter(struct, AS_NUMBER) as (body: S['TYPE']) => View<S>;
 }
 
-function known(struct: Described, form: Form): Convert {
+function cachedConverter(struct: Described, form: Form): Convert {
   const cached = form.made.get(struct);
   if (cached !== undefined) return cached;
   const convert = converter(struct, form);
@@ -95,7 +94,7 @@ function converter({ type, schema }: Described, form: Form): Convert {
     const made: Record<string, unknown> = {};
     for (const { from, to, convert, isNullable } of fields) {
       const held = (value as Readonly<Record<string, unknown>>)[from];
-      // Actors may say null of what is left out in answers.
+      // Actors may return null for a field that the response omits.
       if (held !== undefined && (held !== null || isNullable)) made[to] = convert(held);
     }
     return made;

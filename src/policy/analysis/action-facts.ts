@@ -17,11 +17,10 @@ import {
   SchemaTypes,
 } from './schema-types.js';
 
-/** Plain data. */
 export interface ActionFacts {
-  /** The attributes that each type of entities must have; enumerations are not among them. */
+  /** Required attributes by entity type. Enumerated types have no entry. */
   readonly requiredAttributes: ReadonlyMap<string, readonly string[]>;
-  /** What the server says in the context of an action, by its `entityKey`. */
+  /** Server-supplied context names, by the action's `entityKey`. */
   readonly serverNames: ReadonlyMap<string, readonly ServerName[]>;
   /** `entityKey` of actions whose `context.agent` the server supplies. */
   readonly agentContexts: ReadonlySet<string>;
@@ -29,28 +28,25 @@ export interface ActionFacts {
   readonly toolArguments: ReadonlyMap<string, SchemaType>;
   /** By entity type: the types that its entities can be in, directly or not. */
   readonly ancestorTypes: ReadonlyMap<string, ReadonlySet<string>>;
-  /**
-   * `entityKey` of actions in whose context the engine reads what callers say alike with and
-   * without the schema: texts, integers, booleans, and records and sets of these.
-   */
+  /** `entityKey` of actions whose caller-supplied context is plain: see `SchemaTypes.isPlain`. */
   readonly plainContexts: ReadonlySet<string>;
   /** Where entities are in the context of an action, by its `entityKey`. */
   readonly inContexts: ReadonlyMap<string, ReadonlyMap<string, EntityPaths>>;
-  /** Where they are in the attributes of an entity, by its type. */
+  /** Where entities are in an entity's attributes, by entity type. */
   readonly inAttributes: ReadonlyMap<string, ReadonlyMap<string, EntityPaths>>;
-  /** Types of entities whose attributes are as plain. */
+  /** Entity types whose attributes are plain. */
   readonly plainTypes: ReadonlySet<string>;
-  /** Types of entities whose grants the server says: see `../request/grants.ts`. */
+  /** Entity types whose `grants` the server supplies. */
   readonly granted: ReadonlySet<string>;
-  /** Types of entities that declare `posture`: see `../request/posture.ts`. */
+  /** Entity types that declare `posture`. */
   readonly postured: ReadonlySet<string>;
-  /** Of actions, by id; undefined for one that several namespaces have. */
+  /** Action types by action ID; undefined for an ID that several namespaces declare. */
   readonly types: ReadonlyMap<string, string | undefined>;
-  /** The groups that an action or a group is in itself, by its `entityKey`. */
+  /** The direct parents of an action or action group, by its `entityKey`. */
   readonly groups: ReadonlyMap<string, readonly EntityUid[]>;
 }
 
-/** Of a schema whose names are resolved; `file` is where it stands. */
+/** `schema` must have fully qualified names. `file` is its file name, for issues. */
 export function actionFacts(
   schema: SchemaJson<string>,
   file: string,

@@ -6,10 +6,9 @@
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { isRecord } from '../../runtime/is-record.js';
 
-/** They hold always, never, depending on principal or resource, or on other things alone. */
+/** `parties`: depends on the principal or resource. `others`: depends only on other values. */
 export type Conditions = 'always' | 'never' | 'parties' | 'others';
 
-/** All conditions of a policy together. */
 export function conditionsOf({ conditions }: PolicyJson): Conditions {
   const folding = new Folding();
   let all = ALWAYS;
@@ -22,26 +21,25 @@ export function conditionsOf({ conditions }: PolicyJson): Conditions {
   return folding.speaksOfParties(all) ? 'parties' : 'others';
 }
 
-/** The number of what always holds. The opposite of an expression has the negative number. */
+/** The number of a true expression. Negating an expression negates its number. */
 const ALWAYS = 1;
 const PARTIES: readonly unknown[] = ['principal', 'resource'];
 
 /**
- * Gives expressions numbers: one to all that are written alike, and that of their value to those
- * that are constant. The engine writes an expression as `{ operator: operands }`.
+ * Value numbering with constant folding: identical expressions get the same number, and constant
+ * ones get the number of their value.
  */
 class Folding {
   private readonly numbers = new Map<string, number>();
-  private readonly speaking = new Set<number>();
+  private readonly partyReaders = new Set<number>();
   private readonly literals = new Set<number>();
-  /** What is in sets that are written out. */
+  /** The members of set literals. */
   private readonly members = new Map<number, readonly number[]>();
 
   speaksOfParties(number: number): boolean {
-    return this.speaking.has(Math.abs(number));
+    return this.partyReaders.has(Math.abs(number));
   }
 
-  /** Both hold. */
   both(left: number, right: number): number {
     if (left === -ALWAYS || right === -ALWAYS || left === -right) return -ALWAYS;
     if (left === ALWAYS || left === right) return right;
@@ -62,7 +60,7 @@ class Folding {
     return number;
   }
 
-  /** Undefined where it depends. */
+  /** Undefined if the expression is not constant. */
   private constant(operator: string, parts: Readonly<Record<string, number>>): number | undefined {
     const { left = 0, right = 0, arg = 0, pattern = 0 } = parts;
     const { if: condition = 0, then: yes = 0, else: no = 0 } = parts;
@@ -113,7 +111,7 @@ class Folding {
 
   private variable(name: unknown): number {
     const number = this.named(`Var ${String(name)}`, []);
-    if (PARTIES.includes(name)) this.speaking.add(number);
+    if (PARTIES.includes(name)) this.partyReaders.add(number);
     return number;
   }
 
@@ -123,7 +121,7 @@ class Folding {
     if (known !== undefined) return known;
     const number = ALWAYS + 1 + this.numbers.size;
     this.numbers.set(name, number);
-    if (parts.some((part) => this.speaksOfParties(part))) this.speaking.add(number);
+    if (parts.some((part) => this.speaksOfParties(part))) this.partyReaders.add(number);
     return number;
   }
 }

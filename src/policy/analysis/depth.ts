@@ -9,19 +9,19 @@ import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { isRecord } from '../../runtime/is-record.js';
 
 /**
- * Expressions within each other, a chain `a || b || c` being three deep. Evaluation on a worker
- * thread, as a server does it, ends at 287 where all are calls of extension functions, and at 364
- * for all other operators; on a main thread, as `halo check --data-dir` does it, at 98 and 104.
- * There a text with so many brackets can be read up to 71, and is so judged alike everywhere.
+ * Maximum nesting; `a || b || c` is three deep. On a worker thread, as in the server, evaluation
+ * overflows at 287 extension function calls or 364 other operators. On a main thread, as in `halo
+ * check --data-dir`, it overflows at 98 or 104, and parsing at 71 brackets. This limit is below all
+ * of those, so the result is the same everywhere.
  */
 export const CONDITION_DEPTH_MAX = 64;
 
-/** Operators of one policy that are evaluated again: 2 ms for each decision that it applies to. */
+/** Limit on repeated operator evaluations in one policy: about 2 ms per decision. */
 export const REPEATED_MAX = 1_000;
 
-/** Whether evaluating the policy could take more of the stack than there is, or very long. */
+/** Whether evaluating the policy could overflow the stack or take very long. */
 export function isTooDeep({ conditions }: PolicyJson): boolean {
-  // The engine makes one chain of `&&` of them all.
+  // The engine joins all conditions into one `&&` chain.
   const left = CONDITION_DEPTH_MAX - Math.max(0, conditions.length - 1);
   return (
     conditions.some(({ body }) => isDeeper(body, left)) ||
@@ -29,12 +29,12 @@ export function isTooDeep({ conditions }: PolicyJson): boolean {
   );
 }
 
-/** The engine writes an expression as `{ operator: operands }`. */
+/** Cedar's JSON form of an expression is `{ operator: operands }`. */
 function isDeeper(expression: object, depthMax: number): boolean {
   if (depthMax <= 0) return true;
   const [[operator, operands] = ['', '']] = Object.entries(expression);
   if (operator === 'Value' || typeof operands !== 'object' || operands === null) return false;
-  // Names, and the pattern of `like`, are no expressions.
+  // Names and `like` patterns are not expressions.
   return Object.values(operands).some(
     (operand) =>
       typeof operand === 'object' &&
@@ -44,7 +44,7 @@ function isDeeper(expression: object, depthMax: number): boolean {
   );
 }
 
-/** Of an expression that is evaluated `times` times. */
+/** Counts the repeated evaluations in an expression that is itself evaluated `times` times. */
 function repeatedIn(expression: object, times: number): number {
   const [[operator, operands] = ['', '']] = Object.entries(expression);
   if (operator === 'Value' || typeof operands !== 'object' || operands === null) return times - 1;

@@ -5,13 +5,13 @@
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { canonicalEntity } from '../request/user-name.js';
 
-/** Plain data: the value itself, or places in each member of a set, or in members of a record. */
+/** Entities are the value itself (`here`), in each member of a set, or in a record's members. */
 export type EntityPaths =
   | 'here'
   | { readonly each: EntityPaths }
   | ReadonlyMap<string, EntityPaths>;
 
-/** The same value, with the canonical names of the users in these places. */
+/** Canonicalizes the user names at these paths. */
 export function canonicalIn(value: Json, places: EntityPaths | undefined): Json {
   if (places === undefined || typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
@@ -23,13 +23,12 @@ export function canonicalIn(value: Json, places: EntityPaths | undefined): Json 
   return places instanceof Map ? canonicalMembers(members, places) : value;
 }
 
-/** `canonicalIn` of a record. */
 export function canonicalMembers(
   members: JsonObject,
   places: ReadonlyMap<string, EntityPaths> | undefined,
 ): JsonObject {
   if (places === undefined) return members;
-  // Unlike assignments this keeps a member named `__proto__` what it is.
+  // Unlike assignment, `fromEntries` keeps `__proto__` as an ordinary member.
   return Object.fromEntries(
     Object.entries(members).map(([name, value]) => [name, canonicalIn(value, places.get(name))]),
   );

@@ -8,8 +8,8 @@
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 
 /**
- * The value at `path` matters: as it is, or only as far as it equals, precedes or follows
- * `literal`. A path is JSON, and begins with `context` or an entity: `["context","amount"]`.
+ * A read of the value at `path`: of the exact value, or only of how it compares with `literal`. A
+ * path is JSON and starts with `context` or an entity: `["context","amount"]`.
  */
 export interface Observation {
   readonly path: string;
@@ -18,7 +18,7 @@ export interface Observation {
 
 const ORDERS: readonly string[] = ['<', '<=', '>', '>='];
 
-/** Each but once. */
+/** Without duplicates. */
 export function observationsOf({ conditions }: PolicyJson): Observation[] {
   const found = new Map<string, Observation>();
   for (const { body } of conditions) {
@@ -34,7 +34,7 @@ export function readsArgumentsOrTime(policy: PolicyJson): boolean {
   return readsWholeContext || /"attr":\[?"(?:arguments|now|hour)"/.test(text);
 }
 
-/** The engine writes an expression as `{ operator: operands }`. */
+/** Cedar's JSON form of an expression is `{ operator: operands }`. */
 function* observedBy(expression: unknown): Generator<Observation> {
   if (typeof expression !== 'object' || expression === null) return;
   const path = pathOf(expression);
@@ -55,7 +55,7 @@ interface Operands {
   readonly right?: unknown;
 }
 
-/** Undefined for all but the plain forms. */
+/** Undefined unless the expression is one of the simple forms. */
 function plainlyObservedBy(operator: string, { left, right }: Operands): Observation[] | undefined {
   if (operator === 'has') return pathOf(left) === undefined ? undefined : [];
   if (operator === 'contains') return comparedWith(right, literalsIn(left));
@@ -73,7 +73,7 @@ function comparedWith(
   return literals.map((literal) => ({ path: JSON.stringify(path), literal }));
 }
 
-/** Undefined unless they are all texts or numbers that are written out. */
+/** Undefined unless all are string or number literals. */
 function literalsIn(expressions: unknown): (string | number)[] | undefined {
   const { Set: members = expressions } = expressions as { readonly Set?: unknown };
   if (!Array.isArray(members)) return undefined;
@@ -88,7 +88,7 @@ interface Access {
   readonly attr: string;
 }
 
-/** `context.caller.id` as its names; undefined for what is no such path. */
+/** Splits an attribute path such as `context.caller.id`; undefined for other expressions. */
 export function pathOf(expression: unknown): string[] | undefined {
   const names: string[] = [];
   let rest = expression as { readonly Var?: string; readonly '.'?: Access };

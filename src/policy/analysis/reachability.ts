@@ -11,26 +11,24 @@ import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { isRecord } from '../../runtime/is-record.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 
-/** Plain data. */
 export interface Reach {
-  /** Entities that are written out in the policy, and opened. */
+  /** Entity literals that the policy dereferences. */
   readonly named: readonly EntityUid[];
-  /** Attributes whose values may be opened, or lead to such. */
+  /** Attributes that can lead to a dereferenced entity. */
   readonly attributes: readonly string[];
-  /** How many of these may follow each other. */
+  /** The longest chain of such attributes. */
   readonly steps: number;
 }
 
-const OPENING: readonly string[] = ['.', 'has', 'in', 'is', 'hasTag', 'getTag'];
+const DEREFERENCING: readonly string[] = ['.', 'has', 'in', 'is', 'hasTag', 'getTag'];
 
-/** Of the conditions: what a scope compares with is not opened. */
+/** Only conditions count: a scope does not dereference the entities that it names. */
 export function reachOf({ conditions }: PolicyJson): Reach {
-  const opened = new Opened();
-  for (const { body } of conditions) opened.add(body);
-  return opened.reach;
+  const collector = new ReachCollector();
+  for (const { body } of conditions) collector.add(body);
+  return collector.reach;
 }
 
-/** Of several policies together. */
 export function jointReach(all: readonly Reach[]): Reach {
   return {
     named: distinct(all.flatMap(({ named }) => named)),
@@ -41,11 +39,11 @@ export function jointReach(all: readonly Reach[]): Reach {
 
 interface Operands {
   readonly left?: unknown;
-  /** Of `has`, where it asks for `a.b`: all names. */
+  /** An array for `has a.b`. */
   readonly attr?: string | readonly string[];
 }
 
-class Opened {
+class ReachCollector {
   private readonly named: EntityUid[] = [];
   private readonly attributes = new Set<string>();
   private steps = 0;
@@ -55,15 +53,15 @@ class Opened {
   }
 
   /**
-   * The engine writes an expression as `{ operator: operands }`. `steps`: how many attributes lead
-   * from its value to one that is opened; undefined: it is not opened.
+   * An expression is `{ operator: operands }`. `steps`: the number of attributes between its value
+   * and a dereferenced entity; undefined if it leads to none.
    */
   add(expression: unknown, steps?: number): void {
     if (typeof expression !== 'object' || expression === null) return;
     for (const [operator, operands] of Object.entries(expression)) {
       if (operator === 'Value') {
         if (steps !== undefined) this.named.push(...entitiesIn(operands));
-      } else if (OPENING.includes(operator)) {
+      } else if (DEREFERENCING.includes(operator)) {
         const { left, attr, ...others } = operands as Operands;
         const names = operator === 'has' ? [attr ?? []].flat().slice(0, -1) : [attr ?? []].flat();
         const isFollowed = operator === 'has' || steps !== undefined;
@@ -80,9 +78,8 @@ class Opened {
 }
 
 /**
- * What policies of that reach can get to from these values, which may be entities, or have some in
- * them: the nearest first. `attrsOf` is asked for what is known of an entity, by its
- * `entityKey`.
+ * The entities reachable from `values` within the given reach, nearest first. `attrsOf` looks up an
+ * entity's attributes by its `entityKey`.
  */
 export function reachedFrom(
   values: readonly Json[],
@@ -101,7 +98,7 @@ export function reachedFrom(
     for (const value of next) {
       if (!isRecord(value)) continue;
       const record = value as JsonObject;
-      // A record of two texts looks the same: then it is followed as both.
+      // A record of two strings looks like an entity, so it is followed as both.
       if (left > 0) follow(record);
       const uid = entityOf(record);
       if (uid === undefined) continue;

@@ -2,27 +2,25 @@
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { EntityPaths } from './entity-paths.js';
 
-/** A type as the engine writes it: `type` is a kind of types, or the name of one. */
+/** A type in Cedar's JSON schema format. `type` is a kind, such as `Set`, or a type's name. */
 export interface SchemaType {
   readonly type?: string;
-  /** Of an entity: its type. */
+  /** The entity type, if `type` is `Entity`. */
   readonly name?: string;
   readonly element?: SchemaType;
   readonly required?: boolean;
   readonly attributes?: Readonly<Record<string, SchemaType>>;
 }
 
-/** The type of all actions, behind its namespace. */
 export const ACTION_TYPE = 'Action';
 
-/** What has no attributes is a record without any. */
 export const NO_ATTRIBUTES: SchemaType = { type: 'Record' };
 
 const PLAIN_TYPES: readonly string[] = ['String', 'Long', 'Bool', 'Boolean'];
-/** Before the names of built-in types, where a schema says so. */
+/** The optional prefix of built-in type names. */
 export const BUILT_IN = /^__cedar::/;
 
-/** Of one schema, whose names are resolved as far as namespaces go. */
+/** Requires a schema whose names are fully qualified. */
 export class SchemaTypes {
   private readonly common = new Map<string, SchemaType>();
 
@@ -34,7 +32,7 @@ export class SchemaTypes {
     }
   }
 
-  /** What stands behind a name; every other type is itself. */
+  /** Resolves an alias. Any other type is returned unchanged. */
   resolve(type: SchemaType): SchemaType {
     const found = this.common.get(type.type ?? '');
     return found === undefined ? type : this.resolve(found);
@@ -53,12 +51,12 @@ export class SchemaTypes {
     };
   }
 
-  /** Whether that is a built-in type of that name. */
+  /** Whether `type` resolves to the named built-in type. */
   is(type: SchemaType | undefined, name: string): boolean {
     return type !== undefined && this.resolve(type).type?.replace(BUILT_IN, '') === name;
   }
 
-  /** Undefined: there are none. */
+  /** Undefined if the type contains no entities. */
   entityPlaces(type: SchemaType): EntityPaths | undefined {
     const { type: name, element } = this.resolve(type);
     if (name === 'Entity') return 'here';
@@ -69,7 +67,6 @@ export class SchemaTypes {
     return name === 'Record' ? this.entityPlacesWithin(type) : undefined;
   }
 
-  /** `entityPlaces` of a record. */
   entityPlacesWithin(record: SchemaType): ReadonlyMap<string, EntityPaths> | undefined {
     const places = new Map<string, EntityPaths>();
     for (const [name, type] of Object.entries(this.resolve(record).attributes ?? {})) {
@@ -80,9 +77,9 @@ export class SchemaTypes {
   }
 
   /**
-   * Whether the engine reads its values alike with and without the schema: texts, integers,
-   * booleans, and records and sets of these. Names with two underscores in front are the engine's
-   * own, and change how a value is read. What a record has under `others` does not count.
+   * Whether the engine parses its values the same with and without the schema: strings, integers,
+   * booleans, and records and sets of these. Names that start with `__` are Cedar escapes, which
+   * change parsing. Attributes listed in `others` are ignored.
    */
   isPlain(type: SchemaType, others: readonly string[] = []): boolean {
     const { type: name = '', element, attributes = {} } = this.resolve(type);
@@ -98,7 +95,6 @@ export class SchemaTypes {
   }
 }
 
-/** The full name of what a namespace has under a name; that without a name is empty. */
 export function inNamespace(namespace: string, name: string): string {
   return namespace === '' ? name : `${namespace}::${name}`;
 }

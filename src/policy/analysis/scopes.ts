@@ -7,8 +7,8 @@ import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 
 /**
- * A policy can apply to a request that has at least one mark of each of these lists; others it
- * neither permits nor forbids, and cannot fail for.
+ * A policy applies only to requests that have at least one mark from each list. For other requests
+ * it cannot permit, forbid or fail.
  */
 export type Scope = readonly (readonly string[])[];
 
@@ -18,7 +18,7 @@ type Constraint = PolicyJson[Party];
 /** The mark that every request has. */
 const ANY = 'any';
 
-/** What a policy says before its conditions. What is not known here counts as no constraint. */
+/** An unrecognized constraint counts as no constraint. */
 export function scopeOf({ principal, action, resource }: PolicyJson): Scope {
   const scope = [
     ...marksOf('principal', principal),
@@ -28,7 +28,7 @@ export function scopeOf({ principal, action, resource }: PolicyJson): Scope {
   return scope.length === 0 ? [[ANY]] : scope;
 }
 
-/** `==` counts as `in`, which holds of the same entity too. */
+/** `==` is treated as `in`, because an entity is `in` itself. */
 function marksOf(party: Party, constraint: Constraint): string[][] {
   if (constraint.op === 'is') {
     const { entity_type: type, in: within } = constraint;
@@ -47,7 +47,7 @@ function within(party: Party, entity: EntityUid | { readonly __entity: EntityUid
   return `${party} in ${entityKey('__entity' in entity ? entity.__entity : entity)}`;
 }
 
-/** All marks of a request. `parentsOf` is asked for what an entity is in, by its `entityKey`. */
+/** `parentsOf` looks up an entity's parents by its `entityKey`. */
 export function marksOfRequest(
   request: Readonly<Record<Party, EntityUid>>,
   parentsOf: (key: string) => readonly EntityUid[],
@@ -83,9 +83,8 @@ export function applicablePolicies(
 }
 
 /**
- * Where to look for the policies that can apply: their numbers by a mark that their requests have.
- * Each stands under the list of its scope that the fewest policies share, so that a request meets
- * few that are not for it.
+ * Maps marks to policy numbers. Each policy is indexed under its most selective list of marks, so
+ * that a lookup finds few policies that do not apply.
  */
 export function indexOf(scopes: readonly Scope[]): Map<string, number[]> {
   const uses = new Map<string, number>();

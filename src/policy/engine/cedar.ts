@@ -4,23 +4,22 @@ import { moduleCopy } from '../../runtime/module-copy.js';
 import { inlineNoWasmCalls } from '../../runtime/wasm-calls.js';
 import type { PolicyIssue } from '../validation/issue.js';
 
-/** One engine: it holds at most one policy, in slices. */
+/** One engine instance. It holds the slices of at most one policy. */
 export type Cedar = typeof CedarModule;
 
-/** Where a text stands. */
 export type SourceLocation = Pick<PolicyIssue, 'file' | 'line' | 'column'>;
 
 inlineNoWasmCalls();
 
 /**
- * An engine of its own: some 50 ms and 10 MB. One that has died of a text fails for ever, so that
- * none that decides is ever given a text that another one has not read before.
+ * Creates a separate WebAssembly instance: about 50 ms and 10 MB. A crashed instance fails
+ * permanently, so another instance parses each text before one that serves decisions does.
  */
 export function newCedar(): Cedar {
   return moduleCopy<Cedar>('@cedar-policy/cedar-wasm/nodejs', import.meta.url);
 }
 
-/** The engine died of a text, and is of no use any more. */
+/** The engine crashed on a text and is unusable. */
 export class CedarCrash extends Error {
   override readonly name = 'CedarDied';
 
@@ -33,18 +32,18 @@ export class CedarCrash extends Error {
 }
 
 /**
- * Asks the engine about a text that stands at `place`. Its stack ends at some hundred operators
- * or brackets within each other, and it throws whatever comes of that.
+ * Runs an engine call on the text at `place`. The engine overflows its stack at a few hundred
+ * nested operators or brackets, and then throws arbitrary errors.
  */
-export function callCedar<Answer>(place: () => SourceLocation, ask: () => Answer): Answer {
+export function callCedar<Result>(place: () => SourceLocation, call: () => Result): Result {
   try {
-    return ask();
+    return call();
   } catch (cause) {
     throw new CedarCrash(tooDeep(place()), cause);
   }
 }
 
-/** Of a text that the engine dies of, be it when it reads it or when it decides by it. */
+/** The issue for a text that would crash the engine during parsing or evaluation. */
 export function tooDeep(place: SourceLocation): PolicyIssue {
   const message =
     'operators or brackets are nested too deeply for the policy engine: use a set, as in ' +

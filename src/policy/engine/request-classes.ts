@@ -12,10 +12,10 @@ import type { ReadyPolicy } from '../validation/check-policy.js';
 import { ResultCache } from './result-cache.js';
 import { shapeOf } from './validation-cache.js';
 
-/** What is looked at of one value of a request. */
-interface Look {
+/** How policies read one request value. */
+interface ValueRead {
   readonly path: readonly string[];
-  /** It matters as it is, not only as far as it equals, precedes or follows a literal. */
+  /** The exact value matters, not only how it compares with literals. */
   readonly isWhole: boolean;
   readonly texts: ReadonlySet<string>;
   /** Ascending. */
@@ -23,56 +23,44 @@ interface Look {
 }
 
 /**
- * Values and literals that policies may look at for one kind of requests. With more, few requests
- * are alike, and what is kept for 10,000 kinds would be more than 50 MB.
+ * Limit on the values and literals that policies read for one kind of request. Above it, few
+ * requests are equivalent, and 10,000 cached kinds would take more than 50 MB.
  */
-const LOOKS_MAX = 100;
+const READS_MAX = 100;
 
-/** A path of `Observation`: of the time, or of the whole context. */
-const LOOKS_AT_NOW = /^\["context"(?:,"now"|\])/;
+/** Matches the `Observation` path of the time or of the whole context. */
+const READS_NOW = /^\["context"(?:,"now"|\])/;
 
-/** The classes of one policy. */
 export class RequestClasses {
-  private readonly looksAtNow: boolean;
-  /** What the policies look at that can apply, by the kind of a request; null: at too much. */
-  private readonly looks = new ResultCache<readonly Look[] | null>();
+  private readonly readsNow: boolean;
+  /** The values that applicable policies read, by kind of request; null if there are too many. */
+  private readonly reads = new ResultCache<readonly ValueRead[] | null>();
 
-  /** `marksOf`: see `marksOfRequest`. */
   constructor(
     private readonly ready: ReadyPolicy,
-    private readonly marksOf: (question: PolicyQuery) => ReadonlySet<string>,
+    private readonly marksOf: (query: PolicyQuery) => ReadonlySet<string>,
   ) {
-    this.looksAtNow = ready.policies.some(({ observed }) =>
-      observed.some(({ path }) => LOOKS_AT_NOW.test(path)),
+    this.readsNow = ready.policies.some(({ observed }) =>
+      observed.some(({ path }) => READS_NOW.test(path)),
     );
   }
 
-  /** All of one question that its answer depends on: the time only where a policy looks at it. */
-  alone(question: PolicyQuery): PolicyQuery {
-    if (this.looksAtNow) return question;
-    const { now: _, ...context } = question.context;
-    return { ...question, context };
+  /** The cache key of a single query. It includes the time only if a policy reads it. */
+  alone(query: PolicyQuery): PolicyQuery {
+    if (this.readsNow) return query;
+    const { now: _, ...context } = query.context;
+    return { ...query, context };
   }
 
   /**
-   * The same JSON for requests that policies cannot tell apart; undefined for one of which that is
-   * not known. Two of one class may still be refused with different words, if they do not fit the
-   * schema.
+   * The same JSON for requests that policies cannot distinguish; undefined if that is not certain.
+   * Two requests of one class may still get different schema errors.
    */
-  of(question: PolicyQuery): Json | undefined {
-    const {
-      principal,
-      action,
-      resource,
-      attrs,
-      context,
-      grants,
-      posture = null,
-      groups,
-    } = question;
+  of(query: PolicyQuery): Json | undefined {
+    const { principal, action, resource, attrs, context, grants, posture = null, groups } = query;
     const [principalId, resourceId] = [this.idIfNamed(principal), this.idIfNamed(resource)];
     if (principalId === undefined || resourceId === undefined) return undefined;
-    const shape = this.isPlain(question) ? shapeOf({ context, attrs }) : undefined;
+    const shape = this.isPlain(query) ? shapeOf({ context, attrs }) : undefined;
     if (shape === undefined) return undefined;
     const parties = [principal, resource].map(entityKey);
     // An unnamed resource may be the user whom the principal acts for.
@@ -87,33 +75,33 @@ export class RequestClasses {
       ...[resource.type, resourceId],
       ...memberships,
     ];
-    // Conditions can get to what has a name without a word of `resource`.
+    // Conditions can reach a named entity's attributes without mentioning `resource`.
     const reachable = resourceId === null ? null : attrs;
-    const looks = this.looksAt(JSON.stringify(kind), question);
-    if (looks === null) return undefined;
-    const seen = looks.map((look) => seenBy(look, { context, resource: attrs }));
+    const reads = this.readsFor(JSON.stringify(kind), query);
+    if (reads === null) return undefined;
+    const seen = reads.map((read) => classifyValue(read, { context, resource: attrs }));
     const given = grants?.map(({ kind: of, item }) => [of, item]) ?? null;
     return [...kind, shape, reachable, given, posture, ...seen];
   }
 
   /**
-   * Whether its values are just values: then an entity that nobody knows can be compared with
-   * nothing but the other one, and nothing can lead to its attributes.
+   * Whether the query's values contain no entities. An unnamed principal or resource can then be
+   * compared only with the other, and no value leads to its attributes.
    */
   private isPlain({ principal, action, resource, attrs }: PolicyQuery): boolean {
     const { plainContexts, plainTypes } = this.ready.actions;
-    const isNothingSaid = Object.keys(attrs).length === 0;
+    const hasNoAttrs = Object.keys(attrs).length === 0;
     return (
       plainContexts.has(entityKey(action)) &&
-      (isNothingSaid || plainTypes.has(resource.type)) &&
+      (hasNoAttrs || plainTypes.has(resource.type)) &&
       principal.id !== resource.id
     );
   }
 
   /**
-   * Null for an entity that neither policies nor `halos.yaml` name: it is like any other of its
-   * type. Undefined where it need not be, as in an enumeration, and for types that the schema does
-   * not have: those are as many as callers like.
+   * Null for an entity that neither policies nor `halos.yaml` name, which is equivalent to any
+   * other of its type. Undefined for enumerated types, where the ID matters, and for types outside
+   * the schema, of which callers can invent any number.
    */
   private idIfNamed(uid: EntityUid): string | null | undefined {
     const { actions, mentioned } = this.ready;
@@ -121,23 +109,23 @@ export class RequestClasses {
     return actions.requiredAttributes.has(uid.type) ? null : undefined;
   }
 
-  private looksAt(kind: string, question: PolicyQuery): readonly Look[] | null {
-    const known = this.looks.get(kind);
+  private readsFor(kind: string, query: PolicyQuery): readonly ValueRead[] | null {
+    const known = this.reads.get(kind);
     if (known !== undefined) return known;
     const { policies, index } = this.ready;
-    const applying = applicablePolicies(policies, index, this.marksOf(question));
-    const looks = looksOf(applying.flatMap((number) => policies[number]?.observed ?? []));
-    const count = looks.reduce(
+    const applying = applicablePolicies(policies, index, this.marksOf(query));
+    const reads = mergeObservations(applying.flatMap((number) => policies[number]?.observed ?? []));
+    const count = reads.reduce(
       (sum, { texts, numbers }) => sum + 1 + texts.size + numbers.length,
       0,
     );
-    const kept = count > LOOKS_MAX ? null : looks;
-    this.looks.set(kind, kept);
+    const kept = count > READS_MAX ? null : reads;
+    this.reads.set(kind, kept);
     return kept;
   }
 }
 
-function looksOf(observations: readonly Observation[]): Look[] {
+function mergeObservations(observations: readonly Observation[]): ValueRead[] {
   const literals = new Map<string, Set<string | number | undefined>>();
   for (const { path, literal } of observations) {
     const known = literals.get(path);
@@ -154,8 +142,8 @@ function looksOf(observations: readonly Observation[]): Look[] {
   }));
 }
 
-/** Null where there is no such value, or where no literal is like it: the shape says which. */
-function seenBy({ path, isWhole, texts, numbers }: Look, values: JsonObject): Json {
+/** Null if the value is absent or equals no literal. The shape distinguishes the two cases. */
+function classifyValue({ path, isWhole, texts, numbers }: ValueRead, values: JsonObject): Json {
   let value: Json = values;
   for (const name of path) {
     if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return null;

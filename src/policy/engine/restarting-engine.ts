@@ -9,72 +9,69 @@ import type { ReadyPolicy } from '../validation/check-policy.js';
 import { type Cedar, newCedar } from './cedar.js';
 import { loadPolicies, type Slice, Slices } from './slices.js';
 
-/** The name of the only schema that an engine holds ready. */
 export const SCHEMA_NAME = 'schema';
 
 /**
- * A new engine takes the deciding thread some 15 ms: a seventh of it, if each dies at once. Until
- * the next one may be made, what is not known yet is denied.
+ * Minimum time between restarts. Each blocks the decision thread for about 15 ms, so a crash loop
+ * takes a seventh of its time. Until the restart, uncached requests are denied.
  */
 export const ENGINE_PERIOD_MS = 100;
 
-/** What an engine is given by who has it decide for long. */
 export interface EngineEnvironment {
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** For commands, which say what they were answered. */
+/** For CLI commands, which print the result and need no log. */
 export const NO_ENVIRONMENT: EngineEnvironment = { clock: systemClock, log: silentLog };
 
-/** The engine died of this question, and nobody knows its answer. */
+/** The query crashed the engine. */
 export class EngineCrash extends Error {
   override readonly name = 'EngineDied';
 }
 
-/** There is no engine at the moment: the question was not asked. */
+/** The engine has not restarted yet, so the query was not evaluated. */
 export class EngineMissing extends Error {
   override readonly name = 'EngineMissing';
 }
 
-interface Living {
+interface Instance {
   readonly cedar: Cedar;
-  /** What this engine holds; the next one begins with none. */
   readonly slices: Slices;
 }
 
-/** Both of its questions throw `EngineCrash` and `EngineMissing`. */
+/** Both public methods throw `EngineCrash` or `EngineMissing`. */
 export class RestartingEngine {
-  private living: Living | undefined;
-  private madeAtMs = Number.NEGATIVE_INFINITY;
+  private instance: Instance | undefined;
+  private restartedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `cedar` holds the schema of the policy. */
+  /** `cedar` must already hold the policy's schema. */
   constructor(
     cedar: Cedar,
     private readonly ready: ReadyPolicy,
     private readonly environment: EngineEnvironment,
   ) {
-    this.living = this.withSlices(cedar);
+    this.instance = this.withSlices(cedar);
   }
 
-  /** See `Slices.of`. A slice is of use until the engine dies. */
+  /** A slice is valid only until the engine crashes. */
   sliceOf(marks: ReadonlySet<string>): Slice {
-    return this.ask(({ slices }) => slices.of(marks));
+    return this.run(({ slices }) => slices.of(marks));
   }
 
   statefulIsAuthorized(
     call: Parameters<Cedar['statefulIsAuthorized']>[0],
   ): ReturnType<Cedar['statefulIsAuthorized']> {
-    return this.ask(({ cedar }) => cedar.statefulIsAuthorized(call));
+    return this.run(({ cedar }) => cedar.statefulIsAuthorized(call));
   }
 
-  private ask<Answer>(question: (living: Living) => Answer): Answer {
-    this.living ??= this.next();
+  private run<Result>(operation: (instance: Instance) => Result): Result {
+    this.instance ??= this.next();
     try {
-      return question(this.living);
+      return operation(this.instance);
     } catch (cause) {
-      if (!isDeath(cause)) throw cause;
-      this.living = undefined;
+      if (!isCrash(cause)) throw cause;
+      this.instance = undefined;
       const { name, message } = cause;
       this.environment.log.error(
         { cause: `${name}: ${message}` },
@@ -84,12 +81,12 @@ export class RestartingEngine {
     }
   }
 
-  private next(): Living {
+  private next(): Instance {
     const nowMs = this.environment.clock.monotonicMs();
-    if (nowMs - this.madeAtMs < ENGINE_PERIOD_MS) {
+    if (nowMs - this.restartedAtMs < ENGINE_PERIOD_MS) {
       throw new EngineMissing('The policy engine crashed and has not restarted yet.');
     }
-    this.madeAtMs = nowMs;
+    this.restartedAtMs = nowMs;
     try {
       const cedar = newCedar();
       cedar.preparseSchema(SCHEMA_NAME, this.ready.schema);
@@ -99,14 +96,14 @@ export class RestartingEngine {
     }
   }
 
-  private withSlices(cedar: Cedar): Living {
+  private withSlices(cedar: Cedar): Instance {
     const { policies, index } = this.ready;
     const hold = (name: string, text: string): void => loadPolicies(cedar, name, text);
     return { cedar, slices: new Slices(policies, index, hold) };
   }
 }
 
-/** A trap or the end of the stack. What the engine says itself, as of a text, leaves it alive. */
-function isDeath(error: unknown): error is Error {
+/** A WebAssembly trap or stack overflow. The engine survives errors that it reports itself. */
+function isCrash(error: unknown): error is Error {
   return error instanceof Error && ['RuntimeError', 'RangeError'].includes(error.name);
 }

@@ -3,17 +3,16 @@
  */
 import { hash } from 'node:crypto';
 
-/** Twice as many are kept at most: what a large fleet asks again and again. */
-const ANSWERS_MAX = 5_000;
+/** Per generation. Sized for the repeated requests of a large fleet. */
+const ENTRIES_MAX = 5_000;
 
-/** Of one answerer that always answers the same; what was not asked for long is forgotten. */
-export class ResultCache<Answer> {
-  /** By name: see `nameOf`, since what is asked may hold secrets, and is not kept. */
-  private recent = new Map<string, Answer>();
-  /** Those before them: an oldest one would have to be looked for. */
-  private older = new Map<string, Answer>();
+/** Caches a pure function. Two generations approximate LRU without tracking the oldest entry. */
+export class ResultCache<Result> {
+  /** Keyed by `nameOf`, a hash, because requests may contain secrets. */
+  private recent = new Map<string, Result>();
+  private older = new Map<string, Result>();
 
-  get(name: string): Answer | undefined {
+  get(name: string): Result | undefined {
     const recent = this.recent.get(name);
     if (recent !== undefined) return recent;
     const older = this.older.get(name);
@@ -21,16 +20,16 @@ export class ResultCache<Answer> {
     return older;
   }
 
-  set(name: string, answer: Answer): void {
-    if (this.recent.size >= ANSWERS_MAX) {
+  set(name: string, result: Result): void {
+    if (this.recent.size >= ENTRIES_MAX) {
       this.older = this.recent;
       this.recent = new Map();
     }
-    this.recent.set(name, answer);
+    this.recent.set(name, result);
   }
 }
 
-/** `question` is plain JSON that says everything that its answer depends on. */
-export function nameOf(question: unknown): string {
-  return hash('sha256', JSON.stringify(question), 'base64');
+/** `query` must be plain JSON that contains every input of the result. */
+export function nameOf(query: unknown): string {
+  return hash('sha256', JSON.stringify(query), 'base64');
 }

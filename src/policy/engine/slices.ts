@@ -9,65 +9,60 @@ import { jointReach, type Reach } from '../analysis/reachability.js';
 import { applicablePolicies, type Scope } from '../analysis/scopes.js';
 import type { Cedar } from './cedar.js';
 
-/** One policy, ready for the engine. */
 export interface ScopedPolicy {
   readonly id: string;
   readonly text: string;
   readonly scope: Scope;
-  /** See `observationsOf`. */
   readonly observed: readonly Observation[];
   readonly reach: Reach;
   readonly guards: readonly Guard[];
-  /** See `readsArgumentsOrTime`. */
   readonly isVariable: boolean;
   readonly isPermit: boolean;
 }
 
-/** What the engine holds under a name. */
+/** A policy set that is loaded in the engine under `name`. */
 export interface Slice {
   readonly name: string;
-  /** The engine knows each by its place, as `policy0`. */
+  /** The engine names each by its position, such as `policy0`. */
   readonly policies: readonly ScopedPolicy[];
-  /** Of all of them. */
   readonly reach: Reach;
 }
 
 /**
- * Policies in all slices together: 3 KB each, 30 MB. Ten thousand agents with a policy each and
- * some for all of them have more, and those that ask less often are made again.
+ * Limit for all slices together: about 30 MB at 3 KB per policy. Beyond it, the least recently used
+ * slices are evicted and rebuilt on demand.
  */
 export const CACHED_POLICIES_MAX = 10_000;
-/** The engine reads a policy (40 µs) in the time in which it tries so many. */
-const TRIED_PER_READ = 9;
+/** Parsing a policy (40 µs) takes as long as evaluating this many. */
+const EVALUATIONS_PER_PARSE = 9;
 
-/** All as one text, in which the engine counts them: it reads that four times as fast as many. */
+/** The engine parses one combined text four times as fast as separate ones. */
 export function textOf(policies: readonly ScopedPolicy[]): string {
   return policies.map(({ text }) => text).join('\n');
 }
 
-/** Has the engine hold the policies of a text under a name, instead of what it held there. */
+/** Replaces the policy set that the engine holds under `name`. */
 export function loadPolicies(cedar: Cedar, name: string, text: string): void {
-  const answer = cedar.preparsePolicySet(name, { staticPolicies: text });
-  if (answer.type === 'failure')
+  const result = cedar.preparsePolicySet(name, { staticPolicies: text });
+  if (result.type === 'failure')
     throw new Error('The policy engine rejected policies that it accepted earlier.');
 }
 
-/** The id of a policy that the engine names in an answer by this slice. */
+/** Maps the engine's positional name, such as `policy0`, to the policy's ID. */
 export function idIn({ policies }: Slice, place: string): string {
   return policies[Number(place.replace('policy', ''))]?.id ?? place;
 }
 
-/** The slices of one policy, each made when a request first needs it. */
+/** An LRU cache of one policy's slices, built on demand. */
 export class Slices {
-  /** By the numbers of their policies, `3,17`; the one that was used last is last. */
+  /** Keyed by policy numbers, such as `3,17`. Most recently used last. */
   private readonly held = new Map<string, Slice>();
   private readonly freeNames: string[] = [];
-  /** How many policies `held` has, and one more for each slice. */
+  /** The number of policies in `held`, plus one per slice. */
   private size = 0;
-  /** All policies, beside the others. */
+  /** The slice with all policies. It does not count toward `size`. */
   private whole: Slice | undefined;
 
-  /** `index`: see `indexOf`; `hold`: see `loadPolicies`. */
   constructor(
     private readonly policies: readonly ScopedPolicy[],
     private readonly index: ReadonlyMap<string, readonly number[]>,
@@ -75,8 +70,8 @@ export class Slices {
   ) {}
 
   /**
-   * A slice with all policies that can apply to a request with these marks. It is all policies
-   * where there is no room for another slice, and making one would take longer than it saves.
+   * A slice with every policy that can apply to a request with these marks. Falls back to all
+   * policies if the cache is full and building a slice would cost more than it saves.
    */
   of(marks: ReadonlySet<string>): Slice {
     const numbers = applicablePolicies(this.policies, this.index, marks);
@@ -88,11 +83,11 @@ export class Slices {
       return known;
     }
     const isFull = this.size + numbers.length >= CACHED_POLICIES_MAX;
-    if (isFull && numbers.length * TRIED_PER_READ > this.policies.length) {
+    if (isFull && numbers.length * EVALUATIONS_PER_PARSE > this.policies.length) {
       this.whole ??= this.make('whole', this.policies);
       return this.whole;
     }
-    this.makeRoom(numbers.length);
+    this.evict(numbers.length);
     const policies = numbers.flatMap((number) => this.policies[number] ?? []);
     const slice = this.make(this.freeNames.pop() ?? `${this.held.size}`, policies);
     this.held.set(key, slice);
@@ -100,8 +95,7 @@ export class Slices {
     return slice;
   }
 
-  /** Forgets what was not used for longest: the engine holds nothing in its place. */
-  private makeRoom(count: number): void {
+  private evict(count: number): void {
     for (const [key, { name, policies }] of this.held) {
       if (this.size + count < CACHED_POLICIES_MAX) return;
       this.hold(name, '');

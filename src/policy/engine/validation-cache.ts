@@ -10,10 +10,9 @@
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 
-/** Whoever asks chooses the names in the context; beyond this all begin anew. */
+/** Bounded because callers choose the names in the context. */
 const SHAPES_MAX = 1_000;
 
-/** The shapes that fit one schema. */
 export class ValidationCache {
   private readonly fitting = new BoundedCache<string, true>(SHAPES_MAX);
 
@@ -27,8 +26,8 @@ export class ValidationCache {
 }
 
 /**
- * The same text for values of the same types, names of attributes included; undefined where each
- * has to be checked.
+ * The same string for values with the same types and attribute names; undefined if the value must
+ * always be validated.
  */
 export function shapeOf(value: Json): string | undefined {
   switch (typeof value) {
@@ -43,7 +42,7 @@ export function shapeOf(value: Json): string | undefined {
   }
 }
 
-/** Names are quoted, so that none can be taken for another shape. */
+/** Names are quoted, so that a name cannot imitate another shape. */
 function shapeOfMembers(value: JsonObject | readonly Json[]): string | undefined {
   const isSet = Array.isArray(value);
   const shapes: string[] = [];

@@ -7,13 +7,13 @@ import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyIssue } from '../validation/issue.js';
 import { type DeclaredEntity, HALOS_FILE } from './halos-file.js';
 
-/** Faults that are told one by one; looking for each takes some milliseconds. */
+/** Locating each error takes several milliseconds. */
 const FAULTS_MAX = 20;
 
 /**
- * Types, attributes and parents that the schema does not have: each decision about such an entity
- * would be refused. What is missing is no fault, since callers may say it: `schema` is one
- * `withOptionalAttributes`. Throws `CedarDied`.
+ * Finds types, attributes and parents that the schema lacks, which would fail every decision about
+ * the entity. `schema` must come from `withOptionalAttributes`, because callers may supply missing
+ * attributes. Throws `CedarDied`.
  */
 export function checkDeclared(
   cedar: Cedar,
@@ -21,11 +21,11 @@ export function checkDeclared(
   entities: readonly DeclaredEntity[],
 ): PolicyIssue[] {
   const faults: PolicyIssue[] = [];
-  const look = (some: readonly DeclaredEntity[]): void => {
+  const bisect = (some: readonly DeclaredEntity[]): void => {
     const [first] = some;
     if (first === undefined || faults.length >= FAULTS_MAX) return;
     const place = { file: HALOS_FILE, ...first.place };
-    const answer = callCedar(
+    const result = callCedar(
       () => place,
       () =>
         cedar.checkParseEntities({
@@ -37,22 +37,21 @@ export function checkDeclared(
           })),
         }),
     );
-    if (answer.type === 'success') return;
+    if (result.type === 'success') return;
     const found = faults.length;
     const half = Math.ceil(some.length / 2);
     if (half < some.length) {
-      look(some.slice(0, half));
-      look(some.slice(half));
+      bisect(some.slice(0, half));
+      bisect(some.slice(half));
     }
     if (faults.length > found) return;
-    const message = answer.errors[0]?.message ?? 'does not match the schema';
+    const message = result.errors[0]?.message ?? 'does not match the schema';
     faults.push({ severity: 'error', code: 'halos_invalid', ...place, message });
   };
-  look(entities);
+  bisect(entities);
   return faults;
 }
 
-/** The schema, with no attribute of an entity required. */
 export function withOptionalAttributes(schema: SchemaJson<string>): SchemaJson<string> {
   const copy = structuredClone(schema);
   for (const { entityTypes } of Object.values(copy)) {
@@ -68,15 +67,14 @@ interface Shape {
   readonly attributes?: Readonly<Record<string, { required?: boolean }>>;
 }
 
-/** What decisions look up of an entity. */
 export interface DeclaredFacts extends Pick<DeclaredEntity, 'attrs' | 'owner'> {
-  /** All that it is in, at whatever distance. */
+  /** Direct and indirect. */
   readonly ancestors: readonly EntityUid[];
 }
 
 type DeclaredText = Pick<DeclaredEntity, 'attrs' | 'parents' | 'owner'>;
 
-/** `DeclaredText` as JSON, by `entityKey`: another thread has them sooner than as objects. */
+/** `DeclaredText` as JSON, by `entityKey`. Strings cross threads faster than objects. */
 export function declaredTexts(entities: readonly DeclaredEntity[]): Map<string, string> {
   return new Map(
     entities.map(({ uid, attrs, parents, owner }) => [
@@ -86,13 +84,13 @@ export function declaredTexts(entities: readonly DeclaredEntity[]): Map<string, 
   );
 }
 
-/** Reads each text when it is asked for first. */
+/** Parses each entity on first use. */
 export class DeclaredTexts {
   private readonly read = new Map<string, DeclaredFacts>();
 
   constructor(private readonly texts: ReadonlyMap<string, string>) {}
 
-  /** By `entityKey`. */
+  /** `key` is an `entityKey`. */
   get(key: string): DeclaredFacts | undefined {
     const known = this.read.get(key);
     if (known !== undefined) return known;

@@ -2,17 +2,17 @@
 import { POLICY_FILE, SCHEMA_FILE } from '../validation/cedar-source.js';
 import { HALOS_FILE } from './halos-file.js';
 
-/** Stem, kind, and what an editor or a tool for another form puts behind them. */
+/** Stem, extension, and a second extension that an editor or converter may have appended. */
 const PARTS = /^(.+?)\.([a-z_-]+)(?:\.(txt|json))?[\s.]*$/;
 
-/** Whether a file is read as a part of the policy; `settings` are the names of streams' files. */
+/** `settings` are the names of the settings files. */
 export function isPolicyFile(name: string, settings: readonly string[]): boolean {
   return [SCHEMA_FILE, HALOS_FILE, ...settings].includes(name) || POLICY_FILE.test(name);
 }
 
 /**
- * What a file should be called that is plainly meant as a part of the policy and is not read as
- * one; undefined for all others. `path` is relative to the directory, whose paths are `all`.
+ * The correct name for a file that looks like part of the policy but is not read; otherwise
+ * undefined. `path` is relative to the policy directory, and `all` lists every path in it.
  */
 export function intendedFileName(
   path: string,
@@ -35,15 +35,15 @@ export function intendedFileName(
   return [HALOS_FILE, ...settings].find((file) => resembles(stem, file.replace('.yaml', '')));
 }
 
-/** Whether a word is the one meant, but for one slip after its first letter. */
-function resembles(said: string, meant: string): boolean {
+/** Whether the words are equal except for at most one typo after the first letter. */
+function resembles(actual: string, meant: string): boolean {
   let same = 0;
-  while (same < said.length && said[same] === meant[same]) same += 1;
-  const [rest, due] = [said.slice(same), meant.slice(same)];
-  const isSlip =
+  while (same < actual.length && actual[same] === meant[same]) same += 1;
+  const [rest, due] = [actual.slice(same), meant.slice(same)];
+  const isTypo =
     rest === due.slice(1) ||
     rest.slice(1) === due ||
     rest.slice(1) === due.slice(1) ||
     `${rest.charAt(1)}${rest.charAt(0)}${rest.slice(2)}` === due;
-  return same > 0 && isSlip;
+  return same > 0 && isTypo;
 }

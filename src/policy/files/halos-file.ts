@@ -14,38 +14,33 @@ import { fillEmptyKeys, isEmptyNode } from '../yaml-empty-keys.js';
 import { type KnownKeys, type YamlLocation, YamlReader } from './yaml-reader.js';
 import { isTimeZone } from './yaml-values.js';
 
-/** What `halos.yaml` says of one entity. */
 export interface DeclaredEntity {
   readonly uid: EntityUid;
   readonly attrs: JsonObject;
   readonly parents: readonly EntityUid[];
-  /** Whose it is; only of principals. */
+  /** Only principals have an owner. */
   readonly owner?: { readonly user: string } | { readonly device: string };
-  /** Where it stands. */
   readonly place: YamlLocation;
 }
 
-/** All that the file says. */
 export interface HalosFile {
   readonly approvalTtlMs: number;
-  /** Of `context.hour`: its name in the IANA database. */
+  /** The IANA time zone of `context.hour`. */
   readonly timeZone: string;
-  /** An agent is `in` the user whom it acts for. */
+  /** An agent is `in` the user that it acts for. */
   readonly actAsUser: boolean;
   readonly entities: readonly DeclaredEntity[];
 }
 
 export const HALOS_FILE = 'halos.yaml';
-/** Long enough for a person to be asked, short enough that nobody redeems a forgotten yes. */
+/** Long enough to reach an approver, and short enough that a forgotten approval expires. */
 const APPROVAL_TTL_DEFAULT_MS = 3_600_000;
 const APPROVAL_TTL_MIN_MS = 1_000;
 const APPROVAL_TTL_MAX_MS = 7 * 86_400_000;
-/** Entities that one file may declare: each decision looks some of them up. */
 const ENTITIES_MAX = 10_000;
-/** All that an entity is in, at whatever distance: each decision takes it all to the engine. */
+/** Per entity, direct and indirect. Each decision passes all of them to the engine. */
 const ANCESTORS_MAX = 64;
 
-/** Without the file. */
 export const NO_HALOS_FILE: HalosFile = {
   approvalTtlMs: APPROVAL_TTL_DEFAULT_MS,
   timeZone: 'UTC',
@@ -53,7 +48,7 @@ export const NO_HALOS_FILE: HalosFile = {
   entities: [],
 };
 
-/** Reads the file; what is wrong is added to `issues`, and then the result means nothing. */
+/** Adds errors to `issues`. The result is invalid if there are any. */
 export function readHalosFile(file: PolicyFile, issues: PolicyIssue[]): HalosFile {
   return new Reader(file, issues).read();
 }
@@ -87,11 +82,11 @@ class Reader {
       if (seen.has(own) || seen.size > ANCESTORS_MAX) break;
       next.push(...(this.entities.get(key)?.parents ?? []).map(entityKey));
     }
-    const said = `${uid.type}::${JSON.stringify(uid.id)}`;
+    const label = `${uid.type}::${JSON.stringify(uid.id)}`;
     if (seen.has(own))
-      this.yaml.issueAt(place, `${said} is its own ancestor: its parents form a cycle`);
+      this.yaml.issueAt(place, `${label} is its own ancestor: its parents form a cycle`);
     else if (seen.size > ANCESTORS_MAX)
-      this.yaml.issueAt(place, `${said} has more than ${ANCESTORS_MAX} ancestors`);
+      this.yaml.issueAt(place, `${label} has more than ${ANCESTORS_MAX} ancestors`);
   }
 
   private root(node: unknown): void {

@@ -5,12 +5,11 @@ import type { PolicyFile } from '../validation/issue.js';
 
 const unpacked = promisify(gunzip);
 
-/** Takes milliseconds for a large policy: it is done where the policy is checked. */
+/** Takes milliseconds for a large policy, so it runs on the thread that validates the policy. */
 export function packPolicy(files: readonly PolicyFile[]): string {
   return gzipSync(JSON.stringify(files)).toString('base64');
 }
 
-/** The same files. */
 export async function unpackPolicy(packed: string): Promise<readonly PolicyFile[]> {
   const text = await unpacked(Buffer.from(packed, 'base64'));
   return JSON.parse(text.toString('utf8')) as PolicyFile[];

@@ -1,29 +1,28 @@
 /**
- * YAML files in the policy directory that each configure one stream. They are accepted atomically
+ * YAML files in the policy directory that each configure one module. They are accepted atomically
  * with the policies, so that a commit in the policy repository takes effect as one change.
  */
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 import { YamlReader } from './yaml-reader.js';
 
-/** One such file, as its stream reads it. */
 export interface SettingsFile<Settings> {
   /** Such as `budgets.yaml`. */
   readonly name: string;
-  /** What holds without the file. */
+  /** The settings that apply without the file. */
   readonly absent: Settings;
   /**
    * Whether the file only grants access. With everything commented out it then counts as absent.
    * For a file that restricts, that is an error: it may have been truncated.
    */
   readonly onlyGrants?: boolean;
-  /** Plain data: it crosses threads. What is wrong is told to the reader; then undefined. */
+  /** Returns plain data, which crosses threads, or undefined after reporting errors to `yaml`. */
   readonly read: (yaml: YamlReader, earlier: SettingsByFile) => Settings | undefined;
 }
 
-/** By the name of each file that is there: what it says. */
+/** Parsed settings by file name. */
 export type SettingsByFile = Readonly<Record<string, unknown>>;
 
-/** What is wrong is added to `issues`, and then the result means nothing. */
+/** Adds errors to `issues`. The result is invalid if there are any. */
 export function readSettings(
   files: readonly PolicyFile[],
   known: readonly SettingsFile<unknown>[],

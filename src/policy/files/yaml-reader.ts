@@ -18,13 +18,13 @@ import {
 import type { PolicyFile, PolicyIssue, PolicyIssueCode } from '../validation/issue.js';
 import { isEmptyNode, withEmptyKeys } from '../yaml-empty-keys.js';
 
-/** Where something stands; both count from 1. */
+/** Both are 1-based. */
 export interface YamlLocation {
   readonly line: number;
   readonly column: number;
 }
 
-/** What becomes of the value of each key that is known. */
+/** A handler for the value of each known key. */
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
 const DURATION = /^(\d{1,9})(s|m|h|d)$/;
@@ -35,14 +35,14 @@ const MS_OF: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 const NAME_CHARACTERS_MAX = 256;
-/** Faults of the text that are told: one bracket can make thousands. */
+/** One wrong bracket can cause thousands of syntax errors. */
 const YAML_FAULTS_MAX = 20;
 
 const DOTTED_THOUSANDS = /^[1-9]\d{0,2}\.000$/;
-/** Between braces, what follows it is another key. */
+/** Inside braces, the digits after the comma parse as another key. */
 const COMMA_OF_THOUSANDS = /^.*: +\d{1,3},\d{3}\b/;
-/** More than people write in a line; a file of one line may have thousands of faults. */
-const LINE_LOOKED_AT_MAX = 500;
+/** Bounds the work per error: a one-line file may have thousands. */
+const LINE_SCANNED_MAX = 500;
 
 const REWORDED: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: '--- starts a second YAML document: only one is allowed per file',
@@ -54,8 +54,8 @@ const EXPECTED: Readonly<Record<string, string>> = {
   array: 'must be a list',
 };
 
-/** What is wrong with a value, in the words of YAML. */
-function complaint({ key, type, value, message }: Failure): string {
+/** Describes a validation failure in YAML terms. */
+function describeFailure({ key, type, value, message }: Failure): string {
   if (type === 'never') {
     const isGlued = String(key).includes(':');
     return isGlued ? 'unknown key: a space is missing after the colon' : 'unknown key';
@@ -64,7 +64,7 @@ function complaint({ key, type, value, message }: Failure): string {
   return value === undefined ? `missing, ${expected}` : expected;
 }
 
-/** Values that are not what they should be are `undefined`, and an issue. */
+/** For an invalid value, methods report an issue and return undefined. */
 export class YamlReader {
   private readonly lines = new LineCounter();
   private document: Document | undefined;
@@ -75,7 +75,6 @@ export class YamlReader {
     private readonly code: PolicyIssueCode = 'settings_invalid',
   ) {}
 
-  /** What the file says, if it is as `struct` wants it; else undefined, and issues. */
   read<Settings>(struct: Struct<Settings, unknown>): Settings | undefined {
     const root = this.root();
     if (root === undefined) return undefined;
@@ -88,8 +87,8 @@ export class YamlReader {
     for (const failure of wrong?.failures() ?? []) {
       const { path } = failure;
       const where = path.length === 0 ? '' : `${path.join('.')}: `;
-      this.atPath(path, `${where}${complaint(failure)}`);
-      // Whatever else is said of a file that is no map only follows from that.
+      this.atPath(path, `${where}${describeFailure(failure)}`);
+      // If the root is not a map, all other failures follow from that.
       if (path.length === 0) break;
     }
     return settings;
@@ -100,7 +99,7 @@ export class YamlReader {
     return isEmptyNode(this.root());
   }
 
-  /** Of the value at that path, or of the nearest thing around it that is there. */
+  /** Reports at the value with that path, or at its nearest existing ancestor. */
   atPath(path: readonly (string | number)[], message: string): void {
     const around = [path, ...path.map((_, index) => path.slice(0, path.length - 1 - index))];
     this.at(
@@ -115,13 +114,13 @@ export class YamlReader {
     return isScalar(node) ? node.source : undefined;
   }
 
-  /** Of a value that is taken, but perhaps not as it was meant; nothing where none is written. */
+  /** Warns of a valid but suspicious value. Does nothing if the path is absent. */
   warnAt(path: readonly (string | number)[], message: string): void {
     const node = this.document?.getIn(path, true);
     if (isNode(node)) this.issueAt(this.placeOf(node), message, 'warning');
   }
 
-  /** The file's contents; undefined where it is not YAML, or has what is not used here. */
+  /** The root node; undefined after a syntax error or an unsupported construct. */
   root(): unknown {
     const { lines } = this;
     const document = parseDocument(this.file.text, {
@@ -138,9 +137,9 @@ export class YamlReader {
       const hint = isPasted
         ? ' (this line contains a no-break space, which YAML does not treat as a space)'
         : '';
-      // The library's own words are for programmers.
-      const said = REWORDED[code] ?? message.split('\n')[0];
-      this.issue(pos[0], `${said}${hint}`);
+      // Some of the library's messages make sense only to programmers.
+      const reason = REWORDED[code] ?? message.split('\n')[0];
+      this.issue(pos[0], `${reason}${hint}`);
     }
     if (faults.length > 0) return undefined;
     this.plain(document);
@@ -148,7 +147,7 @@ export class YamlReader {
     return document.contents;
   }
 
-  /** What is written is what counts: nothing that stands elsewhere, and no rounded number. */
+  /** Rejects aliases and rounded integers, so that each value is exactly as written. */
   private plain(document: Document): void {
     visit(document, {
       Alias: (_, node) => this.at(node, 'YAML aliases are not supported: repeat the value'),
@@ -165,7 +164,7 @@ export class YamlReader {
     });
   }
 
-  /** Hands over each value; an unknown key is an issue. */
+  /** Calls the handler for each key, and reports unknown keys. */
   each(node: unknown, known: KnownKeys): void {
     if (isEmptyNode(node)) return;
     if (!isMap(node)) {
@@ -193,12 +192,12 @@ export class YamlReader {
     return undefined;
   }
 
-  /** In ms, of a duration such as `30m`; `said` names the key and what it may be. */
-  duration(node: unknown, leastMs: number, mostMs: number, said: string): number | undefined {
+  /** Parses a duration such as `30m` into ms. `reason` is the error message. */
+  duration(node: unknown, leastMs: number, mostMs: number, reason: string): number | undefined {
     const [, amount, unit = ''] = DURATION.exec(this.text(node) ?? '') ?? [];
     const ms = Number(amount) * (MS_OF[unit] ?? Number.NaN);
     if (ms >= leastMs && ms <= mostMs) return ms;
-    this.at(node, `${said}, such as 30m`);
+    this.at(node, `${reason}, such as 30m`);
     return undefined;
   }
 
@@ -218,7 +217,7 @@ export class YamlReader {
   private issue(offset: number, message: string): void {
     const place = this.placeAt(offset);
     const from = offset - place.column + 1;
-    const line = this.file.text.slice(from, from + LINE_LOOKED_AT_MAX);
+    const line = this.file.text.slice(from, from + LINE_SCANNED_MAX);
     const hint = COMMA_OF_THOUSANDS.test(line) ? ' (remove the thousands separator)' : '';
     this.issueAt(place, `${message}${hint}`);
   }

@@ -3,10 +3,10 @@ import type { ActionFacts } from '../analysis/action-facts.js';
 import { ACTION_TYPE } from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 
-/** An action with its type, where several namespaces have one of that id. */
+/** The qualified form, needed when several namespaces have an action with the same ID. */
 const FULL_ACTION = /^((?:[A-Za-z_]\w*::)*Action)::"(.+)"$/s;
 
-/** An unknown action keeps its id: the schema refuses it. */
+/** An unknown action keeps its ID, and schema validation rejects it later. */
 export function resolvedAction({ types }: ActionFacts, action: string): EntityUid {
   const [, type, id] = FULL_ACTION.exec(action) ?? [];
   if (type !== undefined && id !== undefined) return { type, id };

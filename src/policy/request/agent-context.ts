@@ -5,7 +5,6 @@
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import type { PolicyRequest } from './request.js';
 
-/** The value of `context.agent`. */
 export type AgentContext = {
   readonly user?: string;
   readonly actor: string;
@@ -18,12 +17,10 @@ export type AgentContext = {
 
 const DECLARATION = 'actor:String actors:Set depth:Long parent?:String scope:Set user?:String';
 
-/** Whether entities of that type are agents: its last word is `Agent`. */
 export function isAgentType(type: string): boolean {
   return /(?:^|:)agent$/i.test(type);
 }
 
-/** Whether a context declares `agent` with the type of `AgentContext`. */
 export function declaresAgent(types: SchemaTypes, context: SchemaType): boolean {
   const agent = types.resolve(context).attributes?.['agent'];
   if (agent === undefined) return false;
@@ -43,7 +40,6 @@ export function resemblesAgent(types: SchemaTypes, context: SchemaType): boolean
   return names.length > 0 && names.every((name) => builtIn.includes(name));
 }
 
-/** The request with the caller's `context.agent` replaced, or removed. */
 export function withAgent(request: PolicyRequest, agent: AgentContext | undefined): PolicyRequest {
   const { agent: sent, ...others } = request.context ?? {};
   if (sent === undefined && agent === undefined) return request;

@@ -9,7 +9,6 @@ export function isHostType(type: string): boolean {
   return HOST_TYPE.test(type);
 }
 
-/** Whether the request is the action `egress` on a `Host`. */
 export function isEgress(action: string, resourceType: string): boolean {
   return EGRESS.test(action) && isHostType(resourceType);
 }

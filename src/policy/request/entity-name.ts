@@ -1,9 +1,7 @@
 /** Parses an entity as users write it: `Type::id`, with or without quotes around the ID. */
 
-/** An entity's type may have namespaces. */
 export const ENTITY_NAME = /^((?:[A-Za-z_]\w*::)+)(?:"(.*)"|(.+))$/s;
 
-/** Undefined for what is none. */
 export function entityNamed(text: string): { type: string; id: string } | undefined {
   const [, types = '', quoted, plain] = ENTITY_NAME.exec(text) ?? [];
   const id = quoted ?? plain;

@@ -5,18 +5,16 @@
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 
-/** One thing that somebody was given. */
 export interface Granted {
   readonly kind: string;
   readonly item: string;
 }
 
-/** The attribute. */
 export const GRANTS = 'grants';
 
 /**
- * Whether entities of that shape declare it as `Set<{ kind: String, item: String }>`. An attribute
- * of that name and another type is the policy's own affair.
+ * Requires `Set<{ kind: String, item: String }>`. With any other type, `grants` is an ordinary
+ * attribute.
  */
 export function declaresGrants(types: SchemaTypes, shape: SchemaType): boolean {
   const grants = types.resolve(shape).attributes?.[GRANTS];
@@ -25,11 +23,11 @@ export function declaresGrants(types: SchemaTypes, shape: SchemaType): boolean {
   if (!types.is(grants, 'Set') || element === undefined) return false;
   const { attributes = {} } = types.resolve(element);
   const { kind, item, ...others } = attributes;
-  const isRight = [kind, item].every((one) => types.is(one, 'String') && one?.required !== false);
-  return isRight && Object.keys(others).length === 0;
+  const isValid = [kind, item].every((one) => types.is(one, 'String') && one?.required !== false);
+  return isValid && Object.keys(others).length === 0;
 }
 
-/** What is known of an entity, with its grants: those of `halos.yaml`, and these. */
+/** Merges the permanent grants from `halos.yaml` with the temporary ones. */
 export function withGrants(
   attrs: JsonObject,
   declared: JsonObject | undefined,

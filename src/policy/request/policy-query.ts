@@ -11,16 +11,16 @@ import type { Granted } from './grants.js';
 import type { PolicyRequest } from './request.js';
 import { type ServerName, withoutServerNames } from './server-context.js';
 
-/** Plain JSON with everything that the answer depends on, beside the policy. */
+/** Plain JSON with every input of the decision except the policy. */
 export interface PolicyQuery {
   readonly principal: EntityUid;
   readonly action: EntityUid;
   readonly resource: EntityUid;
-  /** What is said of the resource; what `halos.yaml` declares is not among it. */
+  /** Resource attributes from the request, without those from `halos.yaml`. */
   readonly attrs: JsonObject;
-  /** With what the server says, where the schema declares it. */
+  /** Includes the server-supplied values that the schema declares. */
   readonly context: JsonObject;
-  /** What the principal was given for a time; absent where its type has no grants. */
+  /** The principal's temporary grants; absent if its type declares none. */
   readonly grants?: readonly Granted[];
   /** The principal's posture; absent where the server does not supply it. */
   readonly posture?: string;
@@ -31,9 +31,8 @@ export interface PolicyQuery {
 const NOTHING: JsonObject = {};
 
 /**
- * The request as this schema reads it: with the canonical names of users wherever there are
- * entities, and without what is the server's to say. The same object where that is all the same.
- * `all`: the arguments of a tool call.
+ * Canonicalizes user names wherever the schema expects entities, and removes server-supplied
+ * context values. Returns the same object if nothing changes. `all`: the arguments of a tool call.
  */
 export function normalizeRequest(
   actions: ActionFacts,
@@ -45,8 +44,8 @@ export function normalizeRequest(
   const call = all ? withArguments(sent, all, actions.toolArguments.get(actionKey)) : sent;
   const request = actions.agentContexts.has(actionKey) ? withAgent(call, agent) : call;
   const { resource } = request;
-  const { type, id, attrs: said = NOTHING } = resource;
-  const attrs = canonicalMembers(said, actions.inAttributes.get(type));
+  const { type, id, attrs: supplied = NOTHING } = resource;
+  const attrs = canonicalMembers(supplied, actions.inAttributes.get(type));
   const context = contextAsRead(actions, actionKey, request);
   if (attrs === resource.attrs && context === request.context) return request;
   return { ...request, resource: { type, id, attrs }, context };
@@ -60,7 +59,7 @@ function contextAsRead(
   return canonicalMembers(withoutServerNames(context), inContexts.get(actionKey));
 }
 
-/** `server` adds to a context what the server says in it, of these names. */
+/** `server` adds the named server-supplied values to the context. */
 export function toQuery(
   actions: ActionFacts,
   request: PolicyRequest,
@@ -69,18 +68,17 @@ export function toQuery(
   const { principal, resource } = request;
   const action = resolvedAction(actions, request.action);
   const actionKey = entityKey(action);
-  const said = contextAsRead(actions, actionKey, request);
+  const supplied = contextAsRead(actions, actionKey, request);
   const names = actions.serverNames.get(actionKey);
   return {
     principal: uidOf(principal),
     action,
     resource: uidOf(resource),
     attrs: canonicalMembers(resource.attrs ?? NOTHING, actions.inAttributes.get(resource.type)),
-    context: names === undefined ? said : server(said, names),
+    context: names === undefined ? supplied : server(supplied, names),
   };
 }
 
-/** Type and id alone. */
 export function uidOf({ type, id }: EntityUid): { type: string; id: string } {
   return { type, id };
 }

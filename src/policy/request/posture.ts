@@ -4,10 +4,8 @@
  */
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 
-/** The file whose presence turns the attribute on. */
 export const POSTURE_FILE = 'posture.yaml';
 
-/** Whether entities of that shape declare `posture` as a string. */
 export function declaresPosture(types: SchemaTypes, shape: SchemaType): boolean {
   return types.is(types.resolve(shape).attributes?.['posture'], 'String');
 }

@@ -14,9 +14,9 @@ import { isTeamType, isUserType } from './user-name.js';
 
 /** What `teams.yaml` and a credential add to `halos.yaml`. */
 export interface Membership {
-  /** The user whom an agent acts for. */
+  /** The user that an agent acts for. */
   readonly actsFor: string | undefined;
-  /** Of the caller. */
+  /** The caller's teams. */
   readonly teams: readonly string[];
   teamsOf(user: string): readonly string[];
 }
@@ -79,8 +79,8 @@ export class RequestEntities {
   }
 
   /**
-   * Whether the caller gives attributes to its own principal, as a resource that is the same. To
-   * leave them out instead would pass a forbid that looks at them.
+   * Whether the caller sets attributes of its own principal by also naming it as the resource.
+   * Ignoring them instead could bypass a forbid that reads them.
    */
   setsPrincipalAttributes({ principal, resource, attrs }: PolicyQuery): boolean {
     if (principal.type !== resource.type) return false;
@@ -88,19 +88,19 @@ export class RequestEntities {
     return Object.keys(attrs).some((name) => !Object.hasOwn(declared, name));
   }
 
-  /** What the type of the principal or of the resource demands, and nobody says. */
-  missing(question: PolicyQuery): string | undefined {
+  /** The first required attribute of the principal or resource that has no value. */
+  missing(query: PolicyQuery): string | undefined {
     for (const party of ['principal', 'resource'] as const) {
-      const demanded = this.ready.actions.requiredAttributes.get(question[party].type) ?? [];
-      if (demanded.length === 0) continue;
-      const known = this.attrsOf(question)(entityKey(question[party]));
-      const name = demanded.find((one) => !Object.hasOwn(known, one));
+      const required = this.ready.actions.requiredAttributes.get(query[party].type) ?? [];
+      if (required.length === 0) continue;
+      const known = this.attrsOf(query)(entityKey(query[party]));
+      const name = required.find((one) => !Object.hasOwn(known, one));
       if (name !== undefined) return `${party}.${name}`;
     }
     return undefined;
   }
 
-  /** By `entityKey`: what is declared, and what is said of the resource beside that. */
+  /** Looks up attributes by `entityKey`. `halos.yaml` overrides those that the request sent. */
   attrsOf({ principal, resource, attrs, posture }: PolicyQuery): (key: string) => JsonObject {
     const resourceKey = entityKey(resource);
     return (key) => {
@@ -110,7 +110,7 @@ export class RequestEntities {
     };
   }
 
-  /** Only the principal's are looked up; callers say nothing of anybody's. */
+  /** Temporary grants apply only to the principal. Callers cannot supply any. */
   withGrants(
     { principal, grants = [] }: PolicyQuery,
     uid: EntityUid,
@@ -123,19 +123,20 @@ export class RequestEntities {
   }
 
   /**
-   * Principal and resource, and what else the policies can get to. Of which nothing is known is
-   * left out: policies see no difference, and the engine takes a quarter less. But it has to see a
-   * principal or a resource that may be no member of its enumeration.
+   * The principal, the resource and the other entities that policies can reach. Entities without
+   * attributes or parents are omitted, which saves a quarter of the engine's time without changing
+   * the result. A principal or resource of an enumerated type stays, so that the engine validates
+   * it.
    */
-  forEngine(question: PolicyQuery, reach: Reach): EntityJson[] {
+  forEngine(query: PolicyQuery, reach: Reach): EntityJson[] {
     const { requiredAttributes } = this.ready.actions;
-    const attrsOf = this.attrsOf(question);
-    const parties = [uidOf(question.principal), uidOf(question.resource)];
-    const from = [...parties, question.context, ...reach.named.map(uidOf)];
+    const attrsOf = this.attrsOf(query);
+    const parties = [uidOf(query.principal), uidOf(query.resource)];
+    const from = [...parties, query.context, ...reach.named.map(uidOf)];
     const entities: EntityJson[] = [];
     for (const [key, { type, id }] of reachedFrom(from, reach, attrsOf)) {
-      const attrs = this.withGrants(question, { type, id }, attrsOf(key)) as EntityJson['attrs'];
-      const parents = this.ancestorsOf(question, key).map(uidOf);
+      const attrs = this.withGrants(query, { type, id }, attrsOf(key)) as EntityJson['attrs'];
+      const parents = this.ancestorsOf(query, key).map(uidOf);
       const isKnown = parents.length > 0 || Object.keys(attrs).length > 0;
       const isParty = parties.some((one) => one.type === type && one.id === id);
       if (isKnown || (isParty && !requiredAttributes.has(type))) {
@@ -145,7 +146,7 @@ export class RequestEntities {
     return entities;
   }
 
-  /** Everything that the entity with that `entityKey` is in, directly or not. */
+  /** Direct and indirect ancestors. */
   private ancestorsOf({ groups }: PolicyQuery, key: string): readonly EntityUid[] {
     const declared = (one: string): readonly EntityUid[] => this.declared.get(one)?.ancestors ?? [];
     const added = groups?.[key]?.flatMap((group) => [group, ...declared(entityKey(group))]);

@@ -16,7 +16,7 @@ import {
 } from '../analysis/schema-types.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 
-/** The attributes of a question, with what is declared of the resource. */
+/** `attrs` includes the resource's attributes from `halos.yaml`. */
 export interface QueryAttributes {
   readonly action: EntityUid;
   readonly resource: EntityUid;
@@ -25,7 +25,7 @@ export interface QueryAttributes {
 }
 
 interface Form {
-  /** What to send instead, after "must be". */
+  /** Completes "must be". */
   readonly as: string;
   readonly isOf: (value: Json) => boolean;
 }
@@ -35,7 +35,7 @@ const isText = (value: Json): value is string => typeof value === 'string';
 
 const DATETIME = /^(\d{4}-\d\d-\d\d)(T([01]\d|2[0-3])(:[0-5]\d){2}(\.\d{3})?(Z|[+-]\d{4}))?$/;
 const DECIMAL = /^-?\d+\.\d{1,4}$/;
-/** The engine keeps 64 bits, four places of them behind the point. */
+/** Cedar decimals are 64-bit fixed-point numbers with four fractional digits. */
 const DECIMALS_END = 922_337_203_685_478;
 const DURATION = /^-?(?=\d)(\d+d)?(\d+h)?(\d+m(?!s))?(\d+s)?(\d+ms)?$/;
 const BYTE = '(25[0-5]|2[0-4]\\d|1?\\d?\\d)';
@@ -44,7 +44,7 @@ const ADDRESS = new RegExp(
   'i',
 );
 
-/** The extension types, as text. What is wrong in a way that is not seen here the engine says. */
+/** String forms of the extension types. The engine reports errors that these tests miss. */
 const EXTENSIONS: Readonly<Record<string, readonly [as: string, (text: string) => boolean]>> = {
   datetime: ['a datetime such as "2026-12-21" or "2026-12-21T10:00:00Z"', isDatetime],
   decimal: [
@@ -64,12 +64,11 @@ const PLAIN: Readonly<Record<string, Form>> = {
   Record: { as: 'an object', isOf: isRecord },
 };
 
-/** Of one schema, as the engine writes it. */
 export class RequestFaults {
   private readonly types: SchemaTypes;
-  /** By the `entityKey` of an action. */
+  /** Keyed by the action's `entityKey`. */
   private readonly contexts = new Map<string, SchemaType>();
-  /** By the type of an entity. */
+  /** Keyed by entity type. */
   private readonly shapes = new Map<string, SchemaType>();
 
   constructor(schema: SchemaJson<string>) {
@@ -88,11 +87,11 @@ export class RequestFaults {
     }
   }
 
-  /** The first fault; undefined where it is none of an attribute, or none that is seen here. */
+  /** The first attribute error, or undefined if these checks find none. */
   of({ action, resource, attrs, context }: QueryAttributes): string | undefined {
-    const said = this.contexts.get(entityKey(action));
+    const contextType = this.contexts.get(entityKey(action));
     const shape = this.shapes.get(resource.type);
-    const inContext = said && this.inRecord('context', said, context);
+    const inContext = contextType && this.inRecord('context', contextType, context);
     return inContext ?? (shape && this.inRecord('resource', shape, attrs));
   }
 
@@ -134,42 +133,41 @@ export function formOf({ type = '', name: entityType = '' }: SchemaType): Form |
   return name === 'Entity' ? entityForm(entityType) : (PLAIN[name] ?? extension(name));
 }
 
-/** A day that a month does not have is one of the next month to `Date`. */
+/** `Date` rolls an invalid day over into the next month, so the result is compared. */
 function isDatetime(text: string): boolean {
   const day = DATETIME.exec(text)?.[1];
   const at = new Date(day ?? '');
   return !Number.isNaN(at.getTime()) && at.toISOString().startsWith(day ?? '');
 }
 
-/** Callers may write an entity with `__entity` around it, as the engine does. */
+/** Also accepts Cedar's `__entity` wrapper. */
 function entityForm(type: string): Form {
   const isOf = (value: Json): boolean => {
     if (!isRecord(value)) return false;
-    const { type: said, id } = isRecord(value['__entity'] ?? null)
+    const { type: actual, id } = isRecord(value['__entity'] ?? null)
       ? (value['__entity'] as JsonObject)
       : value;
-    return said === type && isText(id ?? null);
+    return actual === type && isText(id ?? null);
   };
   return { as: `{"type": "${type}", "id": "…"}`, isOf };
 }
 
-/** Undefined for a type that is none of the engine's. */
 function extension(name: string): Form | undefined {
-  const [as, isRight] = EXTENSIONS[name] ?? [];
-  if (as === undefined || isRight === undefined) return undefined;
-  // An object is a call of the type's function, for those who know the engine.
-  return { as, isOf: (value) => isRecord(value) || (isText(value) && isRight(value)) };
+  const [as, isValid] = EXTENSIONS[name] ?? [];
+  if (as === undefined || isValid === undefined) return undefined;
+  // An object is Cedar's explicit form: a call of the type's constructor.
+  return { as, isOf: (value) => isRecord(value) || (isText(value) && isValid(value)) };
 }
 
 /**
- * What the engine says of a request, up to where it repeats what was in it: reasons are recorded,
- * and no masking finds a secret in a sentence.
+ * Truncates an engine error before the first request value. Reasons go to the audit log, and
+ * masking cannot find a secret inside a sentence.
  */
 export function withoutValues(message: string): string {
-  const told = message.replace(/^(context) `\{.*\}`/s, '$1');
-  return (VALUELESS.exec(told)?.[0] ?? '').replace(/[ ,:]+$/, '');
+  const shortened = message.replace(/^(context) `\{.*\}`/s, '$1');
+  return (VALUELESS.exec(shortened)?.[0] ?? '').replace(/[ ,:]+$/, '');
 }
 
-/** Quoted are attributes, types, actions, and on which entity; whatever else is may be a value. */
+/** Allows quoted attribute, type, action and entity names. Any other quotation may be a value. */
 const VALUELESS =
   /^(?:(?! extension function)[^`{]|(?<=attribute |on |type |action |for )`[^`]*`)*/;

@@ -4,7 +4,6 @@ import { CodedError } from '../../runtime/failure.js';
 import type { EntityUid } from '../entity-uid.js';
 import { canonicalEntity } from './user-name.js';
 
-/** What is to be decided. */
 export interface PolicyRequest {
   readonly principal: EntityUid;
   /** The id of an action; `Namespace::Action::"id"` where several namespaces have that id. */
@@ -25,27 +24,26 @@ export interface Misfit {
 
 declare const CANONICAL: unique symbol;
 
-/** What `canonicalRequest` made: nothing else can be decided. */
+/** Only `canonicalRequest` creates this type, so an unchecked request cannot be decided. */
 export interface CanonicalRequest extends PolicyRequest {
   readonly [CANONICAL]: true;
 }
 
 /**
- * Values in attributes and context together. Cedar takes some 5 µs for each, and everybody else
- * waits meanwhile: more than this is no description of a call, but an attempt to be in the way.
+ * Limit on values in attributes and context together. Cedar takes about 5 µs for each and blocks
+ * all other decisions meanwhile.
  */
 export const VALUES_MAX = 1_000;
 
 /**
- * The request with the canonical names of its principal and resource. What attributes and context
- * name is left to the schema: see `normalizeRequest`. Throws `evidence_invalid` for what is not
- * JSON, nests too deep or holds an integer that JSON rounds: what would be decided is not what was
- * said. More than `VALUES_MAX` are `evidence_too_large`.
+ * Canonicalizes the principal and resource. Names inside attributes and context depend on the
+ * schema: see `normalizeRequest`. Throws `evidence_invalid` for input that is not JSON, nests too
+ * deeply or contains a rounded integer, and `evidence_too_large` above `VALUES_MAX`.
  */
 export function canonicalRequest(request: PolicyRequest): CanonicalRequest {
   const { principal, action, resource, context = {} } = request;
   const { type, id, attrs = {} } = resource;
-  // It refuses what is not JSON; the text itself is not needed.
+  // Called only to reject input that is not JSON.
   canonicalJson([attrs, context]);
   countedValues(context, countedValues(attrs, 0));
   return {
@@ -56,7 +54,7 @@ export function canonicalRequest(request: PolicyRequest): CanonicalRequest {
   } as CanonicalRequest;
 }
 
-/** How many there are within a value, and before it. */
+/** Returns `before` plus the number of values nested in `value`. */
 function countedValues(value: Json, before: number): number {
   requireExactInteger(value);
   if (typeof value !== 'object' || value === null) return before;

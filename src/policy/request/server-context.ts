@@ -9,7 +9,7 @@ import type { EntityUid } from '../entity-uid.js';
 export type ServerName = 'caller' | 'now' | 'hour';
 
 interface Declaration {
-  /** The only type that it may have. */
+  /** The required type, for error messages. */
   readonly as: string;
   fits(types: SchemaTypes, type: SchemaType): boolean;
 }
@@ -27,7 +27,7 @@ const DECLARATIONS: Readonly<Record<ServerName, Declaration>> = {
 };
 const NAMES = Object.keys(DECLARATIONS) as ServerName[];
 
-/** Which of them a context declares, and what is wrong with how. */
+/** The server-supplied names that a context declares, and errors for those with a wrong type. */
 export function serverNamesOf(
   types: SchemaTypes,
   context: SchemaType,
@@ -44,34 +44,32 @@ export function serverNamesOf(
   return { declared, faults: new Map(faults) };
 }
 
-/** What callers say, without what is the server's to say. */
 export function withoutServerNames(context: JsonObject): JsonObject {
   if (!NAMES.some((name) => Object.hasOwn(context, name))) return context;
-  const { caller: _caller, now: _now, hour: _hour, ...said } = context;
-  return said;
+  const { caller: _caller, now: _now, hour: _hour, ...supplied } = context;
+  return supplied;
 }
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
 
-/** Says it, for one time zone. */
 export class ServerContext {
   private readonly hours: Intl.DateTimeFormat;
-  /** The last hour that was said, since to find one takes some microseconds. */
+  /** Cached because formatting takes several microseconds. */
   private last = { minute: Number.NaN, hour: 0 };
 
   constructor(timeZone: string) {
     this.hours = new Intl.DateTimeFormat('en', { timeZone, hour: '2-digit', hourCycle: 'h23' });
   }
 
-  /** What callers said, and that. `atMs`: since the Unix epoch. */
+  /** `atMs` is in ms since the Unix epoch. */
   added(
-    said: JsonObject,
+    supplied: JsonObject,
     names: readonly ServerName[],
     caller: EntityUid,
     atMs: number,
   ): JsonObject {
-    const context: Record<string, Json> = { ...said };
+    const context: Record<string, Json> = { ...supplied };
     for (const name of names) context[name] = this.value(name, caller, atMs);
     return context;
   }
@@ -79,7 +77,7 @@ export class ServerContext {
   private value(name: ServerName, { type, id }: EntityUid, atMs: number): Json {
     if (name === 'caller') return { type, id };
     if (name === 'hour') return this.hourAt(atMs);
-    // Whole seconds, so that requests of one second can be alike.
+    // Whole seconds, so that requests in the same second can share a cached result.
     const second = new Date(Math.floor(atMs / SECOND_MS) * SECOND_MS);
     return { __extn: { fn: 'datetime', arg: second.toISOString() } };
   }

@@ -16,20 +16,19 @@ import {
 export const SCHEMA_FILE = 'schema.cedarschema';
 export const POLICY_FILE = /^[^.][^/]*\.cedar$/;
 
-/** One policy, and where it stands. */
 export interface SourcePolicy {
   readonly id: string;
   readonly text: string;
   readonly json: PolicyJson;
   readonly file: PolicyFile;
-  /** Bytes before it in its file. */
+  /** In bytes from the start of the file. */
   readonly offset: number;
 }
 
-/** Ids are answered and recorded: what can be shown, and short. */
+/** IDs appear in responses and audit records, so they must be short and printable. */
 const ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 
-/** The policies of all files, in the order of names and places. Throws `CedarDied`. */
+/** The policies of all files, in source order. Throws `CedarDied`. */
 export function readPolicies(
   cedar: Cedar,
   files: readonly PolicyFile[],
@@ -67,7 +66,7 @@ function readFile(cedar: Cedar, file: PolicyFile, issues: PolicyIssue[]): Source
   const statements = statementsOf(file.text);
   const texts = statements.map(({ text }) => text).sort();
   if (!isDeepStrictEqual(texts, [...parts.policies, ...parts.policy_templates].sort())) {
-    // One that only the engine sees would be lost without a word.
+    // Otherwise a policy that only the engine finds would be dropped silently.
     const message = 'the policies that the engine parsed do not match the file’s text';
     issues.push({ ...fileIssue(file.name, message), code: 'syntax' });
     return [];
@@ -98,10 +97,10 @@ function readFile(cedar: Cedar, file: PolicyFile, issues: PolicyIssue[]): Source
   });
 }
 
-/** What matters to where a policy ends: texts, comments, and the end itself. */
+/** The tokens needed to find the end of a policy: strings, comments and semicolons. */
 const STATEMENT_PARTS = /"(?:[^"\\]|\\.)*"|\/\/[^\n]*|\s+|;|[^"/;\s]+|\//gs;
 
-/** The policies of a text that is Cedar, in their order, which the library does not keep. */
+/** Splits valid Cedar source into policies in source order, which the library does not keep. */
 function statementsOf(source: string): { readonly text: string; readonly offset: number }[] {
   const statements: { text: string; offset: number }[] = [];
   let [start, offset, bytes] = [-1, 0, 0];
@@ -116,7 +115,7 @@ function statementsOf(source: string): { readonly text: string; readonly offset:
   return statements;
 }
 
-/** What the schema says against the policies, and whether it is one. Throws `CedarDied`. */
+/** Validates the schema, and then the policies against it. Throws `CedarDied`. */
 export function checkAgainstSchema(
   cedar: Cedar,
   schema: PolicyFile,
@@ -135,22 +134,22 @@ export function checkAgainstSchema(
   const byId = new Map(policies.map((policy) => [policy.id, policy]));
   const staticPolicies = Object.fromEntries(policies.map(({ id, text }) => [id, text]));
   const validationSettings = { mode: 'strict' } as const;
-  const answer = callCedar(
+  const result = callCedar(
     () => ({ file: '*.cedar', ...start }),
     () => cedar.validate({ schema: schema.text, policies: { staticPolicies }, validationSettings }),
   );
-  if (answer.type === 'failure') {
-    for (const error of answer.errors) issues.push(issueOf(schema, 0, 'schema_violation', error));
+  if (result.type === 'failure') {
+    for (const error of result.errors) issues.push(issueOf(schema, 0, 'schema_violation', error));
     return;
   }
-  for (const { policyId, error } of answer.validationErrors) {
+  for (const { policyId, error } of result.validationErrors) {
     const policy = byId.get(policyId);
     const code = /unrecognized entity type/.test(error.message)
       ? 'entity_type_unknown'
       : 'schema_violation';
     issues.push(issueOf(policy?.file ?? schema, policy?.offset ?? 0, code, error));
   }
-  for (const { policyId, error } of answer.validationWarnings) {
+  for (const { policyId, error } of result.validationWarnings) {
     const policy = byId.get(policyId);
     if (policy === undefined || !/impossible/.test(error.message)) continue;
     const issue = neverApplies(policy);
@@ -159,14 +158,13 @@ export function checkAgainstSchema(
   }
 }
 
-/** A protection that is none is an error; a permit that is none lets nobody in. */
+/** An ineffective forbid is a security hole. An ineffective permit only grants nothing. */
 export function neverApplies(policy: SourcePolicy): PolicyIssue {
   return policy.json.effect === 'forbid'
     ? issueAt(policy, 'error', 'forbid_never_applies', 'this forbid can never apply')
     : issueAt(policy, 'warning', 'permit_never_applies', 'this permit can never apply');
 }
 
-/** An issue at the beginning of a policy. */
 export function issueAt(
   { file, offset }: SourcePolicy,
   severity: PolicyIssue['severity'],

@@ -40,40 +40,37 @@ import { needsApproval, securityIssues } from './security-checks.js';
 import { spellingIssues } from './spellings.js';
 import { vacuousIssues } from './vacuous.js';
 
-/** What became of the files; plain data. */
 export interface CheckedPolicy {
   /** SHA-256 over all files, in hexadecimal; empty where they could not be read. */
   readonly digest: string;
-  /** Errors first: who shows only the first one shows why it is refused. */
+  /** Errors come first, so the first issue explains a rejection. */
   readonly issues: readonly PolicyIssue[];
-  /** Undefined where there is an error among the issues. */
+  /** Undefined if any issue is an error. */
   readonly ready: ReadyPolicy | undefined;
 }
 
-/** All that is needed to decide, with as little as possible left to do. */
+/** Everything that decisions need, precomputed. */
 export interface ReadyPolicy {
-  /** All files: see `packPolicy`. */
+  /** All files, compressed by `packPolicy`. */
   readonly packed: string;
-  /** For the engine: see `withOptionalAttributes`, which are looked at here. */
+  /** From `withOptionalAttributes`. Halos checks required attributes itself. */
   readonly schema: SchemaJson<string>;
   readonly policies: readonly ScopedPolicy[];
-  /** See `indexOf`. */
   readonly index: ReadonlyMap<string, readonly number[]>;
-  /** Ids of the permits that need a person. */
+  /** IDs of the permits that require approval. */
   readonly approvals: ReadonlySet<string>;
   readonly actions: ActionFacts;
   readonly approvalTtlMs: number;
   readonly timeZone: string;
   readonly actAsUser: boolean;
-  /** What the files of streams say. */
   readonly settings: SettingsByFile;
-  /** See `declaredTexts`. */
+  /** From `declaredTexts`. */
   readonly declared: ReadonlyMap<string, string>;
   /** `entityKey` of each entity that policies or `halos.yaml` name. */
   readonly mentioned: ReadonlySet<string>;
 }
 
-/** An engine that has not died yet; it keeps nothing of what it has checked. */
+/** Reused until it crashes. It retains nothing from earlier validations. */
 let checking: Cedar | undefined;
 
 /** SHA-256 over names and texts, framed by their lengths. */
@@ -86,7 +83,7 @@ export function policyDigest(files: readonly PolicyFile[]): string {
   return hash.digest('hex');
 }
 
-/** Checks everything that can be checked, so that one look shows all that is wrong. */
+/** Reports as many issues as possible in one pass. */
 export function checkPolicy(
   files: readonly PolicyFile[],
   settingsFiles: readonly SettingsFile<unknown>[] = [],
@@ -105,15 +102,15 @@ export function checkPolicy(
   return { digest: policyDigest(files), issues: inOrder, ready };
 }
 
-/** Where there are no files to check, and why. */
+/** The result for files that could not be read. */
 export function uncheckedPolicy(message: string): CheckedPolicy {
   return { digest: '', issues: [fileIssue('.', message)], ready: undefined };
 }
 
-/** Of a directory in which only streams have files: nothing is decided by it. */
+/** For a directory that has only settings files. */
 const NO_SCHEMA: PolicyFile = { name: SCHEMA_FILE, text: '' };
 
-/** Undefined where there is an error among the issues. Throws `CedarCrash`. */
+/** Undefined if any issue is an error. Throws `CedarCrash`. */
 function readyPolicy(
   cedar: Cedar,
   files: readonly PolicyFile[],
@@ -182,8 +179,8 @@ function readyPolicy(
 }
 
 /**
- * Has the engine read them once as it does for decisions, so that none that decides dies of reading
- * them. Throws `CedarCrash`.
+ * Also loads the policies as a decision would, so that any crash happens in the validating engine.
+ * Throws `CedarCrash`.
  */
 function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): ScopedPolicy[] {
   const scoped = policies.map(({ id, text, json }) => {
@@ -219,7 +216,7 @@ function addHostGroups(schema: SchemaJson<string>): void {
   }
 }
 
-/** A file is empty for a moment while it is written, and what it forbade would be allowed. */
+/** A file is briefly empty while it is rewritten. Accepting it would drop its forbids. */
 function emptyFiles(files: readonly PolicyFile[]): PolicyIssue[] {
   const empty = files.filter(({ text }) => text.trim() === '');
   return empty.map(({ name }) => fileIssue(name, 'the file is empty: delete it or add content'));

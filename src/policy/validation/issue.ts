@@ -1,44 +1,38 @@
 /** A policy validation issue and its location, for a policy repository's CI and the status page. */
 
-/** Names of what can be wrong. */
 export const POLICY_ISSUE_CODES = [
   /** A file is missing, empty, unreadable, too large, not UTF-8, or has a name that is not read. */
   'file_invalid',
   /** Not Cedar, or not a Cedar schema. */
   'syntax',
-  /** More within each other than the policy engine can follow. */
+  /** Nested too deeply for the policy engine. */
   'too_deep',
-  /** The policy does not fit the schema. */
   'schema_violation',
-  /** It names an entity type that the schema does not know. */
   'entity_type_unknown',
-  /** It compares with a user whose name is not canonical: no request ever has it. */
+  /** A user name is not canonical, so it matches no request. */
   'user_misspelt',
   /** A permit that constrains neither its principal nor its resource. */
   'permit_unconditional',
-  /** A forbid that can never apply: whoever wrote it believes in a protection that is none. */
+  /** An error, because its author relies on a protection that does not exist. */
   'forbid_never_applies',
-  /** A permit that can never apply. */
   'permit_never_applies',
-  /** `@approval` on a forbid, which nobody can approve. */
   'approval_on_forbid',
-  /** `@approval` with something else than "required". */
+  /** `@approval` with a value other than "required". */
   'approval_unknown',
-  /** A slip in `@approval`, which would let everything through. */
+  /** A typo in `@approval`, which would allow requests without approval. */
   'approval_misspelt',
-  /** Two policies with one `@id`, or an id that cannot be shown. */
+  /** A duplicate or malformed `@id`. */
   'id_invalid',
-  /** A template: nothing here links it. */
+  /** Policy templates are not supported. */
   'template',
-  /** `context.caller` is the server's: to be declared as `{type: String, id: String}`. */
+  /** `context.caller` must be declared as `{type: String, id: String}`. */
   'caller_shape',
-  /** `context.now` and `context.hour` are the server's: a `datetime` and a `Long`. */
+  /** `context.now` must be a `datetime`, and `context.hour` a `Long`. */
   'time_shape',
-  /** `halos.yaml` says something that it must not. */
   'halos_invalid',
-  /** Another YAML file of the directory says something that it must not. */
+  /** A YAML file other than `halos.yaml` is invalid. */
   'settings_invalid',
-  /** It looks at tags, which nothing has here. */
+  /** Entity tags are not supported. */
   'tags_unknown',
   /** It compares with an entity that neither `halos.yaml` nor a request can name. */
   'entity_unnamed',
@@ -55,9 +49,9 @@ export const POLICY_ISSUE_CODES = [
 ] as const;
 export type PolicyIssueCode = (typeof POLICY_ISSUE_CODES)[number];
 
-/** One finding. Lines and columns count from 1; both 1 where the whole file is meant. */
+/** Lines and columns are 1-based. Both are 1 for an issue about the whole file. */
 export interface PolicyIssue {
-  /** Any error refuses the policy; a warning does not. */
+  /** Any error rejects the policy; a warning does not. */
   readonly severity: 'error' | 'warning';
   readonly code: PolicyIssueCode;
   readonly file: string;
@@ -66,20 +60,18 @@ export interface PolicyIssue {
   readonly message: string;
 }
 
-/** A file that is not what it must be, as a whole. */
 export function fileIssue(file: string, message: string, line = 1): PolicyIssue {
   return { severity: 'error', code: 'file_invalid', file, line, column: 1, message };
 }
 
-/** A file of a policy, as it was read. */
 export interface PolicyFile {
   readonly name: string;
   readonly text: string;
-  /** Why it cannot be a part of the policy, which then is refused. */
+  /** Why the file is unusable, which rejects the whole policy. */
   readonly fault?: { readonly line: number; readonly message: string };
 }
 
-/** Where a byte of a UTF-8 text is, as editors count: from 1, columns in characters. */
+/** Converts a UTF-8 byte offset to a 1-based line and column, counted in characters. */
 export function lineAndColumnOf(
   text: string,
   byteOffset: number,

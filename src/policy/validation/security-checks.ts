@@ -6,17 +6,15 @@ import { canonicalEntity } from '../request/user-name.js';
 import { issueAt, neverApplies, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';
 
-/** What the server looks at, beside `@id`. All other annotations are for people. */
+/** The only annotation that the server reads, apart from `@id`. */
 const APPROVAL = 'approval';
-/** As far as `@approved` and `@aproval` are from it. */
-const EDITS_OF_SLIPS = 2;
+/** Covers `@approved` and `@aproval`. */
+const TYPO_DISTANCE_MAX = 2;
 
-/** Whether a permit's decision needs a person. */
 export function needsApproval(json: PolicyJson): boolean {
   return json.annotations?.['approval'] === 'required';
 }
 
-/** Each policy by itself. */
 export function securityIssues(policies: readonly SourcePolicy[]): PolicyIssue[] {
   const issues = policies.flatMap((policy) => [...issuesOf(policy)]);
   const [first] = policies;
@@ -27,12 +25,12 @@ export function securityIssues(policies: readonly SourcePolicy[]): PolicyIssue[]
   return issues;
 }
 
-/** A slip in `@approval` would let everything through that a person was to see. */
-function isSlipOfApproval(name: string): boolean {
-  return name.includes(APPROVAL) || editsBetween(name, APPROVAL) <= EDITS_OF_SLIPS;
+/** A typo in `@approval` would allow requests without approval. */
+function isApprovalTypo(name: string): boolean {
+  return name.includes(APPROVAL) || editsBetween(name, APPROVAL) <= TYPO_DISTANCE_MAX;
 }
 
-/** Letters to add, drop or change to make one word of the other (Levenshtein). */
+/** Levenshtein distance. */
 function editsBetween(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, index) => index);
   for (const [line, letter] of [...one].entries()) {
@@ -50,7 +48,7 @@ function* issuesOf(policy: SourcePolicy): Generator<PolicyIssue> {
   const { json } = policy;
   const annotations = json.annotations ?? {};
   for (const name of Object.keys(annotations)) {
-    if (name === APPROVAL || !isSlipOfApproval(name.toLowerCase())) continue;
+    if (name === APPROVAL || !isApprovalTypo(name.toLowerCase())) continue;
     const message =
       `@${name} does not request approval: use ` +
       '@approval("required"), or rename the annotation';

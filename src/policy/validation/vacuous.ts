@@ -10,7 +10,7 @@ import { serverTypeOf } from '../request/resource-groups.js';
 import { issueAt, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';
 
-/** Told one by one; a policy that was written for other data may have thousands. */
+/** A policy that was written for other data may cause thousands. */
 const WARNINGS_MAX = 20;
 
 /** `named`: the `entityKey` of each entity in `halos.yaml`. */
@@ -40,7 +40,7 @@ export function vacuousIssues(
   return issues.slice(0, WARNINGS_MAX);
 }
 
-/** A value that is asked whether it is one of some entities, or in one of them. */
+/** A value that is tested for equality with, or membership in, some entities. */
 interface Comparison {
   readonly value: unknown;
   readonly with: readonly EntityUid[];
@@ -56,36 +56,36 @@ function* comparisonsOf(policy: PolicyJson): Generator<Comparison | 'tags'> {
 interface Operands {
   readonly left?: unknown;
   readonly right?: unknown;
-  /** Of `is … in`. */
+  /** The group in `is … in`. */
   readonly in?: unknown;
 }
 
 const COMPARING: readonly string[] = ['in', '==', 'contains', 'containsAny', 'containsAll'];
 
-/** The engine writes an expression as `{ operator: operands }`. */
+/** Cedar's JSON form of an expression is `{ operator: operands }`. */
 function* comparisonsIn(expression: unknown): Generator<Comparison | 'tags'> {
   if (typeof expression !== 'object' || expression === null) return;
   for (const [operator, operands] of Object.entries(expression)) {
     if (typeof operands !== 'object' || operands === null) continue;
     const { left, right, in: within } = operands as Operands;
     if (operator === 'hasTag' || operator === 'getTag') yield 'tags';
-    if (operator === 'is') yield { value: left, with: writtenOut(within) };
+    if (operator === 'is') yield { value: left, with: literalEntities(within) };
     if (COMPARING.includes(operator)) {
-      yield { value: left, with: writtenOut(right) };
-      yield { value: right, with: writtenOut(left) };
+      yield { value: left, with: literalEntities(right) };
+      yield { value: right, with: literalEntities(left) };
     }
     for (const operand of Object.values(operands)) yield* comparisonsIn(operand);
   }
 }
 
-/** The entities of a literal, or of a set of literals. Actions are the schema's. */
-function writtenOut(expression: unknown): EntityUid[] {
+/** The entities in a literal or a set of literals, except actions, which the schema declares. */
+function literalEntities(expression: unknown): EntityUid[] {
   const { Value: value, Set: members } = (expression ?? {}) as { Value?: unknown; Set?: unknown };
-  if (Array.isArray(members)) return members.flatMap(writtenOut);
+  if (Array.isArray(members)) return members.flatMap(literalEntities);
   return [...entitiesIn(value)].filter(({ type }) => !/(?:^|::)Action$/.test(type));
 }
 
-/** What requests can name, beside what is declared. */
+/** Determines which entities a request can supply without a declaration in `halos.yaml`. */
 class Requests {
   private readonly types: SchemaTypes;
   private readonly shapes = new Map<string, SchemaType>();
@@ -109,14 +109,14 @@ class Requests {
 
   /** Whether a request can have that entity as the value of an expression. */
   canSay(policy: PolicyJson, expression: unknown, { type }: EntityUid): boolean {
-    if (writtenOut(expression).length > 0) return false;
+    if (literalEntities(expression).length > 0) return false;
     const [root, ...names] = pathOf(expression) ?? [];
     if (root !== 'principal' && root !== 'resource' && root !== 'context') return true;
     const isTool = (one: SchemaType): boolean => serverTypeOf(one.name ?? '') === type;
     if (root === 'resource' && names.length === 0 && this.partyTypes(policy, root).some(isTool)) {
       return true;
     }
-    // Callers say nothing of principals.
+    // Callers cannot set a principal's attributes.
     if (root === 'principal' && names.length > 0) return false;
     const values = names.reduce<readonly SchemaType[]>(
       (all, name) => all.flatMap((one) => this.membersOf(one)[name] ?? []),

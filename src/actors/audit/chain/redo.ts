@@ -64,7 +64,7 @@ const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => TargetedRedo
     const path = pathOf('requests', id, 'end');
     const call = { method: 'post', path, body: { reason: idOf(data, 'reason') } } as const;
     const item = `${idOf(data, 'kind')} ${idOf(data, 'item')}`;
-    return { name: id, what: `take ${item} from ${idOf(data, 'user')}`, call };
+    return { name: id, what: `revoke ${item} from ${idOf(data, 'user')}`, call };
   },
   'gateway.removed': (data) => {
     const id = idOf(data, 'gateway');
@@ -78,7 +78,7 @@ const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => TargetedRedo
     const user = idOf(data, 'user');
     const path = pathOf('enrollment-tokens', 'void');
     const call = { method: 'post', path, body: { user } } as const;
-    return { name: `tokens of ${user}`, what: `void the enrolment tokens of ${user}`, call };
+    return { name: `tokens of ${user}`, what: `void the enrollment tokens of ${user}`, call };
   },
 };
 
@@ -102,7 +102,7 @@ function userRedo(word: 'deprovision' | 'reinstate', data: Data): TargetedRedo {
 
 function enrollAgain(data: Data): TargetedRedo {
   const id = idOf(data, 'device');
-  return { name: id, what: `${id} of ${idOf(data, 'user')}`, advice: 'has to enrol again' };
+  return { name: id, what: `${id} of ${idOf(data, 'user')}`, advice: 'must enroll again' };
 }
 
 function newToken(data: Data): TargetedRedo {

@@ -250,7 +250,7 @@ function endOver(draft: RequestsDraft): number {
     const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
     const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
     const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;
-    endByServer(draft, request, endedEarly ? early : 'Its time was over.', endedAtMs);
+    endByServer(draft, request, endedEarly ? early : 'The grant expired.', endedAtMs);
   }
   return over.length;
 }

@@ -76,8 +76,8 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     'deprovision carl: done',
     'kill agent/rogue: done',
     'lift agent/old: done',
-    'take role viewer from ann: done',
-    `${late.id} of dora: has to enrol again`,
+    'revoke role viewer from ann: done',
+    `${late.id} of dora: must enroll again`,
   ]) {
     t.match(out, `${line}\n`);
   }

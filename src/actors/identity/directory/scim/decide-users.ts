@@ -106,7 +106,7 @@ function rename(
   users.release(before.name);
   users.provision(name);
   if (user.active) users.reinstate(name, by, 'The SCIM client assigned this name to a user.');
-  else users.carryOverDeprovisioning(name, user, by, 'Out under the name that they had before.');
+  else users.carryOverDeprovisioning(name, user, by, 'Deprovisioned under their previous name.');
 }
 
 /** Deprovisions the user and deletes their SCIM record. */

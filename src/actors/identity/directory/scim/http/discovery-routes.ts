@@ -30,7 +30,7 @@ function entries(name: string, entriesOf: (base: Base) => Entries): readonly Rou
     summary: `Get one of the SCIM ${name}`,
     path: `${path}/{id}`,
     pathParameters: fields({ id: opaque(256, 'The resource ID.') }),
-    answers: [{ status: 200, description: 'It.' }],
+    answers: [{ status: 200, description: 'The requested resource.' }],
     problems: [scimProblems.directory_entry_not_found],
     handle: (call, context) => {
       const body = entriesOf(baseOf(call, context)).find(({ id }) => id === call.path.id);
@@ -46,7 +46,7 @@ const config = defineRoute({
   operationId: 'getServiceProviderConfig',
   summary: 'Get the SCIM features that this server supports',
   path: `${SCIM_PATH}/ServiceProviderConfig`,
-  answers: [{ status: 200, description: 'It.' }],
+  answers: [{ status: 200, description: 'The supported features.' }],
   handle: (call, context) => ({
     status: 200,
     body: serviceProviderConfig(baseOf(call, context)),
