@@ -60,26 +60,23 @@ import {
   PolicyHolder,
 } from './state.js';
 
-/** What the actor is given: its thread's store and whatever a simulation replaces. */
 export interface DecisionsEnvironment extends StreamEnvironment {
-  /** What evidence of a policy names. */
+  /** The replica ID, for the audit records of policy changes. */
   readonly chaining: { readonly replica: { readonly id: string } };
   /** Undefined: no `--policy-dir`, and every decision is `deny`. */
   readonly policySource: PolicySource | undefined;
 }
 
 const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
-/** A commit of ten milliseconds of deciding, so that nobody waits long behind it. */
+/** About 10 ms of decisions, which bounds the wait behind one commit. */
 const DECISIONS_BATCH_MAX = 128;
 /**
  * A larger batch gains little from one round trip, and is decided twice if it needs an approval.
  */
 const OPTIMISTIC_BATCH_MAX = 3;
-/** How often the directory is looked at. */
 const POLICY_PERIOD_MS = 500;
 const WARNINGS_LOGGED_MAX = 20;
 
-/** The decisions actor for a host; see the head of this file. */
 export function decisionsActor(environment: DecisionsEnvironment): ActorDefinition {
   const { policySource } = environment;
   const holder = new PolicyHolder(policySource !== undefined, policySource?.inherited);
@@ -164,7 +161,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     draft.mandates.store();
   }
 
-  /** What was recorded of the policy is in force from here on. */
+  /** A new policy becomes active only after its audit record is committed. */
   committed({ noted }: DecisionsDraft): void {
     if (noted !== undefined) this.holder.noted(noted);
   }
@@ -195,7 +192,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     return { ...this.holder.facts() };
   }
 
-  /** The decision from its evidence, the approval from its document. */
+  /** Reads the decision from its audit record, and the approval from its document. */
   private async get({ ref, caller }: GetDecision): Promise<DecisionView | null> {
     const { store } = this.environment;
     const decided = await decisionOf(store, ref);

@@ -6,18 +6,15 @@ import type { Ask } from '../../../runtime/actors/contract.js';
 import { decisions, type Settle, type Settled } from './contract.js';
 import { userOfDevice } from './decision-flow.js';
 
-/**
- * Rejects with a `CodedError`: one of `problems.ts`, of the runtime or of the store. What
- * `approval_unknown` says is why there is no approval.
- */
+/** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
 export async function settle(
   ask: Ask,
   word: 'approve' | 'deny' | 'withdraw',
   input: Settle,
 ): Promise<Settled> {
-  const asked = await ask(decisions).devicesOf(input.ref);
+  const deviceIds = await ask(decisions).devicesOf(input.ref);
   if (word === 'withdraw') return ask(decisions).withdraw(input);
-  const users = await Promise.all(asked.map((device) => userOfDevice(ask, device)));
+  const users = await Promise.all(deviceIds.map((device) => userOfDevice(ask, device)));
   const known = users.filter((user) => user !== undefined);
   return ask(decisions)[word]({ ...input, users: known });
 }

@@ -8,7 +8,6 @@ import { type Received, readAs } from '../../../command-line/read-response.js';
 import { visibleJson } from '../../../runtime/text/invisible.js';
 import { exactRequest, pendingApproval } from './schemas.js';
 
-/** The most that one page of the API holds. */
 const PAGE_LIMIT_MAX = 100;
 
 type Waiting = Received<typeof pendingApproval>;
@@ -37,7 +36,6 @@ export async function revealRequest(api: Api, ref: string): Promise<CommandOutpu
   return { value, text: `${visibleJson(readAs(exactRequest, value), 2)}\n` };
 }
 
-/** Up to `limit` decisions that wait for a person. */
 export async function listApprovals(api: Api, limit: number): Promise<CommandOutput> {
   const found = await fetchItems(
     api,

@@ -26,11 +26,10 @@ import {
   keptUntilMs,
 } from './state.js';
 
-/** Separate these HMACs from each other and from all others. */
+/** Labels for domain separation of the HMACs. */
 const REQUEST_LABEL = 'decision-request';
 const CALL_LABEL = 'decision-call';
 
-/** An approval with its ref. */
 export interface FoundApproval {
   readonly ref: string;
   readonly approval: Approval;
@@ -51,7 +50,9 @@ export class ApprovalsDraft {
     return approval !== undefined && this.unit.nowMs < approval.expiresAtMs ? approval : undefined;
   }
 
-  /** The documents that `ofCall` reads, as far as those that are locked already show. */
+  /**
+   * The documents that `ofCall` reads. The approval's key is known only once the index is locked.
+   */
   documentsOfCall(input: Asked): DocumentKey[] {
     const ref = this.indexedRef(input);
     return [this.indexKey(input), ...(ref === undefined ? [] : [keyOf(input, ref)])];
@@ -213,12 +214,10 @@ function isOpen({ status }: Approval): boolean {
   return status === 'pending' || status === 'approved';
 }
 
-/** The document of the request's approval with that ref. */
 export function keyOf(input: Pick<Decide, 'arguments'>, ref: string): DocumentKey {
   return { kind: input.arguments === undefined ? APPROVAL_KIND : CALL_APPROVAL_KIND, id: ref };
 }
 
-/** Type and ID alone. */
 export function uidOf({ type, id }: Party): { type: string; id: string } {
   return { type, id };
 }

@@ -14,7 +14,7 @@ const ROUND_KIND = 'call-round';
 /** More than a dialog needs. A tool that never stops asking needs a new approval. */
 const ROUNDS_MAX = 16;
 
-/** What allowed the call's first round. */
+/** The approval or mandate that allowed the call's first round. */
 export interface CallRound {
   /** The HMAC of the call. */
   readonly call: string;

@@ -35,16 +35,16 @@ import { decide } from './decision-flow.js';
 import { mandateId } from './mandates/schemas.js';
 import { approvalStatus, madeDecision } from './schemas.js';
 
-/** What was done: the refs of its evidence, and what to show of it. */
+/** The audit refs and output of a command that ran without a server. */
 export interface Done {
   readonly refs: readonly string[];
-  /** `pending`: the evidence is durable, and still waits for its place in the chain. */
+  /** `pending`: the audit events are durable but not chained yet. */
   readonly shown: (pending: boolean) => CommandOutput;
 }
 
 /**
- * Opens the data itself, does the work, and chains the refs that it returns. The program gives it,
- * since it takes every part of a server.
+ * Opens storage directly, runs `work`, and chains the refs that it returns. Injected, because it
+ * depends on the whole server.
  */
 export type WithDecisions = (
   place: OneShotLocation,
@@ -145,7 +145,6 @@ const APPROVALS: CommandSpec = {
   },
 };
 
-/** In the order of the help. */
 export function decisionCommands(withDecisions: WithDecisions): readonly CommandSpec[] {
   const settling = (['approve', 'deny', 'withdraw'] as const).map((word) =>
     settleCommand(word, withDecisions),
@@ -204,12 +203,12 @@ function jsonObject(given: GivenOptions<string>, name: string): PolicyRequest['c
     const value: unknown = JSON.parse(text);
     if (isRecord(value)) return value as PolicyRequest['context'];
   } catch {
-    // Told below.
+    // Reported below.
   }
   throw new UsageError(`--${name} must be a JSON object`);
 }
 
-/** As a server demands it, so that the same goes into the evidence without one. */
+/** Applies the server's validation, so that offline commands write equally valid audit records. */
 export function named(what: string, text: string): string {
   const [failure] = name(what).validate(text);
   if (failure === undefined) return text;

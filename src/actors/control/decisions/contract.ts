@@ -14,23 +14,19 @@ import type { Posture } from '../../identity/fleet/contract.js';
 import type { AgentCredential } from './credential.js';
 import { mandateCalls } from './mandates/contract.js';
 
-/** Who asks for a decision, as the server knows it. */
 export type DecisionCaller = Requester;
 
-/** May this principal do this? */
 export interface Decide {
   readonly request: CanonicalRequest;
   readonly caller: DecisionCaller;
   /** What the request's agent token proved, if it had one. */
   readonly credential?: AgentCredential;
   /**
-   * Digest of a gateway's token, to be judged with the decision, under the same catch-up: it saves
-   * asking first. Absent: whoever asks was judged already.
+   * Digest of a gateway's token, verified in the same catch-up read as the decision to save a call.
+   * Absent if the caller is already authenticated.
    */
   readonly gatewayToken?: string;
-  /**
-   * Users of devices, as far as they were needed: see `decision-flow.ts`; null: it has none here.
-   */
+  /** Users by device ID, supplied by `decision-flow.ts`; null for a device that is not enrolled. */
   readonly usersOf?: Readonly<Record<string, string | null>>;
   /** The posture that an earlier attempt turned out to need: see `posture.ts`. */
   readonly posture?: { readonly subject: string; readonly value: Posture };
@@ -40,7 +36,7 @@ export interface Decide {
   readonly mandate?: string;
   /** All arguments of a tool call, as `checkedArguments` returned them. */
   readonly arguments?: JsonObject;
-  /** Of a call that may take several rounds: see `call-rounds.ts`. */
+  /** For a tool call that may take several rounds: see `call-rounds.ts`. */
   readonly round?: string;
   /** The caller must hold its budgets before an approval or a mandate is used up. */
   readonly awaitsHold?: boolean;
@@ -57,18 +53,18 @@ export type Asked = Omit<Decide, 'request'> & {
   readonly argumentsText?: string;
 };
 
-/** What a request must be sent again with. Nothing was decided or recorded. */
+/** Inputs to add before the request is sent again. Nothing was decided or recorded. */
 export interface MissingInputs {
   /** IDs of devices whose users are needed. */
   readonly devices?: readonly string[];
-  /** Whose posture is needed. */
+  /** The subject whose posture is needed. */
   readonly posture?: string | undefined;
   readonly locks?: readonly DocumentKey[];
   /** See `Decide.awaitsHold`. */
   readonly hold?: true;
 }
 
-/** Asks about the request with each of these resources in place of its own. */
+/** Evaluates the request once for each of these resources. */
 export interface ListDenied extends Decide {
   readonly resources: readonly Party[];
 }
@@ -89,72 +85,66 @@ export interface ExactRequest {
 
 export type DecisionOutcome = 'allow' | 'deny' | 'needs_approval';
 
-/** A decision; its evidence is durable. */
+/** Returned once its audit event is durable. */
 export interface Decided {
   readonly decision: DecisionOutcome;
   readonly reasons: readonly string[];
-  /** Of its evidence; of an approval too, where one is needed. */
+  /** Identifies its audit record, and its approval if it needs one. */
   readonly ref: string;
-  /** Whether the evidence still waits for its place in the chain. */
+  /** Whether the audit event is not chained yet. */
   readonly pending: boolean;
   /** For a tool call: the ref of the approval that it waits for, redeemed or is denied by. */
   readonly approval?: string;
-  /** The mandate that allowed it. */
   readonly mandate?: string;
   /** It is a later round of a call that was allowed before. */
   readonly isFollowUp?: true;
 }
 
-/** A person's word on a decision that needs approval: see `approval-flow.ts`. */
+/** An approver's action on a decision that needs approval: see `approval-flow.ts`. */
 export interface Settle extends ByAdmin {
   readonly ref: string;
   readonly reason: string;
   readonly temporary?: TemporaryRoles;
 }
 
-/** Yes or no. */
 export interface AnswerApproval extends Settle {
-  /** Users of the devices that `devicesOf` names: what was asked for is theirs too. */
+  /** Users of the devices that `devicesOf` returns. They count as requesters. */
   readonly users: readonly string[];
 }
 
-/** Where an approval stands. */
 export interface ApprovalView {
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed' | 'expired';
-  /** Who settled it, and when on the store's clock (ms since the Unix epoch). */
+  /** Who settled it, and when on the storage clock (ms since the Unix epoch). */
   readonly by?: string;
   readonly atMs?: number;
   readonly expiresAtMs: number;
 }
 
-/** What settling came to: done now, or done before by somebody. */
+/** `isDone` is false if the approval was already settled. */
 export interface Settled {
   readonly isDone: boolean;
-  /** Of the evidence of what was said; absent where it is not done now. */
+  /** The new audit record; absent unless `isDone`. */
   readonly ref?: string;
   readonly approval: ApprovalView;
 }
 
-/** Asks for a decision that was made; `caller` absent: an administrator, who may see all. */
+/** `caller` is absent for an administrator, who may read every decision. */
 export interface GetDecision {
   readonly ref: string;
   readonly caller?: { readonly type: string; readonly id: string };
 }
 
-/** A decision as it was made. */
 export interface DecisionView {
   readonly decision: DecisionOutcome;
   readonly approval?: ApprovalView;
 }
 
-/** One page of the approvals that wait for a person. */
 export interface ListWaiting {
   readonly limit: number;
-  /** Ref after which the page begins; '' for the first one. */
+  /** The last ref of the previous page; '' for the first page. */
   readonly after: string;
 }
 
-/** An approval that waits, with what its evidence says of the decision. */
 export interface WaitingApproval {
   readonly ref: string;
   readonly asked: RequestedDecision;
@@ -162,7 +152,7 @@ export interface WaitingApproval {
   readonly expiresAtMs: number;
 }
 
-/** What was asked, by whom and when, masked as it is in evidence. */
+/** A request as its audit record shows it, with masking applied. */
 export interface RequestedDecision {
   readonly by: Party;
   readonly at: string;
@@ -176,41 +166,38 @@ export interface RequestedDecision {
   readonly caller?: Caller;
 }
 
-/** A page in the order of the refs. It may hold fewer than was asked for, and still have a next. */
+/** Sorted by ref. A page may be short and still have a next page. */
 export interface WaitingPage {
   readonly items: readonly WaitingApproval[];
-  /** Where to go on; absent on the last page. */
   readonly next?: string;
 }
 
-/** What the status page says of the policy. */
+/** Policy status, for the status page and metrics. */
 export interface PolicyFacts {
-  /** Of the policy in force; null: there is none. */
+  /** The active policy's digest, or null. */
   readonly digest: string | null;
   readonly policies: number;
-  /** Whether `--policy-dir` was given: without a policy in force the replica is then unready. */
+  /** Whether `--policy-dir` is set. If so, the replica is not ready without an active policy. */
   readonly configured: boolean;
-  /** Outcomes of reading the directory since the start. */
+  /** Versions of the directory that were accepted or rejected since startup. */
   readonly accepted: number;
   readonly refused: number;
-  /** Why the newest content of the directory is not in force; empty while it is. */
+  /** The issues of the directory's newest version. Any error means that it was rejected. */
   readonly issues: readonly PolicyIssue[];
 }
 
-/** The calls of the decisions actor. */
 export const decisions = actor(
   'decisions',
   { place: 1 },
   {
-    /** Null for a ref that is no decision, or somebody else's. */
+    /** Null if the ref is not a decision, or belongs to another caller. */
     get: read<GetDecision, DecisionView | null>(),
     /**
-     * Ids of the devices that an approval is of, whose users may not settle it. `approval_unknown`
-     * says why there is no such approval.
+     * IDs of the devices whose users may not settle the approval. Fails with `approval_unknown`.
      */
     devicesOf: read<string, readonly string[]>(),
     waiting: read<ListWaiting, WaitingPage>(),
-    /** The files by their digest; null for a policy never accepted here, or forgotten. */
+    /** The files by digest; null if the policy was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
     decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
     /** Returns the indexes of the resources that are always denied. Records nothing. */
@@ -221,9 +208,9 @@ export const decisions = actor(
     reveal: write<{ readonly ref: string; readonly by: Party }, ExactRequest>(),
     approve: write<AnswerApproval, Settled>(),
     deny: write<AnswerApproval, Settled>(),
-    /** Takes back an approval that was given and not redeemed, or the question for one. */
+    /** Withdraws an unredeemed approval or a pending approval request. */
     withdraw: write<Settle, Settled>(),
-    /** The actor's own: what became of the policy directory is recorded, and then in force. */
+    /** Internal: audits a change of the policy directory, and then activates it. */
     notePolicy: write<void, true>(),
     ...mandateCalls,
   },

@@ -6,7 +6,7 @@ import type { EntityUid } from '../../../policy/entity-uid.js';
 import { type AgentContext, isAgentType } from '../../../policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '../../../policy/request/egress.js';
 
-/** What a credential proves, or the code of why the decision is `deny`. */
+/** The verified identity, or the error code that denies the request. */
 export type AgentCredential =
   | { readonly caller: Omit<Caller, 'teams'>; readonly agent?: AgentContext }
   | { readonly rejected: string };

@@ -28,30 +28,27 @@ import { type DecisionsState, type PolicyHolder, requestersOf } from './state.js
 /** The share of the file backend's memory that large requests may fill while they wait. */
 const LARGE_FILL_MAX = 0.5;
 
-/** What a decision comes to before it is recorded. */
 interface Outcome extends PolicyVerdict {
   /** The ref of the existing approval that it redeems, waits for or is denied by. */
   readonly approval?: string;
-  /** What it consumes. */
   readonly redeems?: FoundApproval;
   readonly use?: MandateUse;
   /** The earlier round that it follows up. */
   readonly follows?: { readonly key: DocumentKey; readonly round: CallRound };
 }
 
-/** What one process decides with, beside the state. */
+/** Per-process dependencies of decisions. */
 export interface DecidingProcess {
   readonly holder: PolicyHolder;
   readonly recorder: EvidenceRecorder;
-  /** Whether evidence waits for its place in the chain. */
+  /** Whether audit events are chained after their commit instead of in it. */
   readonly isDeferred: boolean;
-  /** The replica's id. */
   readonly replica: string;
 }
 
-/** The approvals as the batch has them so far, and what it records of the policy. */
+/** The uncommitted changes of one batch. */
 export class DecisionsDraft {
-  /** To be in force once it is committed. */
+  /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
   readonly approvals: ApprovalsDraft;
   readonly mandates: MandatesDraft;
@@ -109,7 +106,7 @@ export class DecisionsDraft {
     return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
-  /** Of a request that needs approval. All others lock nothing. */
+  /** Only for a request that needs approval. Other requests lock nothing. */
   private missingLocks(input: Asked): DocumentKey[] {
     if (input.arguments === undefined) return [];
     // Two integers that round to the same number would share an approval.
@@ -203,7 +200,7 @@ export class DecisionsDraft {
     return ofMandate.decision === 'allow' ? ofMandate : { ...ofCall, ...ofMandate };
   }
 
-  /** Whether `before`, the earlier result of the same call, has consumed what allows it. */
+  /** Whether `before`, the earlier result of the same call, consumed its approval or mandate. */
   private isRepeated(held: Held, before: Decided): boolean {
     if (before.mandate !== undefined) return this.byMandate(held, true).decision === 'allow';
     const { input } = held;
@@ -235,7 +232,7 @@ export class DecisionsDraft {
     };
   }
 
-  /** By the approval of an identical tool call. Undefined if the call needs a new one. */
+  /** Uses the approval of an identical tool call. Undefined if the call needs a new one. */
   private byCall(held: Held): Outcome | undefined {
     const found = this.approvals.ofCall(held.input);
     if (found === undefined) return undefined;
@@ -290,7 +287,6 @@ export class DecisionsDraft {
   }
 }
 
-/** The decision for each write of the contract. */
 export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   decide: (draft, input) => draft.decide(input),
   approve: (draft, input) => draft.approvals.settle(input, 'approved'),

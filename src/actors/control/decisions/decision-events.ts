@@ -2,10 +2,9 @@
 import type { Party } from '../../../audit-format/event.js';
 import type { DecisionOutcome, RequestedDecision } from './contract.js';
 
-/** What an event or a record of kind `decision.made` says. */
 export interface DecodedDecision extends RequestedDecision {
   readonly decision: DecisionOutcome;
-  /** Of its approval; absent where none is needed. */
+  /** When its approval expires; absent if it opened none. */
   readonly expiresAtMs?: number;
   /** The ref of an earlier decision's approval. */
   readonly approval?: string;
@@ -23,7 +22,7 @@ interface DecisionText {
   };
 }
 
-/** Undefined for evidence of something else. Events and records have these fields alike. */
+/** Accepts a pending event or a chained record. Undefined for kinds other than `decision.made`. */
 export function decodedDecision(text: string): DecodedDecision | undefined {
   const { kind, by, at, data } = JSON.parse(text) as DecisionText;
   if (kind !== 'decision.made') return undefined;

@@ -29,7 +29,7 @@ export interface Redemption {
   readonly hold: () => Promise<unknown>;
 }
 
-/** Rejects with a `CodedError`: one of `problems.ts`, of the runtime or of storage. */
+/** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
 export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
   return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
 }

@@ -33,7 +33,7 @@ export class Evaluation {
     private readonly nowMs: number,
   ) {}
 
-  /** What must be looked up before the other methods are called. */
+  /** Inputs that must be looked up before the other methods are called. */
   missingFacts(input: Asked): MissingInputs | undefined {
     const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
     const devices = (usesOwners ? ownersOfChain(this.policy, input).devices : []).filter(

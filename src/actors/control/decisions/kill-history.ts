@@ -5,14 +5,13 @@ import { type DirectoryState, userIn } from '../../identity/directory/state.js';
 import type { KillTarget } from '../kill-list/contract.js';
 import { isKillActive, type KillListState, targetKey } from '../kill-list/state.js';
 
-/** What a party can be called on the kill list. */
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
-  // A kind of a kill has no underscores.
+  // Kill kinds contain no underscores.
   const kind = type
     .slice(type.lastIndexOf(':') + 1)
     .toLowerCase()
     .replaceAll('_', '-');
-  // The kill list keeps ids without blanks around them: one more is no way past a kill.
+  // The kill list trims IDs, so extra whitespace must not bypass a kill.
   return [...new Set([id, id.trim()])].map((one) => ({ kind, id: one }));
 }
 
@@ -26,7 +25,7 @@ export function killTargetsOf(resource: Party): KillTarget[] {
   return withGroups(resource).flatMap(targetsOf);
 }
 
-/** Which of the parties is killed, as `kind/id`; undefined: none of them. */
+/** The first killed party, as `kind/id`. */
 export function killedParty(
   kills: KillListState,
   parties: readonly Party[],
@@ -39,7 +38,7 @@ export function killedParty(
   return killed === undefined ? undefined : targetKey(killed);
 }
 
-/** Which of the parties is a user who is deprovisioned, as `user/id`; undefined: none of them. */
+/** The first deprovisioned user among the parties, as `user/id`. */
 export function deprovisionedParty(
   directory: DirectoryState,
   parties: readonly Party[],
@@ -50,17 +49,13 @@ export function deprovisionedParty(
   return found === undefined ? undefined : targetKey(found);
 }
 
-/** More are forgotten: what is asked here is only asked when an approval is redeemed. */
-const REMEMBERED_MAX = 10_000;
+const ENTRIES_MAX = 10_000;
 
-/**
- * An approval that was given before a kill or a deprovisioning does not outlive it, also when that
- * is taken back.
- */
+/** A kill or deprovisioning invalidates earlier approvals, even after it is undone. */
 export class KillHistory {
   private readonly atMs = new Map<string, number>();
-  /** Of what was forgotten the newest time holds for everything that is not known. */
-  private forgottenUpToMs = 0;
+  /** The newest evicted time. It applies to every unknown target, so eviction fails closed. */
+  private evictedUpToMs = 0;
 
   get isEmpty(): boolean {
     return this.atMs.size === 0;
@@ -68,20 +63,20 @@ export class KillHistory {
 
   note(target: KillTarget, atMs: number): void {
     const name = targetKey(target);
-    // Kills and deprovisionings come from two streams, in no order.
+    // Kills and deprovisionings come from two streams, so they may arrive out of order.
     const newestMs = Math.max(atMs, this.atMs.get(name) ?? 0);
     this.atMs.delete(name);
     this.atMs.set(name, newestMs);
-    if (this.atMs.size <= REMEMBERED_MAX) return;
+    if (this.atMs.size <= ENTRIES_MAX) return;
     const [[oldest, oldestAtMs] = ['', 0]] = this.atMs;
     this.atMs.delete(oldest);
-    this.forgottenUpToMs = Math.max(this.forgottenUpToMs, oldestAtMs);
+    this.evictedUpToMs = Math.max(this.evictedUpToMs, oldestAtMs);
   }
 
   /** Whether any of them was, or may have been, killed at that time or later. */
   hasAnySince(sinceMs: number, parties: readonly Party[]): boolean {
     return parties
       .flatMap(targetsOf)
-      .some((target) => (this.atMs.get(targetKey(target)) ?? this.forgottenUpToMs) >= sinceMs);
+      .some((target) => (this.atMs.get(targetKey(target)) ?? this.evictedUpToMs) >= sinceMs);
   }
 }

@@ -6,14 +6,14 @@ import { decisions, type PolicyFacts } from './contract.js';
 
 type Actors = readonly { readonly name: string; readonly facts: unknown }[];
 
-/** The policy's facts, while its actor's thread answers. */
+/** Undefined while the actor's thread is unresponsive. */
 export function policyFacts(actors: Actors): PolicyFacts | undefined {
   const found = actors.find(({ name }) => name === decisions.name);
   const facts = found?.facts as PolicyFacts | undefined;
   return facts !== undefined && 'configured' in facts ? facts : undefined;
 }
 
-/** A replica that was given a directory and has no good policy yet must not decide. */
+/** A replica with a policy directory is not ready until it has a valid policy. */
 export function policyProblems(actors: Actors): string[] {
   const facts = policyFacts(actors);
   if (facts === undefined || !facts.configured || facts.digest !== null) return [];
@@ -22,7 +22,7 @@ export function policyProblems(actors: Actors): string[] {
   return [`no valid policy: ${issue.file}:${issue.line}:${issue.column} ${issue.code}`];
 }
 
-/** None while the decisions actor's thread does not answer. */
+/** Empty while the actor's thread is unresponsive. */
 export function policyFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = policyFacts(actors);
   if (facts === undefined) return [];

@@ -19,12 +19,10 @@ export function usersOfDevices(input: KnownUsers, ids: readonly string[]): reado
   return ids.flatMap((id) => knownUserOf(input, id) ?? []);
 }
 
-/** The agent that the request's credential proves, if any. */
 export function agentOf({ credential }: Pick<Decide, 'credential'>): AgentContext | undefined {
   return credential !== undefined && 'caller' in credential ? credential.agent : undefined;
 }
 
-/** The user whom the agent acts for, as a list. */
 export function usersOfAgent(agent: AgentContext | undefined): readonly string[] {
   return agent?.user === undefined ? [] : [agent.user];
 }

@@ -7,18 +7,17 @@ import { type DecodedDecision, decodedDecision } from './decision-events.js';
 import { decisionProblems } from './problems.js';
 import { APPROVAL_KINDS, approvalKeys, approvalOf } from './state.js';
 
-/** Documents read at once, and for one page: what was settled is kept for months. */
-const DOCUMENTS_AT_ONCE = 500;
-const DOCUMENTS_LOOKED_AT_MAX = 5_000;
+/** Limits per read and per page. Settled approvals stay for months and must be skipped. */
+const DOCUMENTS_PER_READ = 500;
+const DOCUMENTS_SCANNED_MAX = 5_000;
 
-/** A page of those whose time is not over. */
 export async function waitingApprovals(
   store: Store,
   { limit, after }: ListWaiting,
 ): Promise<WaitingPage> {
   const items: WaitingApproval[] = [];
   let last = after;
-  for (let looked = 0; looked < DOCUMENTS_LOOKED_AT_MAX; looked += DOCUMENTS_AT_ONCE) {
+  for (let scanned = 0; scanned < DOCUMENTS_SCANNED_MAX; scanned += DOCUMENTS_PER_READ) {
     const documents = await approvalsAfter(store, last);
     for (const document of documents) {
       const { status, expiresAtMs, isMasked: masked = false } = approvalOf(document.body);
@@ -27,19 +26,18 @@ export async function waitingApprovals(
       last = document.id;
       if (asked !== undefined) items.push({ ref: document.id, asked, masked, expiresAtMs });
     }
-    if (documents.length < DOCUMENTS_AT_ONCE) return { items };
+    if (documents.length < DOCUMENTS_PER_READ) return { items };
   }
   return { items, next: last };
 }
 
 /** The next approvals of both kinds, in the order of their refs. */
 async function approvalsAfter(store: Store, ref: string): Promise<readonly StoredDocument[]> {
-  const lists = APPROVAL_KINDS.map((kind) => store.listDocuments(kind, ref, DOCUMENTS_AT_ONCE));
+  const lists = APPROVAL_KINDS.map((kind) => store.listDocuments(kind, ref, DOCUMENTS_PER_READ));
   const all = (await Promise.all(lists)).flat();
-  return all.sort((one, other) => (one.id < other.id ? -1 : 1)).slice(0, DOCUMENTS_AT_ONCE);
+  return all.sort((one, other) => (one.id < other.id ? -1 : 1)).slice(0, DOCUMENTS_PER_READ);
 }
 
-/** Undefined for a ref that is no decision's. */
 export async function decisionOf(store: Store, ref: string): Promise<DecodedDecision | undefined> {
   const found = await store.evidence.find(ref);
   return found === undefined ? undefined : decodedDecision(textOf(found));
@@ -54,10 +52,10 @@ export async function devicesOfApproval(store: Store, ref: string): Promise<read
   const [document] = await store.documents(approvalKeys(ref));
   if (document !== undefined) return approvalOf(document.body).devices ?? [];
   const made = await decisionOf(store, ref);
-  throw refused(decisionProblems.approval_unknown, whyNone(made));
+  throw refused(decisionProblems.approval_unknown, noApprovalReason(made));
 }
 
-function whyNone(made: DecodedDecision | undefined): string {
+function noApprovalReason(made: DecodedDecision | undefined): string {
   if (made === undefined) {
     return 'No decision has this ref. Refs are ev_ and a UUID, as returned with the decision.';
   }

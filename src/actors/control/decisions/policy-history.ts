@@ -11,24 +11,23 @@ import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 const POLICY_KIND = 'policy';
-/** One document says which there are: it is locked by whoever adds one. */
+/** Lists the stored policies. Adding one locks this document. */
 export const POLICY_INDEX: DocumentKey = { kind: 'policy-index', id: 'all' };
-/** Years of daily changes to a policy of the usual size; it is in the memory of a file backend. */
+/** Holds years of daily changes to a typical policy. The file backend keeps it all in memory. */
 const CHARACTERS_MAX = 32 * 1024 * 1024;
 const POLICIES_MAX = 2_000;
 /** These keep the audit record of a rejected policy within its size limit. */
 const ISSUES_RECORDED_MAX = 20;
 const MESSAGE_RECORDED_MAX = 1_000;
 
-/** A line of the index. */
 export interface ArchivedPolicy {
   readonly digest: string;
   readonly characters: number;
-  /** When a replica accepted it last. */
+  /** When a replica last accepted it. */
   readonly atMs: number;
 }
 
-/** The index with that policy as its newest, and what has no more room in it. */
+/** The index with `newest` first, and the entries that no longer fit. */
 export function keptWith(
   index: readonly ArchivedPolicy[],
   newest: ArchivedPolicy,
@@ -63,7 +62,7 @@ export function recordPolicy(
   unit.evidence.record({ kind: 'policy.refused', by: SERVER, data });
 }
 
-/** Keeps an accepted policy: nothing but its time if it is kept already. */
+/** For a policy that is already stored, updates only its index entry. */
 export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
   const body = unit.document(POLICY_INDEX);
   const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
@@ -75,7 +74,7 @@ export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: stri
   for (const { digest: id } of forgotten) unit.deleteDocument({ kind: POLICY_KIND, id });
 }
 
-/** Null for one that was never accepted here, or is forgotten. */
+/** Null if the policy was never accepted or has been evicted. */
 export async function archivedPolicy(
   store: Store,
   digest: string,

@@ -1,13 +1,12 @@
 /** The interface that supplies the decisions actor with its policy. */
 import type { Policy, PolicyOutcome } from '../../../policy/policy.js';
 
-/** Where a policy comes from; asked again and again. */
 export interface PolicySource {
-  /** What decided in the thread that this one has replaced: recorded and in force already. */
+  /** The active policy of the thread that this one replaced. It is already audited. */
   readonly inherited?: Policy | undefined;
   /**
-   * What has become of it since the last call; undefined: nothing new. Never rejects. `inForce` is
-   * the digest of what decides now.
+   * Polled. Returns undefined if nothing changed since the last call, and never rejects. `inForce`
+   * is the active policy's digest.
    */
   next(inForce?: string): Promise<PolicyOutcome | undefined>;
 }

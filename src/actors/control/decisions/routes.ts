@@ -42,7 +42,7 @@ import {
   round,
 } from './schemas.js';
 
-/** The evidence of each is read for it. */
+/** Small, because each item needs a read of its audit record. */
 const PAGE_SIZES = { standard: 50, most: 100 };
 const BY_REF: CursorFormat<string> = {
   // `ev_` and a UUID.

@@ -22,7 +22,7 @@ import { GatewaysState } from '../gateways/state.js';
 import type { ApprovalView, DecisionCaller, PolicyFacts } from './contract.js';
 import { KillHistory } from './kill-history.js';
 
-/** The kind of the documents of approvals; their ids are refs. */
+/** A document kind. The document's ID is the decision's ref. */
 export const APPROVAL_KIND = 'approval';
 /**
  * The same for tool calls. A release that cannot show or compare their arguments does not know this
@@ -33,18 +33,16 @@ export const CALL_APPROVAL_KIND = 'call-approval';
 export const CALL_INDEX_KIND = 'call-index';
 export const APPROVAL_KINDS = [APPROVAL_KIND, CALL_APPROVAL_KIND];
 
-/** Where the approval with that ref may be. */
 export function approvalKeys(ref: string): DocumentKey[] {
   return APPROVAL_KINDS.map((kind) => ({ kind, id: ref }));
 }
 
-/** What is kept of a decision that needs approval. Nothing of it has to be masked. */
+/** The document of a decision that needs approval. It contains nothing that needs masking. */
 export interface Approval {
-  /** By which the same request is recognised. */
   readonly requestHmac: string;
-  /** Who alone may redeem it. */
+  /** The only caller that may redeem it. */
   readonly caller: { readonly type: string; readonly id: string };
-  /** Canonical names of who asked and for whose principal: none of them may settle it. */
+  /** Canonical names of the requester and the principal's owners, who may not settle it. */
   readonly askers: readonly string[];
   /** Ids of devices whose users may not settle it either. */
   readonly devices?: readonly string[];
@@ -57,27 +55,24 @@ export interface Approval {
   readonly backedBy?: string;
   /** The decision that it allowed. */
   readonly redeemedBy?: string;
-  /** Until when it can be given and redeemed. */
+  /** The deadline to approve and redeem it. */
   readonly expiresAtMs: number;
 }
 
 /**
- * What a person said is answered for so long after its approval has expired: whoever comes late is
- * told who decided, and nobody decides again. Later only the chain knows.
+ * How long a settled approval stays after it expires, so that a late approver learns who settled
+ * it. After that, only the audit log has it.
  */
 const SETTLED_KEPT_MS = 90 * 86_400_000;
 
-/** Until when the document lives: one that nobody settled ends with its approval. */
 export function keptUntilMs({ status, expiresAtMs }: Approval): number {
   return status === 'pending' ? expiresAtMs : expiresAtMs + SETTLED_KEPT_MS;
 }
 
-/** Made of the body of its document. */
 export function approvalOf(body: string): Approval {
   return JSON.parse(body) as Approval;
 }
 
-/** As callers see it. */
 export function approvalView(approval: Approval): ApprovalView {
   const { status, by, atMs, expiresAtMs } = approval;
   return {
@@ -88,7 +83,6 @@ export function approvalView(approval: Approval): ApprovalView {
   };
 }
 
-/** What decisions follow: the gateways, who is deprovisioned, what is killed, and what was. */
 export class DecisionsState extends GatewaysState {
   readonly directory: DirectoryState;
   readonly pastKills = new KillHistory();
@@ -107,18 +101,18 @@ export class DecisionsState extends GatewaysState {
     for (const user of this.directory.named.values()) noteEnd(user);
   }
 
-  /** What these users have been given at that time, but for roles here. */
+  /** The users' active grants, except Halos roles. */
   grantsOf(users: readonly string[], nowMs: number): readonly Granted[] {
     const given = [...new Set(users)]
       .flatMap((user) => this.grants.of(user, this.directory, nowMs))
       .filter(({ kind }) => kind !== ROLE_KIND)
       .map(({ kind, item }) => [JSON.stringify([kind, item]), { kind, item }] as const);
-    // In one order, so that the policy recognises the same question.
+    // Sorted, so that equal requests share a cached result.
     return [...new Map([...given].sort(([one], [other]) => (one < other ? -1 : 1))).values()];
   }
 }
 
-/** Whom a kill can stop, beside principal and resource: the device that asks, and its user. */
+/** The caller's kill targets, which for a device include its user. */
 export function partiesOf(caller: DecisionCaller): { type: string; id: string }[] {
   if (caller.type !== 'device') return [{ type: caller.type, id: caller.id }];
   return [
@@ -127,7 +121,7 @@ export function partiesOf(caller: DecisionCaller): { type: string; id: string }[
   ];
 }
 
-/** See `Approval.askers`: whoever asks through a gateway asks no less. */
+/** The value of `Approval.askers`. Owners count even if a gateway sent the request. */
 export function requestersOf(caller: DecisionCaller, owners: readonly string[]): string[] {
   const names = [...owners];
   if (isAdministrator(caller)) names.push(caller.id);
@@ -136,8 +130,8 @@ export function requestersOf(caller: DecisionCaller, owners: readonly string[]):
 }
 
 /**
- * The policy of one process. What was read is first recorded and then in force: `noted` is called
- * when its evidence is durable. A refused one leaves the last good policy in force.
+ * The policy of one process. A new version is audited before it becomes active. A rejected version
+ * leaves the last valid policy active.
  */
 export class PolicyHolder {
   private outcome: PolicyOutcome | undefined;
@@ -145,23 +139,22 @@ export class PolicyHolder {
   private refused = 0;
   private issues: readonly PolicyIssue[] = [];
 
-  /** `configured`: whether there is a directory to read at all. */
+  /** `configured`: whether there is a policy directory. */
   constructor(
     private readonly configured: boolean,
     public inForce?: Policy,
   ) {}
 
-  /** What became of the directory's new content. */
   found(outcome: PolicyOutcome): void {
     this.outcome = outcome;
   }
 
-  /** What has not been recorded yet. */
+  /** The newest outcome, until it is audited. */
   get unnoted(): PolicyOutcome | undefined {
     return this.outcome;
   }
 
-  /** The evidence of that outcome is durable. */
+  /** Call once the outcome's audit event is durable. */
   noted(outcome: PolicyOutcome): void {
     if (this.outcome === outcome) this.outcome = undefined;
     this.issues = outcome.issues;

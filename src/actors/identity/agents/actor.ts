@@ -35,7 +35,6 @@ import {
   revocationRecord,
 } from './state.js';
 
-/** The actor's dependencies. */
 export interface AgentsEnvironment extends SettledEnvironment {
   readonly random: Random;
 }
@@ -48,7 +47,6 @@ interface AgentsDraft extends Issuing {
 /** A result this close to the token's expiry is not cached; it exceeds `CACHED_MAX_MS`. */
 const NEAR_END_MS = 60_000;
 
-/** The agents actor for a host. */
 export function agentsActor(environment: AgentsEnvironment): ActorDefinition {
   return streamActor(agents, environment, () => ({
     follows: [REVOCATIONS_STREAM, KILL_LIST_STREAM],

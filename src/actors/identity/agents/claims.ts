@@ -58,12 +58,10 @@ export interface Claims {
   readonly halo: { readonly root: Root; readonly chain: readonly Link[] };
 }
 
-/** Splits a space-separated list and drops duplicates. */
 export function words(list: string | undefined): readonly string[] {
   return [...new Set((list ?? '').split(' '))].filter((word) => word !== '');
 }
 
-/** The user whom the agent acts for, if any. */
 export function userOf({ sub }: Pick<Claims, 'sub'>): string | undefined {
   return sub.startsWith('user:') ? sub.slice('user:'.length) : undefined;
 }
@@ -79,7 +77,7 @@ export function actOf(chain: readonly Link[]): Act {
   return others.reduce<Act>((act, sub) => ({ sub, act }), { sub: first ?? '' });
 }
 
-/** Whether the token is for that audience. An actor token is for none. */
+/** An actor token matches no audience. */
 export function isFor({ aud }: Pick<Claims, 'aud'>, audience: string): boolean {
   return audience !== ACTOR_AUDIENCE && aud.includes(audience);
 }
@@ -115,7 +113,6 @@ export function holderOf(claims: Claims): { targets: KillTarget[]; identity: str
   return { targets, identity: JSON.stringify([...targets, ...replicas]) };
 }
 
-/** The value of `context.agent` for a token. */
 export function agentContextOf(claims: Claims): AgentContext {
   const actors = actorsOf(claims.halo.chain);
   const user = userOf(claims);

@@ -22,7 +22,6 @@ function audiencesOf(given: GivenOptions<string>): readonly string[] | undefined
   return given.text('audience')?.split('\n');
 }
 
-/** In the order of the help. */
 export const TOKEN_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'exchange <subject-file>',

@@ -10,9 +10,7 @@ import type { KillTarget } from '../../control/kill-list/contract.js';
 import type { Claims } from './claims.js';
 import type { agentSummary, revocation, teamSummary } from './schemas.js';
 
-/** A revoked token. */
 export type Revocation = View<typeof revocation>;
-/** An agent that the policy directory names. */
 export type AgentSummary = View<typeof agentSummary>;
 
 export type TeamSummary = View<typeof teamSummary>;
@@ -39,14 +37,16 @@ export interface WorkloadToken extends Grant {
   readonly workload: string;
   /** Digest of the entry's name and the token's identity. */
   readonly replayId: string;
-  /** For a token without `jti`: tells it from others with the same claims. See `replay.ts`. */
+  /**
+   * For a token without `jti`: distinguishes it from others with the same claims. See `replay.ts`.
+   */
   readonly issuanceId?: string;
   readonly notBeforeMs: number;
   readonly expiresAtMs: number;
   readonly holder?: Holder;
 }
 
-/** What the caller requests. An empty list selects the default. */
+/** An empty list selects the default. */
 export interface TokenRequest {
   readonly issuer: string;
   readonly audiences: readonly string[];

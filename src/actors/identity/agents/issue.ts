@@ -25,7 +25,6 @@ import { checkReplay, type ReplayChecked, rejected } from './replay.js';
 import type { Workloads } from './settings.js';
 import { rejectionOf, type Snapshot } from './standing.js';
 
-/** What a batch issues tokens with. */
 export interface Issuing extends Snapshot {
   readonly unit: OpenUnitOfWork;
   readonly random: Random;
@@ -49,7 +48,6 @@ const HOLDER_LENGTH = 22;
 /** The header, the signature and the dots, in base64url. */
 const ENVELOPE_BYTES = 200;
 
-/** Whether a presented token is a workload's. */
 export function isWorkload(token: WorkloadToken | Claims | undefined): token is WorkloadToken {
   return token !== undefined && 'workload' in token;
 }

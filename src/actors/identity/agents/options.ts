@@ -28,7 +28,6 @@ export const AGENT_OPTIONS = [
   },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** The parsed options. */
 export interface AgentOptions {
   /** null: agent identity is disabled. */
   readonly keyFile: string | null;
@@ -37,7 +36,7 @@ export interface AgentOptions {
   readonly filesDir: string | null;
 }
 
-/** What HTTP threads receive. */
+/** The settings that HTTP threads receive. */
 export interface AgentSettings {
   readonly issuer: string;
   /** PEM; the first one signs. Empty: agent identity is disabled. */
@@ -49,7 +48,6 @@ export interface AgentSettings {
 
 const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^-]+-----END \1-----/g;
 
-/** A new P-256 private key. */
 export function newTokenKeyPem(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();

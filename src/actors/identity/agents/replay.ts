@@ -28,7 +28,6 @@ export interface ReplayChecked {
   consume(): void;
 }
 
-/** An `invalid_request` with its cause. */
 export function rejected(detail: string): CodedError {
   return refused(agentProblems.exchange_rejected, detail);
 }

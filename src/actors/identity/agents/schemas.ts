@@ -12,10 +12,8 @@ import {
 } from '../../../http/schema/schema.js';
 import { TOKEN_BYTES_MAX } from './claims.js';
 
-/** The form of every `jti` that Halos issues. */
 export const JTI_PATTERN = /^agt_[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** A revoked token. */
 export const revocation = fields({
   jti: textLike(JTI_PATTERN, 'a token ID: agt_ and a UUID', 'Token ID.'),
   reason: name('The reason, recorded in the audit log.'),
@@ -33,7 +31,6 @@ export const tokenResponse = fields({
   scope: string(),
 });
 
-/** What a verified token says. */
 export const tokenDetails = fields({
   jti: name('Token ID.'),
   agent: name('The current agent.'),
@@ -48,7 +45,6 @@ export const tokenDetails = fields({
   expiresAt: time('When the token expires.'),
 });
 
-/** Whether a token works, and why not. */
 export const explanation = fields({
   active: yesOrNo('Whether the token is accepted now.'),
   reason: optional(name('The error code that the token is rejected with.')),
@@ -56,7 +52,6 @@ export const explanation = fields({
   token: optional(tokenDetails),
 });
 
-/** An agent that the policy directory names. */
 export const agentSummary = fields({
   name: name('Agent name.'),
   owner: optional(

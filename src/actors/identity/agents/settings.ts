@@ -72,10 +72,8 @@ const file = object({
 
 type Written = Infer<typeof workload>;
 
-/** One entry of `workloads`. */
 export type Workload = Omit<Written, keyof typeof limits> & Grant;
 
-/** The whole file. */
 export interface Workloads {
   readonly workloads: readonly Workload[];
   /** By agent. */
@@ -120,7 +118,6 @@ function* workloadFaults(entry: Workload): Generator<readonly [string, string]> 
   }
 }
 
-/** The file of the agents stream. */
 export const workloadsFile: SettingsFile<Workloads> = {
   name: 'workloads.yaml',
   onlyGrants: true,

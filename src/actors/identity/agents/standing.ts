@@ -33,7 +33,6 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
   return rootRejection(at, halo.root);
 }
 
-/** The error for a target that is on the kill list. */
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
   const entry = at.state.kills.find(kind, id);
   if (entry === undefined || !isKillActive(entry, at.nowMs)) return undefined;

@@ -29,7 +29,6 @@ export const REVOCATIONS_STREAM = 'revocations';
 /** Outlasts the longest workload token (24 hours) plus the last token that it renews (12 hours). */
 export const REVOCATION_KEPT_MS = 48 * 3_600_000;
 
-/** The views that `AgentsState` uses. */
 export const AGENT_VIEWS = [directoryView, bindingsView, devicesView, sessionsView, groupsView];
 
 /** Only `applyAgentsRecord` and the shared views change it. */

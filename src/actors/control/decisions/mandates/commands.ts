@@ -127,7 +127,6 @@ const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
   },
 });
 
-/** In the order of the help. */
 export function mandateCommands(withDecisions: WithDecisions): readonly CommandSpec[] {
   return [KEYGEN, ...[signCommand, listCommand, revokeCommand].map((one) => one(withDecisions))];
 }

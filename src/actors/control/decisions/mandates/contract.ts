@@ -15,7 +15,6 @@ export interface MandateTerms {
   /** The public key that verified it. */
   readonly key: string;
   readonly agent: Party;
-  /** The user whom the agent must act for. */
   readonly user?: string;
   readonly actions: readonly string[];
   readonly resources: readonly Party[];
@@ -27,9 +26,8 @@ export interface MandateTerms {
   readonly digest: string;
 }
 
-/** Who registers or revokes. */
 export interface MandateCaller extends ByAdmin {
-  /** Set for a caller who is no approver, and may act only on this user's mandates. */
+  /** Set for a caller who is not an approver, and may act only on this user's mandates. */
   readonly onlySigner?: string;
 }
 
@@ -44,7 +42,6 @@ export interface RevokeMandate extends MandateCaller {
   readonly reason: string;
 }
 
-/** Without `status`, all mandates. */
 export interface ListMandates extends KeyPage {
   readonly status?: 'active' | 'inactive' | undefined;
 }

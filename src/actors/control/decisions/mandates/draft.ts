@@ -30,7 +30,7 @@ const REGISTER_WITHIN_MS = 5 * 60_000;
 export interface Redemption {
   readonly id: string;
   readonly request: PolicyRequest;
-  /** Whom the agent acts for, by its token. */
+  /** The user that the agent acts for, according to its token. */
   readonly user: string | undefined;
   /** Everyone whose kill stops the request. */
   readonly parties: readonly Party[];
@@ -40,7 +40,6 @@ export interface Redemption {
   readonly isRetry: boolean;
 }
 
-/** One use of a mandate, and what it takes from the budget. */
 export interface MandateUse {
   readonly mandate: Mandate;
   readonly amount: number;
@@ -127,8 +126,8 @@ export class MandatesDraft {
     const names = state.links.namesOf(mandate.signer);
     if (requesters().some((user) => names.includes(user))) return 'mandate_own';
     if (state.pastKills.hasAnySince(mandate.registeredAtMs, parties)) return 'mandate_before_kill';
-    const isOver = !isRetry && budget !== undefined && amount > budget.limit - mandate.spent;
-    return isOver ? 'mandate_exhausted' : { mandate, amount };
+    const exceedsBudget = !isRetry && budget !== undefined && amount > budget.limit - mandate.spent;
+    return exceedsBudget ? 'mandate_exhausted' : { mandate, amount };
   }
 
   consume({ mandate, amount }: MandateUse): void {

@@ -23,7 +23,6 @@ export type MandateClaims = typeof mandateClaims.TYPE;
 const ALGORITHMS = ['EdDSA', 'Ed25519'];
 const ENTITY_PART = name('An entity’s type or ID.');
 
-/** The compact JWS. */
 export function signMandate(claims: MandateClaims, key: KeyObject): Promise<string> {
   return new CompactSign(Buffer.from(JSON.stringify(claims)))
     .setProtectedHeader({ alg: 'EdDSA', typ: MANDATE_TYPE })

@@ -8,7 +8,7 @@ import type { ListMandates, MandatePage, MandateView } from './contract.js';
 import { mandateProblems } from './problems.js';
 import { MANDATE_KIND, mandateKey, mandateOf, mandateView, type Standing } from './state.js';
 
-const DOCUMENTS_AT_ONCE = 500;
+const DOCUMENTS_PER_READ = 500;
 /** Bounds the work for one page of a filtered list. */
 const DOCUMENTS_SCANNED_MAX = 5_000;
 
@@ -19,14 +19,13 @@ export async function readMandate(store: Store, id: string, at: Standing): Promi
   return mandateView(mandateOf(document.body), at);
 }
 
-/** One page. */
 export async function listMandates(
   store: Store,
   { after, limit, status }: ListMandates,
   at: Standing,
 ): Promise<MandatePage> {
   const items: MandateView[] = [];
-  const size = status === undefined ? limit + 1 : DOCUMENTS_AT_ONCE;
+  const size = status === undefined ? limit + 1 : DOCUMENTS_PER_READ;
   let last = after;
   for (let scanned = 0; scanned < DOCUMENTS_SCANNED_MAX; scanned += size) {
     const documents = await store.listDocuments(MANDATE_KIND, last, size);

@@ -18,14 +18,14 @@ export const MANDATE_KEPT_MS = 90 * 86_400_000;
 export interface Mandate extends MandateTerms {
   readonly ref: string;
   readonly registeredAtMs: number;
-  /** The signer's, at registration. */
+  /** The signer's generation at registration. */
   readonly generation: number;
   readonly used: number;
   readonly spent: number;
   readonly revoked?: NonNullable<MandateView['revoked']>;
 }
 
-/** What a mandate's status depends on. */
+/** The inputs of a mandate's status. */
 export interface Standing {
   readonly state: DecisionsState;
   readonly policy: Policy | undefined;
@@ -34,12 +34,10 @@ export interface Standing {
 
 type Status = MandateView['status'];
 
-/** The key of a mandate's document. */
 export function mandateKey(id: string): DocumentKey {
   return { kind: MANDATE_KIND, id };
 }
 
-/** Parses the body of its document. */
 export function mandateOf(body: string): Mandate {
   const { actionsForUser, ...mandate } = JSON.parse(body) as Mandate & {
     actionsForUser?: string[];
@@ -106,7 +104,6 @@ export function warningsOf(mandate: Mandate, at: Standing): string[] {
   ].filter((warning) => warning !== false);
 }
 
-/** As the API returns it. */
 export function mandateView(mandate: Mandate, at: Standing): MandateView {
   const { id, signer, agent, user, actions, resources, uses, budget, revoked } = mandate;
   return {

@@ -10,7 +10,6 @@ import type { PolicyIssue } from '../../../../policy/validation/issue.js';
 import type { MandateClaims } from './jws.js';
 import { LIFETIME_MAX_MS, USES_MAX } from './schemas.js';
 
-/** The claims that the file determines. */
 export interface WrittenTerms {
   readonly claims: Pick<
     MandateClaims,

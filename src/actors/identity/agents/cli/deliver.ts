@@ -17,7 +17,6 @@ const PAUSE_MIN_MS = 1_000;
 const RETRY_PAUSE_MAX_MS = 30_000;
 const WAKE_CHECK_MS = 5_000;
 
-/** Obtains a token with `request` and delivers it. */
 export type Delivery = (
   request: () => Promise<unknown>,
   output: Output,

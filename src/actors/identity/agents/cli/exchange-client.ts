@@ -31,7 +31,7 @@ export interface ExchangeRequest {
   readonly scope: string | undefined;
 }
 
-/** The token in a file. Throws `ApiError`. */
+/** Throws `ApiError`. */
 export async function readToken(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {
     // Error output often ends up in CI logs.
@@ -43,7 +43,7 @@ export async function readToken(path: string): Promise<string> {
   return token;
 }
 
-/** Returns the server's response. Throws `ApiError`. */
+/** Throws `ApiError`. */
 export async function requestExchange(request: ExchangeRequest): Promise<unknown> {
   const { subjectFile, actorFile, holderKeyFile, audiences, scope } = request;
   const api = Api.anonymous(request.url);

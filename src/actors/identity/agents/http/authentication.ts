@@ -22,7 +22,7 @@ import { agentProblems } from '../problems.js';
 import type { SigningKeys } from '../tokens/signing-keys.js';
 import { AGENT_AUTHENTICATION_PATHS } from './authentication-route.js';
 
-/** A success response, with what the proxy's query is compared to. */
+/** A success response, with the audiences and scopes to check against the proxy's query. */
 export interface AllowedAgent extends Allowed, Pick<Claims, 'aud'> {
   readonly scope: readonly string[];
 }
@@ -68,10 +68,9 @@ export function agentAuthenticatingActor(
   };
 }
 
-/** `Authorization: Bearer` with an agent token. */
 export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   readonly paths = AGENT_AUTHENTICATION_PATHS;
-  /** Of the current request. A proxy sends the same query for a whole location. */
+  /** The current request's query. A proxy repeats it for a whole location, so parsing is cached. */
   private query = '';
   private required = NOTHING;
 

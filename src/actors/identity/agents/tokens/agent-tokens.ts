@@ -39,15 +39,13 @@ export type ExchangeForm = {
     | 'holder_proof']?: string | undefined;
 };
 
-/** A newly issued token. */
 export type TokenResponse = Infer<typeof tokenResponse>;
 
-/** A token's claims if its signature is valid, and why it is rejected if it is. */
+/** `claims` is set if the signature is valid, and `reason` if the token is rejected. */
 export type Inspected =
   | { readonly claims: Claims; readonly reason?: undefined; readonly detail?: undefined }
   | { readonly claims?: Claims; readonly reason: string; readonly detail: string };
 
-/** What the HTTP thread provides. */
 export interface AgentServices {
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
@@ -113,7 +111,6 @@ export class AgentTokens {
     }
   }
 
-  /** The credential of a decision request. */
   async credential(token: string, audience: string): Promise<AgentCredential> {
     const { claims, reason } = await this.inspect(token);
     if (reason !== undefined) return { rejected: reason };

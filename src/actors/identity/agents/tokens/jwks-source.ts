@@ -9,10 +9,8 @@ import type { Workload } from '../settings.js';
 const FETCH_WITHIN_MS = 5_000;
 const JWKS_BYTES_MAX = 1024 * 1024;
 
-/** Where an entry's keys are. */
 export type KeySource = Pick<Workload, 'jwksUrl' | 'jwksFile' | 'caFile' | 'tokenFile'>;
 
-/** A key set as text. */
 export interface LoadedKeys {
   readonly text: string;
   /** From `Cache-Control`; undefined if the source does not specify it. */

@@ -7,7 +7,6 @@ export const EXTERNAL_ALGORITHMS = [
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ];
 
-/** A JSON object of unknown content. */
 export type Members = Readonly<Record<string, unknown>>;
 
 /** An unverified token. */
@@ -34,7 +33,6 @@ export function parseJws(text: string): Jws | undefined {
   return { header, payload, signed: `${head}.${body}`, signature };
 }
 
-/** Undefined unless the text is a JSON object. */
 export function parseMembers(text: string): Members | undefined {
   try {
     const value: unknown = JSON.parse(text);
@@ -44,12 +42,10 @@ export function parseMembers(text: string): Members | undefined {
   }
 }
 
-/** Whether an `aud` claim, a string or a list, includes the audience. */
 export function hasAudience({ aud }: Members, audience: string): boolean {
   return Array.isArray(aud) ? aud.includes(audience) : aud === audience;
 }
 
-/** A time claim in ms; undefined unless it is a number. */
 export function timeMs(claim: unknown): number | undefined {
   return typeof claim === 'number' && Number.isFinite(claim) ? Math.floor(claim * 1000) : undefined;
 }

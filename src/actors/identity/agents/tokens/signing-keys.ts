@@ -59,7 +59,6 @@ export class SigningKeys {
     return { keys: this.keys.map(({ jwk }) => jwk) };
   }
 
-  /** Throws `agent_identity_disabled` if there is no key. */
   requireEnabled(): void {
     if (this.keys.length === 0) throw refused(agentProblems.agent_identity_disabled);
   }
