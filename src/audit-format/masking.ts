@@ -92,9 +92,8 @@ const REMOVED = '[masked]';
  * equivalent.
  */
 export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Masking {
-  if (profile.fields.length > FIELDS_MAX) throw invalidProfile(`more than ${FIELDS_MAX} fields`);
-  if (profile.patterns.length > PATTERNS_MAX)
-    throw invalidProfile(`more than ${PATTERNS_MAX} patterns`);
+  if (profile.fields.length > FIELDS_MAX) throw invalid(`more than ${FIELDS_MAX} fields`);
+  if (profile.patterns.length > PATTERNS_MAX) throw invalid(`more than ${PATTERNS_MAX} patterns`);
   const fields = prepareFields(profile.fields);
   const patterns = profile.patterns.map((rule) => ({
     expression: compile(rule),
@@ -132,16 +131,14 @@ function macOf(secret: Uint8Array, text: string): string {
 }
 
 function compile(rule: PatternRule): RegExp {
-  if (rule.pattern.length > PATTERN_CHARACTERS_MAX)
-    throw invalidProfile(`${rule.name} is too long`);
+  if (rule.pattern.length > PATTERN_CHARACTERS_MAX) throw invalid(`${rule.name} is too long`);
   let expression: RegExp;
   try {
     expression = new RegExp(rule.pattern, rule.ignoresCase === true ? 'giu' : 'gu');
   } catch (cause) {
-    throw invalidProfile(`the pattern of ${rule.name} is not a valid regular expression`, cause);
+    throw invalid(`the pattern of ${rule.name} is not a valid regular expression`, cause);
   }
-  if (expression.test(''))
-    throw invalidProfile(`the pattern of ${rule.name} matches the empty string`);
+  if (expression.test('')) throw invalid(`the pattern of ${rule.name} matches the empty string`);
   return expression;
 }
 
@@ -173,7 +170,7 @@ function prefiltersOf(rules: readonly PatternRule[]): readonly RegExp[] {
     .map((sources) => new RegExp(sources.map((source) => `(?:${source})`).join('|'), 'u'));
 }
 
-function invalidProfile(why: string, cause?: unknown): CodedError {
+function invalid(why: string, cause?: unknown): CodedError {
   return new CodedError('masking_profile_invalid', `the masking profile cannot be used: ${why}`, {
     cause,
   });
@@ -196,13 +193,12 @@ function prepareFields(rules: readonly FieldRule[]): Fields {
     const { field } = rule;
     if (field.startsWith('/')) {
       const path = field.slice(1).split('/').map(readPathName);
-      if (path.some((name) => name === ''))
-        throw invalidProfile(`the path ${field} has an empty name`);
+      if (path.some((name) => name === '')) throw invalid(`the path ${field} has an empty name`);
       paths.push([path, rule]);
       continue;
     }
     const name = unnumbered(field);
-    if (name === '') throw invalidProfile('a field has no name');
+    if (name === '') throw invalid('a field has no name');
     if (field.startsWith('*')) endings.push([name, rule]);
     else names.set(name, rule);
   }

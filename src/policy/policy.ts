@@ -179,7 +179,7 @@ class CedarPolicy implements Policy {
     this.approvalTtlMs = ready.approvalTtlMs;
     this.declared = new DeclaredTexts(ready.declared);
     this.entities = new RequestEntities(ready, this.declared);
-    this.classes = new RequestClasses(ready, (fullQuery) => this.entities.marksOf(fullQuery));
+    this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));
     this.server = new ServerContext(ready.timeZone);
     this.faults = new RequestFaults(ready.schema);
   }
@@ -254,9 +254,9 @@ class CedarPolicy implements Policy {
   }
 
   /** Undefined while the engine restarts. That result must not be cached. */
-  private tryEvaluate(fullQuery: PolicyQuery): PolicyVerdict | undefined {
+  private tryEvaluate(query: PolicyQuery): PolicyVerdict | undefined {
     try {
-      return this.evaluate(fullQuery);
+      return this.evaluate(query);
     } catch (error) {
       if (error instanceof EngineMissing) return undefined;
       // Cached, because the same request would crash the next engine too.
@@ -265,19 +265,19 @@ class CedarPolicy implements Policy {
     }
   }
 
-  private evaluate(fullQuery: PolicyQuery): PolicyVerdict {
+  private evaluate(query: PolicyQuery): PolicyVerdict {
     if (this.policies === 0) return NO_POLICY;
-    const { principal, action, resource, context } = fullQuery;
-    if (principal.id === resource.id && this.entities.setsPrincipalAttributes(fullQuery)) {
+    const { principal, action, resource, context } = query;
+    if (principal.id === resource.id && this.entities.setsPrincipalAttributes(query)) {
       return { decision: 'deny', reasons: ['request_invalid: attributes of the principal'] };
     }
-    const missing = this.entities.missing(fullQuery);
+    const missing = this.entities.missing(query);
     if (missing !== undefined) {
       return { decision: 'deny', reasons: [`request_invalid: there is no ${missing}`] };
     }
-    const slice = this.cedar.sliceOf(this.entities.marksOf(fullQuery));
-    const entities = this.entities.forEngine(fullQuery, slice.reach);
-    const shape = entities.length === 0 ? this.shapeOf(fullQuery, slice.reach) : undefined;
+    const slice = this.cedar.sliceOf(this.entities.marksOf(query));
+    const entities = this.entities.forEngine(query, slice.reach);
+    const shape = entities.length === 0 ? this.shapeOf(query, slice.reach) : undefined;
     const isKnown = shape !== undefined && this.shapes.has(shape);
     const result = this.cedar.statefulIsAuthorized({
       principal: { ...principal },
@@ -292,12 +292,12 @@ class CedarPolicy implements Policy {
     });
     if (result.type === 'failure') {
       const attrs = this.entities.withGrants(
-        fullQuery,
+        query,
         resource,
-        this.entities.attrsOf(fullQuery)(entityKey(resource)),
+        this.entities.attrsOf(query)(entityKey(resource)),
       );
       const why =
-        this.faults.of({ ...fullQuery, attrs }) ??
+        this.faults.of({ ...query, attrs }) ??
         result.errors.map(({ message }) => withoutValues(message)).join('; ');
       return { decision: 'deny', reasons: [`request_invalid: ${why}`.slice(0, REASON_MAX)] };
     }
