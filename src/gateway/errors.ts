@@ -1,6 +1,5 @@
 /** The errors that the gateway itself returns. `docs/reference/model-gateway.md` lists them. */
 
-/** The HTTP status of each code. */
 export const ERROR_STATUS = {
   request_invalid: 400,
   header_mismatch: 400,

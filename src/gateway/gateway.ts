@@ -32,7 +32,6 @@ const FLUSH_MS = 2_000;
 /** How long `stop` can take beyond its grace. */
 export const STOP_EXTRA_MS = CUT_MS + FLUSH_MS;
 
-/** What a gateway is made of. */
 export interface GatewayParts {
   readonly config: GatewayConfig;
   readonly serverUrls: readonly string[];

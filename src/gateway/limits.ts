@@ -23,5 +23,4 @@ export const LIMITS = {
   connectMs: 30_000,
 };
 
-/** See `LIMITS`. */
 export type Limits = Readonly<typeof LIMITS>;

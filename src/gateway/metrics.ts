@@ -9,7 +9,6 @@ import type { Charge } from './models/charge.js';
 /** From a local model to one that reasons for minutes. */
 const FIRST_BYTE_BOUNDS_MS = [50, 100, 250, 500, 1e3, 2.5e3, 5e3, 10e3, 30e3, 60e3, 180e3, 600e3];
 
-/** What is read from other parts at each scrape. */
 export interface Readings {
   readonly running: number;
   readonly tunnels: number;

@@ -10,7 +10,6 @@ import {
 } from '../command-line/option-values.js';
 import { LOG_LEVELS, type LogLevel, readPath } from '../service/backend-options.js';
 
-/** The checked options. */
 export interface GatewayOptions {
   readonly configFile: string;
   readonly serverUrls: readonly string[];
@@ -41,7 +40,6 @@ export const CONFIG_OPTION = {
   help: `YAML file with the providers, models and budgets (default ${CONFIG_FILE_DEFAULT})`,
 } as const satisfies OptionSpec<string>;
 
-/** The table behind help, command line and environment. */
 export const GATEWAY_OPTIONS = [
   CONFIG_OPTION,
   {
@@ -130,7 +128,6 @@ export function readGatewayOptions(given: Given): GatewayOptions {
   };
 }
 
-/** The path of the configuration file. */
 export function readConfigPath(given: GivenOptions<'config-file'>): string {
   return readPath(given, 'config-file') ?? CONFIG_FILE_DEFAULT;
 }

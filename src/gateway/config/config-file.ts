@@ -85,7 +85,6 @@ const egress = object({
   idle: optional(duration('5m', '1h')),
 });
 
-/** The whole file. */
 export const configFile = object({
   providers: defaulted(array(provider), []),
   models: defaulted(array(model), []),
@@ -111,5 +110,4 @@ export const configFile = object({
   ),
 });
 
-/** The file as written, with its defaults. */
 export type ConfigFile = Infer<typeof configFile>;

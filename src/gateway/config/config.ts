@@ -42,7 +42,6 @@ export interface McpServer extends UpstreamSettings {
   readonly name: string;
 }
 
-/** The MCP servers, and what their routes share. */
 export interface McpConfig {
   readonly servers: readonly McpServer[];
   /** The gateway's origin, as clients see it. Empty if it is not set. */
@@ -52,7 +51,6 @@ export interface McpConfig {
   readonly sessionKey: string | undefined;
 }
 
-/** The settings of the CONNECT proxy. */
 export interface EgressConfig {
   /** Non-public addresses that tunnels may reach, if a policy allows the host. */
   readonly privateNetworks: readonly Network[];
@@ -60,7 +58,6 @@ export interface EgressConfig {
   readonly idleMs: number;
 }
 
-/** Everything that the file configures. */
 export interface GatewayConfig {
   readonly providers: readonly Provider[];
   readonly models: ReadonlyMap<string, Model>;

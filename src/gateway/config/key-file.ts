@@ -6,7 +6,6 @@ import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 
 const RELOAD_EVERY_MS = 1_000;
 
-/** A file and its last valid key. */
 export interface KeyFile {
   readonly path: string;
   key: string;

@@ -10,7 +10,6 @@ type Address = ipaddr.IPv4 | ipaddr.IPv6;
 /** An address and a prefix length. */
 export type Network = readonly [Address, number];
 
-/** An IP address and its version. */
 export interface HostAddress {
   readonly address: string;
   readonly family: number;
@@ -22,7 +21,6 @@ export type Resolver = (host: string) => Promise<readonly HostAddress[]>;
 /** The only IPv6 range that is allocated for global unicast. */
 const GLOBAL_IPV6 = ipaddr.parseCIDR('2000::/3');
 
-/** The operating system's resolver. */
 export const systemResolver: Resolver = (host) => lookup(host, { all: true });
 
 /** Reads CIDR notation or a single address; undefined for anything else. */

@@ -26,7 +26,6 @@ export const EGRESS_AUDIENCE = 'halo:egress';
 const TARGET_LENGTH_MAX = 260;
 const IDLE_POLL_MS = 20;
 
-/** What the proxy is made of. */
 export interface EgressOptions {
   readonly egress: EgressConfig;
   readonly resolve: Resolver;

@@ -71,7 +71,6 @@ export function requestHeaders(
   return sent;
 }
 
-/** What the gateway needs from the head of an upstream response. */
 export interface ResponseHead {
   /** Alternating names and values, to be returned to the client. */
   readonly headers: string[];

@@ -148,7 +148,6 @@ export function closingQuote(text: string, from: number): number {
   return text.length;
 }
 
-/** A 400 error. */
 export function invalid(message: string): Rejection {
   return new Rejection('request_invalid', message);
 }

@@ -21,7 +21,6 @@ const IDLE_POLL_MS = 20;
 /** Resolves when the call is over and accounted for. A `Rejection` is sent to the client. */
 export type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
-/** What a listener is made of. */
 export interface ListenerOptions {
   /** By method and path, such as `GET /v1/models`. */
   readonly routes: ReadonlyMap<string, Handler>;

@@ -22,7 +22,6 @@ export function errorBody(dialect: Dialect, { code, message, status }: Rejection
   };
 }
 
-/** Sends a complete JSON response. */
 export function sendJson(
   response: ServerResponse,
   status: number,

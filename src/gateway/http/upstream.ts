@@ -4,7 +4,6 @@ import { type Dispatcher, Pool } from 'undici';
 import { requestHeaders } from './headers.js';
 import { KeyMask } from './key-mask.js';
 
-/** Where an upstream server is, and how it authenticates the gateway. */
 export interface UpstreamSettings {
   /** May have a path and a query. */
   readonly url: string;

@@ -35,7 +35,6 @@ const TOOL_ACTION = 'tool:call';
 const MANDATE_HEADER = 'x-halo-mandate';
 const MANDATE_ID = /^[A-Za-z0-9][\w.:-]{0,127}$/;
 
-/** What the routes are made of. */
 export interface McpRoutesOptions {
   readonly mcp: McpConfig;
   readonly serverUrls: readonly string[];
@@ -89,7 +88,6 @@ export class McpRoutes {
     }));
   }
 
-  /** For the listener. */
   routes(): [string, Handler][] {
     const { mcp, serverUrls } = this.options;
     const issuer = mcp.issuer ?? new URL(serverUrls[0] as string).origin;

@@ -25,7 +25,6 @@ const RPC_CODE_OTHER = -31000;
 /** The ID of a request; undefined for anything that expects no response. */
 export type RequestId = string | number | undefined;
 
-/** What the gateway needs to know about a message. */
 export interface Message {
   readonly id: RequestId;
   /** Undefined for a response to a request of the server. */

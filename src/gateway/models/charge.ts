@@ -5,7 +5,6 @@ import type { ModelRequest } from './model-request.js';
 /** Reasoning is billed but not streamed, so an unfinished call is also charged for its time. */
 const TOKENS_PER_SECOND = 200;
 
-/** The amounts of one call. */
 export interface Charge {
   readonly microusd: number;
   readonly tokens: number;

@@ -1,7 +1,6 @@
 /** The model APIs that the gateway forwards, and what differs between them. */
 import type { Dialect } from '../../pricing/usage.js';
 
-/** One route below `/v1`. */
 export interface Endpoint {
   readonly name: 'chat' | 'responses' | 'embeddings' | 'messages' | 'count_tokens';
   /** Below `/v1` at the gateway, and below the base URL at the provider. */

@@ -63,7 +63,6 @@ export class ModelRoutes {
     this.upstreams = new Map(providers.map((provider) => [provider.name, new Upstream(provider)]));
   }
 
-  /** For the listener. */
   routes(): [string, Handler][] {
     const calls = ENDPOINTS.map((endpoint): [string, Handler] => [
       `POST /v1${endpoint.path}`,

@@ -31,7 +31,6 @@ export interface RelayHost {
   readonly clock: Clock;
 }
 
-/** One call. */
 export interface RelayOptions {
   readonly request: ModelRequest;
   readonly response: ServerResponse;
@@ -44,7 +43,6 @@ export interface RelayOptions {
   readonly onEnd: (result: RelayResult) => void;
 }
 
-/** How a call ended. */
 export interface RelayResult {
   /** The provider's; 0 if it did not respond. */
   readonly status: number;
@@ -57,7 +55,6 @@ export interface RelayResult {
   readonly firstByteMs: number | undefined;
 }
 
-/** The handlers of one `undici` request. */
 export class Relay implements Dispatcher.DispatchHandlers {
   private readonly reader: ResponseReader;
   private abort: (() => void) | undefined;

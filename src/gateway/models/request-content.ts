@@ -27,7 +27,6 @@ const TOOL_FIELDS = [
 ] as const;
 const VERSION_SUFFIX = /_\d{4}_?\d\d_?\d\d$/;
 
-/** What `inspectContent` found. */
 export interface Content {
   /** The request's size does not bound its input tokens. */
   isUnbounded: boolean;
