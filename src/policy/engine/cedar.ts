@@ -21,7 +21,7 @@ export function newCedar(): Cedar {
 
 /** The engine crashed on a text and is unusable. */
 export class CedarCrash extends Error {
-  override readonly name = 'CedarDied';
+  override readonly name = 'CedarCrash';
 
   constructor(
     readonly issue: PolicyIssue,

@@ -27,7 +27,7 @@ export const NO_ENVIRONMENT: EngineEnvironment = { clock: systemClock, log: sile
 
 /** The query crashed the engine. */
 export class EngineCrash extends Error {
-  override readonly name = 'EngineDied';
+  override readonly name = 'EngineCrash';
 }
 
 /** The engine has not restarted yet, so the query was not evaluated. */

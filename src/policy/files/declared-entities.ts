@@ -13,7 +13,7 @@ const FAULTS_MAX = 20;
 /**
  * Finds types, attributes and parents that the schema lacks, which would fail every decision about
  * the entity. `schema` must come from `withOptionalAttributes`, because callers may supply missing
- * attributes. Throws `CedarDied`.
+ * attributes. Throws `CedarCrash`.
  */
 export function checkDeclared(
   cedar: Cedar,

@@ -28,7 +28,7 @@ export interface SourcePolicy {
 /** IDs appear in responses and audit records, so they must be short and printable. */
 const ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 
-/** The policies of all files, in source order. Throws `CedarDied`. */
+/** The policies of all files, in source order. Throws `CedarCrash`. */
 export function readPolicies(
   cedar: Cedar,
   files: readonly PolicyFile[],
@@ -115,7 +115,7 @@ function statementsOf(source: string): { readonly text: string; readonly offset:
   return statements;
 }
 
-/** Validates the schema, and then the policies against it. Throws `CedarDied`. */
+/** Validates the schema, and then the policies against it. Throws `CedarCrash`. */
 export function checkAgainstSchema(
   cedar: Cedar,
   schema: PolicyFile,
