@@ -54,7 +54,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   ): Promise<Admission> {
     if (this.isClosing) return notAdmitted('unavailable', 'The client is closed.', true);
     const id = this.ids.next(this.clock.wallMs());
-    const text = `{"id":"${id}",${JSON.stringify(request).slice(1)}`;
+    const text = JSON.stringify({ ...request, id });
     const buffered = request.hold === undefined ? [] : this.queue.waiting;
     let { result, isInDoubt } = await this.attempts(text);
     const refusedBy = result.admitted ? undefined : result.refusedBy;

@@ -45,6 +45,7 @@ export interface FollowerOptions {
   /** Called before each connection, and about once a second while the token is rejected. */
   readonly token: () => string | Promise<string>;
   readonly onEvent: (event: KillListEvent) => void;
+  readonly beforeAck?: (() => Promise<void> | undefined) | undefined;
   readonly agent?: HttpAgent | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -261,8 +262,14 @@ export class Follower {
     const { version } = this.copy;
     const isOurs = this.current === connection;
     if (!isOurs || version < 0 || connection.ackedVersion === version) return;
-    connection.ackedVersion = version;
-    connection.socket.send(JSON.stringify({ type: 'ack', version }));
+    const send = (): void => {
+      if (this.current !== connection || this.copy.version !== version) return;
+      connection.ackedVersion = version;
+      connection.socket.send(JSON.stringify({ type: 'ack', version }));
+    };
+    const pending = this.options.beforeAck?.();
+    if (pending === undefined) send();
+    else void pending.then(send);
   }
 
   /** Frames arrive in order, so everything sent before the response has been received. */

@@ -48,6 +48,8 @@ export interface KillListOptions extends ServerAccess {
    * acknowledgment.
    */
   readonly onEvent?: (event: KillListEvent) => void;
+  /** Called after `onEvent`. The acknowledgment waits for the promise, which must not reject. */
+  readonly beforeAck?: () => Promise<void> | undefined;
   /** Also accepted by `openBudgets`, so one options object serves both. */
   readonly agent?: HttpAgent;
 }
@@ -87,6 +89,7 @@ export function followKillList(options: KillListOptions): KillList {
     clock: systemClock,
     random: systemRandom,
     agent: options.agent,
+    beforeAck: options.beforeAck,
     onEvent: (event) => {
       if (event.type === 'list') for (const { resolve } of waiting.splice(0)) resolve();
       options.onEvent?.(event);

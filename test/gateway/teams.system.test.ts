@@ -8,6 +8,8 @@ import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { publicKeyOf } from '../../src/command-line/signing-key.js';
 import { GATEWAY_AUDIENCE } from '../../src/gateway/models/model-routes.js';
+import { delegationForm } from '../fixtures/agents/issuer.js';
+import { exchanged } from '../fixtures/agents/site.js';
 import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { GATEWAY_URL, GatewaySite, spawnProgram, WITHIN_MS } from '../fixtures/gateway/site.js';
@@ -35,7 +37,8 @@ const TEAMS = `teams:
   - {name: payments, groups: [staff], agents: [coder]}
   - {name: small, users: [s0, s1, s2, s3]}
   - {name: careful, users: [dee, eve, fay, gus]}
-  - {name: doomed, users: [hal, ivy]}`;
+  - {name: doomed, users: [hal, ivy], agents: [planner]}
+  - {name: quarantine, groups: [suspects, missing]}`;
 const BUDGETS = `budgets:
   - {name: spend, per: user, unit: microusd, period: total, limit: $10, teamLimits: {small: $3}}
   - {name: team, per: team, unit: microusd, period: total, limit: $100}
@@ -150,6 +153,11 @@ t.test('a workload pays through its team, and is rejected without any subject', 
   t.equal((await first.call(await site.agentToken('coder'))).outcome, '200');
   await settled();
   t.equal(await used('payments', 'team'), before + COST);
+  const actor = await site.agentToken('coder', { audience: 'halo:actor' });
+  const chain = await exchanged(server, delegationForm(await site.agentToken('planner'), actor));
+  t.equal((await first.call(chain)).outcome, '200');
+  await settled();
+  t.equal(await used('doomed', 'team'), COST, 'the first agent’s team pays for its sub-agents');
   const teamless = await site.agentToken('tester');
   t.equal((await first.call(teamless)).outcome, '403 budget_subject_missing');
   const free = { body: requestFor('chat', { model: 'free' }) };
@@ -212,6 +220,9 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
     await models(cy.token),
     (await models(bob.token)).filter((id: string) => id !== 'claude'),
   );
+  const retrieve = (token: string) =>
+    first.call(token, { method: 'GET', path: '/v1/models/claude' });
+  t.same([(await retrieve(bob.token)).json.id, (await retrieve(cy.token)).status], ['claude', 404]);
   for (const id of ['json', 'events']) {
     const tools = async (token: string) => {
       const body = { jsonrpc: '2.0', id, method: 'tools/list' };
@@ -254,6 +265,22 @@ t.test('a team’s kill ends its members’ calls, also one that is being admitt
   await slow.settled();
   t.same(await site.spent('ivy'), { used: COST, held: 0 });
 });
+
+t.test(
+  'a team’s kill is acknowledged only after the calls of new members have ended',
+  async (t) => {
+    const suspects = (await scim('POST', '/Groups', { displayName: 'suspects' })).json.id;
+    const { token, change } = await member('max');
+    const [running] = await first.begin(token, streamOf('chat'));
+    await change('add', suspects);
+    const wait = ['--reason', 'a test', '--wait', '--connected-only'];
+    const { exitCode, err } = await halo('kill', 'team', 'quarantine', ...wait);
+    t.same([exitCode, first.inner.admission.running], [0, 0]);
+    t.match((await running.ended).text, 'quarantine');
+    t.match(err, 'SCIM has no group missing');
+    t.match((await halo('teams')).out, 'suspects, missing (not in SCIM)');
+  },
+);
 
 t.test('requireAgent rejects a device credential', async (t) => {
   const gateway = await site.gateway(t, { config: { ...config, requireAgent: true } });

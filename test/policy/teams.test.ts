@@ -31,6 +31,14 @@ t.test('a caller has every matching team, in file order', async (t) => {
 t.test('invalid settings name the file, the line and the cause', async (t) => {
   t.match(read(`${TEAMS}\n  - {name: A, users: [x]}`).issues, [/^teams.yaml:4 duplicate/]);
   t.match(read(`${TEAMS}\n  - {name: c, user: [x]}`).issues, [/^teams.yaml:4 .*user/]);
+  for (const members of [
+    'users: ["a@x, b@x"]',
+    'users: ["*@x"]',
+    'groups: ["g "]',
+    'agents: ["Agent::a"]',
+  ]) {
+    t.match(read(`${TEAMS}\n  - {name: c, ${members}}`).issues, [/^teams.yaml:4 .*match nobody/]);
+  }
   for (const [fields, cause] of [
     ['per: team, teamLimits: {c: 1}', 'has no team c'],
     ['per: agent, teamLimits: {a: 1}', 'needs per: user or per: team'],

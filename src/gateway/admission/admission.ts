@@ -19,7 +19,7 @@ import {
 } from '../../client/gateway.js';
 import { planHold } from '../../client/hold-plan.js';
 import type { Log } from '../../runtime/log/log.js';
-import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
+import { type Clock, delay, repeat, type Timer } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection, unavailable } from '../errors.js';
 import type { Limits } from '../limits.js';
@@ -34,6 +34,7 @@ export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
 const ACCEPTED_MS = 10 * 60_000;
 /** The server's limit for one list. */
 const LISTED_MAX = 1_000;
+const RECHECK_RETRY_MS = 500;
 
 export interface AdmissionOptions {
   readonly urls: readonly string[];
@@ -61,12 +62,19 @@ export class Admission {
   /** One timer for all passes costs less than several for each. */
   private readonly sweeping: Timer;
   private closedBy: Rejection | undefined;
+  /** The rechecks that team kills have started. */
+  private rechecking: Promise<void> | undefined;
 
   constructor(private readonly options: AdmissionOptions) {
     const { urls, token, clock, log, limits } = options;
     this.outage = new OutageWatch(urls, clock, log);
     this.accepted = new AcceptedCredentials(clock);
-    this.kills = followKillList({ url: urls, token, onEvent: (event) => this.onKillList(event) });
+    this.kills = followKillList({
+      url: urls,
+      token,
+      onEvent: (event) => this.onKillList(event),
+      beforeAck: () => this.rechecking,
+    });
     this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
   }
 
@@ -155,6 +163,10 @@ export class Admission {
     const { log } = this.options;
     if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {
       for (const pass of this.passes) pass.endIfKilled();
+      const kills = event.type === 'list' ? event.entries : event.set;
+      // A caller may have joined the team since its admission.
+      if (kills.some(({ kind }) => kind === 'team'))
+        this.rechecking = this.recheckAll(this.rechecking);
     } else if (event.type === 'connected') {
       log.info({ url: event.url }, 'Following the kill list.');
     } else if (event.type === 'refused') {
@@ -209,7 +221,7 @@ export class Admission {
   private sweep(): void {
     const { clock, limits } = this.options;
     const nowMs = clock.monotonicMs();
-    const due = new Map<string, Pass[]>();
+    const due: Pass[] = [];
     for (const pass of this.passes) {
       if (pass.hasMoved) pass.movedAtMs = nowMs;
       pass.hasMoved = false;
@@ -219,14 +231,25 @@ export class Admission {
         pass.end(new Rejection('call_timeout', 'The call was silent for too long.'));
       } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && this.outage.isUp) {
         pass.checkedAtMs = nowMs;
-        if (!due.get(pass.key)?.push(pass)) due.set(pass.key, [pass]);
+        due.push(pass);
       }
     }
-    for (const passes of due.values()) void this.recheck(passes as [Pass, ...Pass[]]);
+    for (const passes of byCredential(due)) void this.recheck(passes);
   }
 
-  /** For the passes of one credential. Neither an outage nor the token's expiry ends them. */
-  private async recheck(passes: readonly [Pass, ...Pass[]]): Promise<void> {
+  /** Resolves when each pass that is running now has been rechecked or has ended. */
+  private async recheckAll(earlier: Promise<void> | undefined): Promise<void> {
+    const isRunning = (pass: Pass): boolean => this.passes.has(pass) && !pass.hasEnded;
+    const checks = byCredential(this.passes).map(async (passes) => {
+      while (passes.some(isRunning) && !(await this.recheck(passes))) {
+        await delay(this.options.clock, RECHECK_RETRY_MS);
+      }
+    });
+    await Promise.all([earlier, ...checks]);
+  }
+
+  /** False without a response. Neither an outage nor the token's expiry ends the passes. */
+  private async recheck(passes: PassGroup): Promise<boolean> {
     const { client, config, clock } = this.options;
     const [{ presented, key }] = passes;
     const result = await client.admit({
@@ -242,5 +265,15 @@ export class Admission {
       this.accepted.delete(key);
       for (const pass of passes) pass.end(rejectionOf(result, undefined, clock.wallMs()));
     }
+    return result.admitted || !result.retryable;
   }
+}
+
+/** The passes of one credential. */
+type PassGroup = [Pass, ...Pass[]];
+
+function byCredential(passes: Iterable<Pass>): PassGroup[] {
+  const groups = new Map<string, PassGroup>();
+  for (const pass of passes) if (!groups.get(pass.key)?.push(pass)) groups.set(pass.key, [pass]);
+  return [...groups.values()];
 }

@@ -255,7 +255,11 @@ function advice(file: ConfigFile, models: readonly Model[]) {
         'agent or all.',
     );
   }
-  for (const { name, price, providerTools } of models) {
+  const names = new Set(models.map(({ name }) => name));
+  for (const { name, providerModel = name, price, providerTools } of models) {
+    if (providerModel !== name && names.has(providerModel)) {
+      warnings.push(`Policies and budgets that name ${providerModel} do not cover ${name}.`);
+    }
     if (price === undefined) {
       warnings.push(`${file.pricesFile} has no price for ${name}, so its calls are rejected.`);
     } else if (providerTools.length > 0) {

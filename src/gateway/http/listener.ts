@@ -70,7 +70,9 @@ export class Listener {
     const url = request.url ?? '';
     const queryAt = url.indexOf('?');
     const path = queryAt < 0 ? url : url.slice(0, queryAt);
-    const handler = this.options.routes.get(`${request.method} ${path}`);
+    const { routes } = this.options;
+    const key = `${request.method} ${path}`;
+    const handler = routes.get(key) ?? routes.get(key.replace(/^(GET \/v1\/models\/).+/, '$1*'));
     if (this.isDraining) response.shouldKeepAlive = false;
     this.busy += 1;
     try {

@@ -1,5 +1,6 @@
 /** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { unescape as percentDecode } from 'node:querystring';
 import type { Budgets, KillTarget, Releases, Variant } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Admission, Grant } from '../admission/admission.js';
@@ -69,7 +70,8 @@ export class ModelRoutes {
       (request, response) =>
         this.serve(new Call(endpoint, request, response, this.options.clock.monotonicMs())),
     ]);
-    return [...calls, ['GET /v1/models', (request, response) => this.list(request, response)]];
+    const list: Handler = (request, response) => this.list(request, response);
+    return [...calls, ['GET /v1/models', list], ['GET /v1/models/*', list]];
   }
 
   async close(): Promise<void> {
@@ -193,6 +195,12 @@ export class ModelRoutes {
       ...{ id: name, object: 'model', created: 0, owned_by: provider.name },
       ...{ type: 'model', display_name: name, created_at: '1970-01-01T00:00:00Z' },
     }));
+    const [, wanted] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];
+    if (wanted !== undefined) {
+      const one = data.find(({ id }) => id === percentDecode(wanted));
+      if (one === undefined) throw new Rejection('model_not_found', 'No such model is available.');
+      return sendJson(response, 200, one);
+    }
     const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null };
     sendJson(response, 200, { object: 'list', data, has_more: false, ...ends });
   }

@@ -7,6 +7,13 @@ import { name } from './yaml-values.js';
 const TEAMS_MAX = 1_000;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
 
+/** What a pasted list, a wildcard or a word processor leaves in a member. */
+const UNLIKELY = {
+  groups: /^$|^\s|\s$|[*\u00a0“”\p{Cf}]/u,
+  users: /^$|[\s,;<*“”\p{Cf}]/u,
+  agents: /^$|::|[\s,;*“”\p{Cf}]/u,
+};
+
 export type Members = { readonly [Kind in (typeof MEMBER_KINDS)[number]]: readonly string[] };
 
 export interface Team extends Members {
@@ -23,7 +30,9 @@ export interface Teams {
 /** Kills and budgets trim names and reject control characters. */
 const teamName = define<string>('name', (value) => {
   const isName = typeof value === 'string' && /^[^\p{Cc}\p{Cs}]{1,256}$/u.test(value);
-  return (isName && value === value.trim()) || 'must be a name of 1 to 256 characters';
+  return (
+    (isName && value === value.trim()) || 'must be a name of 1 to 256 characters; quote a number'
+  );
 });
 const names = defaulted(array(name), []);
 const file = object({
@@ -40,9 +49,16 @@ export const teamsFile: SettingsFile<Teams> = {
     const all = written.map((team) => ({ ...team, users: team.users.map(canonicalUser) }));
     const [seen, byMember] = [new Set<string>(), new Map<string, number[]>()];
     for (const [index, team] of all.entries()) {
-      const folded = team.name.toLowerCase();
+      const folded = team.name.normalize().toLowerCase();
       if (seen.has(folded)) yaml.atPath(['teams', index, 'name'], 'duplicate team name');
       seen.add(folded);
+      for (const kind of MEMBER_KINDS) {
+        for (const [at, member] of team[kind].entries()) {
+          if (!UNLIKELY[kind].test(member)) continue;
+          const message = `${JSON.stringify(member)} may match nobody: list one exact name per item`;
+          yaml.warnAt(['teams', index, kind, at], message);
+        }
+      }
       const keys = keysOf(team);
       if (keys.length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
       for (const key of keys) byMember.set(key, [...(byMember.get(key) ?? []), index]);

@@ -62,8 +62,9 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
   }
-  if (kind === 'team' && (await isUnknownTeam(api, id))) {
-    return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
+  if (kind === 'team') return teamWarning(api, id);
+  if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
+    return `* is not a wildcard in a kill of kind ${kind}`;
   }
   if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
   if (kind === 'host' && canonicalHostPattern(id) === undefined) {
@@ -84,8 +85,11 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
 }
 
 /** A failed request must not delay a kill. */
-async function isUnknownTeam(api: Api, id: string): Promise<boolean> {
+async function teamWarning(api: Api, id: string): Promise<string | undefined> {
   const listed = await api.get('/api/v1/teams').catch(() => undefined);
-  const { items } = (listed ?? {}) as { readonly items?: readonly { name: string }[] };
-  return items?.every(({ name }) => name !== id) ?? false;
+  const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };
+  const team = items?.find(({ name }) => name === id);
+  if (items && !team) return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
+  const [group] = team?.unknownGroups ?? [];
+  return group && `SCIM has no group ${group}, so the kill may miss members of ${id}`;
 }

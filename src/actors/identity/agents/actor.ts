@@ -88,7 +88,11 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         killOf(snapshotOf(state, view), 'team', name) !== undefined;
       return teams.all
         .filter(({ name }) => user === undefined || own.has(name))
-        .map((team) => ({ ...team, killed: isKilled(team.name) }));
+        .map((team) => ({
+          ...team,
+          unknownGroups: team.groups.filter((group) => !state.groups.has(group)),
+          killed: isKilled(team.name),
+        }));
     },
     stillAllowed: (_state, _none, { position }) => stillAllowed(store, incarnation, position),
     revocations: (state, { after, limit }, { storeTimeMs }) =>

@@ -65,6 +65,7 @@ export const agentSummary = fields({
 export const teamSummary = fields({
   name: name('Team name.'),
   groups: array(string()),
+  unknownGroups: array(name('One of `groups` that SCIM does not have, so it adds no member.')),
   users: array(string()),
   agents: array(string()),
   killed: yesOrNo('Whether the team is on the kill list.'),

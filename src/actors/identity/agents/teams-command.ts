@@ -9,7 +9,11 @@ import { teamSummary } from './schemas.js';
 const COLUMNS: ReadonlyArray<Column<Received<typeof teamSummary>>> = [
   { heading: 'TEAM', value: ({ name }) => name },
   { heading: 'STATUS', value: ({ killed }) => (killed ? 'killed' : 'active') },
-  { heading: 'GROUPS', value: ({ groups }) => groups.join(', ') },
+  {
+    heading: 'GROUPS',
+    value: ({ groups, unknownGroups }) =>
+      groups.map((one) => (unknownGroups.includes(one) ? `${one} (not in SCIM)` : one)).join(', '),
+  },
   { heading: 'USERS', value: ({ users }) => users.join(', ') },
   { heading: 'AGENTS', value: ({ agents }) => agents.join(', ') },
 ];
@@ -24,7 +28,8 @@ export const TEAMS_COMMAND: CommandSpec = {
     return async (api) => {
       const value = await api.get(`/api/v1/teams${query}`);
       const { items } = readAs(fields({ items: array(teamSummary) }), value);
-      return { value, text: items.length === 0 ? 'No teams.\n' : tableText(COLUMNS, items) };
+      const none = user === undefined ? 'No teams.\n' : 'That user is in no team.\n';
+      return { value, text: items.length === 0 ? none : tableText(COLUMNS, items) };
     };
   },
 };

@@ -7,7 +7,10 @@ export interface TeamViews {
   readonly links: { namesOf(user: string): readonly string[] };
 }
 
-/** A team's `agents` count only for a caller that acts for no user. */
+/**
+ * A team's `agents` count only for a caller that acts for no user. The first agent's teams come
+ * first, so that delegating cannot move spend to another team.
+ */
 export function teamsOf(
   teams: Teams,
   { groups, links }: TeamViews,
@@ -15,7 +18,10 @@ export function teamsOf(
   agents: readonly string[] = [],
 ): string[] {
   if (teams.all.length === 0) return [];
-  if (user === undefined) return teamsWith(teams, { users: [], groups: [], agents });
+  if (user === undefined) {
+    const each = agents.map((one) => teamsWith(teams, { users: [], groups: [], agents: [one] }));
+    return [...new Set(each.flat())];
+  }
   const users = links.namesOf(user);
   const inGroups = users.flatMap((name) => groups.inDirectory(name));
   return teamsWith(teams, { users, groups: inGroups, agents: [] });

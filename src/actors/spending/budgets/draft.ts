@@ -42,7 +42,8 @@ export function resolveSubject(
   { budget: name, subject }: BudgetSubject,
 ): { readonly budget: Budget; readonly subject: string } {
   const budget = known.get(name);
-  if (budget === undefined) throw refused(budgetProblems.budget_unknown);
+  if (budget === undefined)
+    throw refused(budgetProblems.budget_unknown, `The active policy defines no budget ${name}.`);
   return { budget, subject: canonicalSubject(budget, subject) };
 }
 

@@ -56,6 +56,11 @@ export class UserGroups {
     return [...this.inDirectory(user), ...claimed];
   }
 
+  /** Whether a SCIM group has this name or `externalId`. */
+  has(name: string): boolean {
+    return this.known.has(name);
+  }
+
   /** The user's SCIM groups only. */
   inDirectory(user: string): readonly string[] {
     const ordinal = this.ordinals.get(user);
