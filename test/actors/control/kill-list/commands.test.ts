@@ -136,7 +136,7 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const kill = ['kill', '--reason', 'r'];
   const warnings = {
-    agnet: /^halo: agnet is a custom kind; the built-in kinds are device, user, agent, .*\n$/,
+    agnet: /^halo: agnet is a custom kind; the built-in kinds are device, user, team, .*\n$/,
     device: /^halo: no device has the ID dev_none; `halo devices` lists them\n$/,
     user: /^halo: unknown user dev_none: .*\n$/,
   };
