@@ -238,7 +238,7 @@ class Place {
     readonly parent: Place | undefined,
     readonly name: string,
     /** The name that rules match: the original name, or one from `optionAt` or `nameInPair`. */
-    readonly called = name,
+    readonly matchName = name,
   ) {}
 
   pointer(): string {
@@ -251,7 +251,7 @@ class Place {
     let place: Place = this;
     for (let index = path.length - 1; index >= 0; index -= 1) {
       if (place.parent === undefined) return false;
-      if (path[index] !== '*' && path[index] !== plainName(place.called)) return false;
+      if (path[index] !== '*' && path[index] !== plainName(place.matchName)) return false;
       place = place.parent;
     }
     return place.parent === undefined && place.name === 'data';
@@ -331,7 +331,7 @@ class Walk {
   private treatmentOf(place: Place, value: unknown): MaskingMode | undefined {
     if (place.parent === undefined || value === null) return undefined;
     const { paths } = this.fields;
-    const rule = this.ruleOfName(place.called) ?? paths.find(([path]) => place.fits(path))?.[1];
+    const rule = this.ruleOfName(place.matchName) ?? paths.find(([path]) => place.fits(path))?.[1];
     return rule === undefined || isExempt(rule, value) ? undefined : rule.treatment;
   }
 

@@ -72,7 +72,7 @@ export interface Policy {
   /** Whether `decide` denies the request at any time and with any arguments. */
   alwaysDenies(...request: Parameters<Policy['decide']>): boolean;
   /** The request as it is evaluated and recorded: see `normalizeRequest`. */
-  asRead(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest;
+  normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest;
   /** A module's settings from the same version of the policy directory. */
   settings<Settings>(file: SettingsFile<Settings>): Settings;
   /** Whether the principal belongs to the device or to its user. */
@@ -184,7 +184,7 @@ class CedarPolicy implements Policy {
     this.faults = new RequestFaults(ready.schema);
   }
 
-  asRead(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest {
+  normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest {
     return normalizeRequest(this.ready.actions, request, agent, all);
   }
 
@@ -221,7 +221,7 @@ class CedarPolicy implements Policy {
     const sharedName = shared === undefined ? undefined : nameOf(shared);
     const known = sharedName === undefined ? undefined : this.known.get(sharedName);
     if (known !== undefined) return known;
-    const ownName = nameOf(this.classes.alone(fullQuery));
+    const ownName = nameOf(this.classes.exactKey(fullQuery));
     const before = this.known.get(ownName);
     if (before !== undefined) return before;
     const verdict = this.tryEvaluate(fullQuery);

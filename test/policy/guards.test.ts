@@ -32,7 +32,7 @@ function decider(policies: string, halos?: string) {
   return (id: string, all?: JsonObject): string => {
     const [action, type] = all ? ['call', 'Tool'] : ['egress', 'Host'];
     const sent = { principal: { type: 'Agent', id: 'bot' }, action, resource: { type, id } };
-    const request = policy.asRead(canonicalRequest(sent), undefined, all);
+    const request = policy.normalize(canonicalRequest(sent), undefined, all);
     const { decision, reasons } = policy.decide(request, { type: 'gateway', id: 'gw' });
     return decision === 'deny' ? reasons.join() : decision;
   };

@@ -18,7 +18,7 @@ export function conditionsOf({ conditions }: PolicyJson): Conditions {
   }
   if (all === ALWAYS) return 'always';
   if (all === -ALWAYS) return 'never';
-  return folding.speaksOfParties(all) ? 'parties' : 'others';
+  return folding.readsParties(all) ? 'parties' : 'others';
 }
 
 /** The number of a true expression. Negating an expression negates its number. */
@@ -36,7 +36,7 @@ class Folding {
   /** The members of set literals. */
   private readonly members = new Map<number, readonly number[]>();
 
-  speaksOfParties(number: number): boolean {
+  readsParties(number: number): boolean {
     return this.partyReaders.has(Math.abs(number));
   }
 
@@ -121,7 +121,7 @@ class Folding {
     if (known !== undefined) return known;
     const number = ALWAYS + 1 + this.numbers.size;
     this.numbers.set(name, number);
-    if (parts.some((part) => this.speaksOfParties(part))) this.partyReaders.add(number);
+    if (parts.some((part) => this.readsParties(part))) this.partyReaders.add(number);
     return number;
   }
 }

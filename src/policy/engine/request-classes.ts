@@ -46,7 +46,7 @@ export class RequestClasses {
   }
 
   /** The cache key of a single query. It includes the time only if a policy reads it. */
-  alone(query: PolicyQuery): PolicyQuery {
+  exactKey(query: PolicyQuery): PolicyQuery {
     if (this.readsNow) return query;
     const { now: _, ...context } = query.context;
     return { ...query, context };

@@ -29,7 +29,9 @@ export function vacuousIssues(
       issues.push(issueAt(policy, 'warning', 'tags_unknown', message));
     }
     const unnamed = comparisons.flatMap((one) =>
-      one === 'tags' ? [] : one.with.filter((uid) => !requests.canSay(policy.json, one.value, uid)),
+      one === 'tags'
+        ? []
+        : one.with.filter((uid) => !requests.canSupply(policy.json, one.value, uid)),
     );
     for (const key of new Set(unnamed.map(entityKey))) {
       if (named.has(key)) continue;
@@ -108,7 +110,7 @@ class Requests {
   }
 
   /** Whether a request can have that entity as the value of an expression. */
-  canSay(policy: PolicyJson, expression: unknown, { type }: EntityUid): boolean {
+  canSupply(policy: PolicyJson, expression: unknown, { type }: EntityUid): boolean {
     if (literalEntities(expression).length > 0) return false;
     const [root, ...names] = pathOf(expression) ?? [];
     if (root !== 'principal' && root !== 'resource' && root !== 'context') return true;

@@ -185,7 +185,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 
   due(): readonly WriteAsk[] {
-    return this.holder.unnoted === undefined ? [] : [NOTE_POLICY];
+    return this.holder.unaudited === undefined ? [] : [NOTE_POLICY];
   }
 
   inspect(): Readonly<Record<string, unknown>> {

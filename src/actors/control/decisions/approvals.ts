@@ -10,7 +10,14 @@ import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { backingGrants, cappedBy } from '../../identity/requests/grants.js';
 import type { AccessRequest } from '../../identity/requests/record.js';
-import type { AnswerApproval, Asked, Decide, ExactRequest, Settle, Settled } from './contract.js';
+import type {
+  AnswerApproval,
+  Decide,
+  ExactRequest,
+  NormalizedDecide,
+  Settle,
+  Settled,
+} from './contract.js';
 import { decryptRequest, encryptRequest, exactKey } from './exact-request.js';
 import { agentOf } from './owners.js';
 import { decisionProblems } from './problems.js';
@@ -36,7 +43,7 @@ export interface FoundApproval {
 }
 
 export class ApprovalsDraft {
-  private readonly hmacs = new WeakMap<Asked, string>();
+  private readonly hmacs = new WeakMap<NormalizedDecide, string>();
 
   constructor(
     private readonly state: DecisionsState,
@@ -45,7 +52,7 @@ export class ApprovalsDraft {
   ) {}
 
   /** The approval under that ref, if it is of the request's kind and has not expired. */
-  live(input: Asked, ref: string): Approval | undefined {
+  live(input: NormalizedDecide, ref: string): Approval | undefined {
     const approval = this.read(keyOf(input, ref));
     return approval !== undefined && this.unit.nowMs < approval.expiresAtMs ? approval : undefined;
   }
@@ -53,13 +60,13 @@ export class ApprovalsDraft {
   /**
    * The documents that `ofCall` reads. The approval's key is known only once the index is locked.
    */
-  documentsOfCall(input: Asked): DocumentKey[] {
+  documentsOfCall(input: NormalizedDecide): DocumentKey[] {
     const ref = this.indexedRef(input);
     return [this.indexKey(input), ...(ref === undefined ? [] : [keyOf(input, ref)])];
   }
 
   /** The newest approval of an identical tool call, in any status. */
-  ofCall(input: Asked): FoundApproval | undefined {
+  ofCall(input: NormalizedDecide): FoundApproval | undefined {
     const ref = this.indexedRef(input);
     const approval = ref === undefined ? undefined : this.read(keyOf(input, ref));
     return approval && { ref: ref as string, approval };
@@ -68,7 +75,7 @@ export class ApprovalsDraft {
   /** Why the approval does not allow this request; undefined if it does. */
   unusable(
     approval: Approval | undefined,
-    input: Asked,
+    input: NormalizedDecide,
     parties: readonly Party[],
   ): string | undefined {
     if (approval === undefined) return 'approval_unknown';
@@ -89,7 +96,7 @@ export class ApprovalsDraft {
   /** For a tool call, its index entry must be locked. */
   open(
     ref: string,
-    input: Asked,
+    input: NormalizedDecide,
     facts: Pick<Approval, 'askers' | 'devices' | 'isMasked'>,
     ttlMs: number,
   ): void {
@@ -105,7 +112,7 @@ export class ApprovalsDraft {
     this.unit.putDocument(this.indexKey(input), JSON.stringify({ ref }), expiresAtMs + ttlMs);
   }
 
-  redeem(input: Asked, { ref, approval }: FoundApproval, redeemedBy: string): void {
+  redeem(input: NormalizedDecide, { ref, approval }: FoundApproval, redeemedBy: string): void {
     this.put(keyOf(input, ref), { ...approval, status: 'redeemed', redeemedBy });
   }
 
@@ -141,7 +148,7 @@ export class ApprovalsDraft {
   }
 
   /** Identifies the request on any replica, without storing it. */
-  hmacOf(input: Asked): string {
+  hmacOf(input: NormalizedDecide): string {
     const hmac = this.hmacs.get(input) ?? this.recorder.hmac(labelOf(input), canonical(input));
     this.hmacs.set(input, hmac);
     return hmac;
@@ -190,11 +197,11 @@ export class ApprovalsDraft {
     throw refused(decisionProblems.approval_unknown);
   }
 
-  private indexKey(input: Asked): DocumentKey {
+  private indexKey(input: NormalizedDecide): DocumentKey {
     return { kind: CALL_INDEX_KIND, id: this.hmacOf(input) };
   }
 
-  private indexedRef(input: Asked): string | undefined {
+  private indexedRef(input: NormalizedDecide): string | undefined {
     const body = this.unit.document(this.indexKey(input));
     return body === undefined ? undefined : (JSON.parse(body) as { readonly ref: string }).ref;
   }
@@ -222,12 +229,12 @@ export function uidOf({ type, id }: Party): { type: string; id: string } {
   return { type, id };
 }
 
-function labelOf(input: Asked): string {
+function labelOf(input: NormalizedDecide): string {
   return input.arguments === undefined ? REQUEST_LABEL : CALL_LABEL;
 }
 
 /** The same request has the same text, whatever the order of its fields. */
-function canonical(input: Asked): string {
+function canonical(input: NormalizedDecide): string {
   const { arguments: all, caller } = input;
   // A tool call is taken as sent, so that replicas with different schemas agree on it.
   const { principal, action, resource, context } = all === undefined ? input.request : input.sent;

@@ -46,7 +46,7 @@ export interface Decide {
 }
 
 /** A call with its request as the active policy reads it; `sent` is the original. */
-export type Asked = Omit<Decide, 'request'> & {
+export type NormalizedDecide = Omit<Decide, 'request'> & {
   readonly request: PolicyRequest;
   readonly sent: PolicyRequest;
   /** `arguments` as canonical JSON. */

@@ -14,7 +14,14 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/state.js';
 import { ApprovalsDraft, type FoundApproval, keyOf, uidOf } from './approvals.js';
 import { allowedRoundKey, type CallRound, CallRounds } from './call-rounds.js';
-import type { Asked, Decide, Decided, decisions, ListDenied, MissingInputs } from './contract.js';
+import type {
+  Decide,
+  Decided,
+  decisions,
+  ListDenied,
+  MissingInputs,
+  NormalizedDecide,
+} from './contract.js';
 import { denied, Evaluation, type Held } from './evaluation.js';
 import { isMasked, type RecordedData, recordedData } from './exact-request.js';
 import { MandatesDraft, type MandateUse } from './mandates/draft.js';
@@ -100,14 +107,14 @@ export class DecisionsDraft {
     return resources.flatMap((resource, index) => (isDenied(resource) ? index : []));
   }
 
-  private asRead(asked: Decide): Asked {
+  private asRead(asked: Decide): NormalizedDecide {
     const { request: sent, arguments: all } = asked;
-    const request = this.process.holder.inForce?.asRead(sent, agentOf(asked), all) ?? sent;
+    const request = this.process.holder.inForce?.normalize(sent, agentOf(asked), all) ?? sent;
     return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
   /** Only for a request that needs approval. Other requests lock nothing. */
-  private missingLocks(input: Asked): DocumentKey[] {
+  private missingLocks(input: NormalizedDecide): DocumentKey[] {
     if (input.arguments === undefined) return [];
     // Two integers that round to the same number would share an approval.
     requireExactIntegers(input.arguments);
@@ -119,12 +126,12 @@ export class DecisionsDraft {
     );
   }
 
-  private followUpKey(input: Asked): DocumentKey | undefined {
+  private followUpKey(input: NormalizedDecide): DocumentKey | undefined {
     if (!input.round || input.arguments === undefined) return undefined;
     return this.rounds.followUpKey(this.approvals.hmacOf(input), input.round);
   }
 
-  private requireOwn(input: Asked): void {
+  private requireOwn(input: NormalizedDecide): void {
     const { request, caller, credential } = input;
     // A rejected credential is denied, and a valid one proves whom the agent acts for.
     if (credential && 'rejected' in credential) return;
@@ -134,7 +141,7 @@ export class DecisionsDraft {
     throw refused(decisionProblems.principal_not_own);
   }
 
-  private record(input: Asked, outcome: Outcome): Decided {
+  private record(input: NormalizedDecide, outcome: Outcome): Decided {
     const { request, caller } = input;
     const policy = this.process.holder.inForce;
     const { decision, reasons, redeems, use, follows } = outcome;
@@ -270,7 +277,12 @@ export class DecisionsDraft {
     return { decision: 'needs_approval', reasons: [...reasons, use] };
   }
 
-  private openApproval(ref: string, input: Asked, policy: Policy, data: RecordedData): void {
+  private openApproval(
+    ref: string,
+    input: NormalizedDecide,
+    policy: Policy,
+    data: RecordedData,
+  ): void {
     const { users, devices } = ownersOfChain(policy, input);
     const askers = requestersOf(input.caller, [...users, ...usersOfAgent(agentOf(input))]);
     const facts = { askers, devices, isMasked: isMasked(input, data, this.process.recorder) };
@@ -278,7 +290,7 @@ export class DecisionsDraft {
   }
 
   notePolicy(): true {
-    const outcome = this.process.holder.unnoted;
+    const outcome = this.process.holder.unaudited;
     if (outcome === undefined || this.noted !== undefined) return true;
     const { holder, replica } = this.process;
     recordPolicy(this.unit, outcome, replica, holder.inForce?.digest ?? null);

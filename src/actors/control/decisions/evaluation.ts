@@ -6,7 +6,7 @@ import type { Owners, Policy } from '../../../policy/policy.js';
 import { isAgentType } from '../../../policy/request/agent-context.js';
 import { isUserType } from '../../../policy/request/user-name.js';
 import { teamsOf } from '../../identity/directory/teams.js';
-import type { Asked, MissingInputs } from './contract.js';
+import type { MissingInputs, NormalizedDecide } from './contract.js';
 import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
@@ -14,7 +14,7 @@ import { type DecisionsState, partiesOf } from './state.js';
 
 /** A request that the policies permit only with approval. */
 export interface Held {
-  readonly input: Asked;
+  readonly input: NormalizedDecide;
   readonly policy: Policy;
   readonly reasons: readonly string[];
   /** Everyone whose kill stops the request. */
@@ -34,7 +34,7 @@ export class Evaluation {
   ) {}
 
   /** Inputs that must be looked up before the other methods are called. */
-  missingFacts(input: Asked): MissingInputs | undefined {
+  missingFacts(input: NormalizedDecide): MissingInputs | undefined {
     const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
     const devices = (usesOwners ? ownersOfChain(this.policy, input).devices : []).filter(
       (id) => knownUserOf(input, id) === undefined,
@@ -43,7 +43,7 @@ export class Evaluation {
     return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
   }
 
-  verdict(input: Asked): Final | Held {
+  verdict(input: NormalizedDecide): Final | Held {
     const { state, policy } = this;
     const { request, caller, credential } = input;
     if (credential && 'rejected' in credential) return denied(`credential:${credential.rejected}`);
@@ -60,19 +60,19 @@ export class Evaluation {
       : { decision, reasons };
   }
 
-  alwaysDenies(input: Asked): boolean {
+  alwaysDenies(input: NormalizedDecide): boolean {
     return this.policy.alwaysDenies(...this.query(input, this.teams(input)));
   }
 
   /** Null without a valid credential. */
-  callerOf(input: Asked): Caller | null {
+  callerOf(input: NormalizedDecide): Caller | null {
     const { credential } = input;
     return credential && 'caller' in credential
       ? { ...credential.caller, teams: this.teams(input) }
       : null;
   }
 
-  private query(input: Asked, teams: readonly string[]): Parameters<Policy['decide']> {
+  private query(input: NormalizedDecide, teams: readonly string[]): Parameters<Policy['decide']> {
     const { state, policy, nowMs } = this;
     const agent = agentOf(input);
     const grantsOf = ({ users, devices }: Owners) => {
@@ -97,7 +97,7 @@ export class Evaluation {
     ];
   }
 
-  private teams(input: Asked): readonly string[] {
+  private teams(input: NormalizedDecide): readonly string[] {
     const { type, id } = input.request.principal;
     const agent = agentOf(input);
     const user = isUserType(type) ? id : agent?.user;
@@ -112,7 +112,7 @@ export class Evaluation {
   }
 
   /** The caller's teams, user, device, workload and agents, and the agents' owners. */
-  private partiesBehind(input: Asked, teams: readonly string[]): readonly Party[] {
+  private partiesBehind(input: NormalizedDecide, teams: readonly string[]): readonly Party[] {
     if (!this.mayBlock) return [];
     const { credential, request } = input;
     const {

@@ -6,7 +6,7 @@ import { canonicalJson, type JsonObject } from '../../../audit-format/canonical-
 import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
-import type { Asked, ExactRequest } from './contract.js';
+import type { ExactRequest, NormalizedDecide } from './contract.js';
 
 const EXACT_KIND = 'exact-request';
 /** As canonical JSON. Half of an audit event, which leaves room for the rest of the request. */
@@ -24,7 +24,7 @@ export function exactKey(ref: string): DocumentKey {
   return { kind: EXACT_KIND, id: ref };
 }
 
-export function exactRequestOf({ request, arguments: all }: Asked): ExactRequest {
+export function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactRequest {
   const resourceAttributes = request.resource.attrs ?? {};
   const { context = {} } = request;
   if (all === undefined) return { context, resourceAttributes };
@@ -34,7 +34,7 @@ export function exactRequestOf({ request, arguments: all }: Asked): ExactRequest
 
 /** `isVouched`: a user approves the call or has signed a mandate, so all arguments matter. */
 export function recordedData(
-  input: Asked,
+  input: NormalizedDecide,
   isVouched: boolean,
   recorder: EvidenceRecorder,
 ): RecordedData {
@@ -58,7 +58,7 @@ export function recordedData(
 
 /** Whether the audit record shows anything other than the request. */
 export function isMasked(
-  input: Asked,
+  input: NormalizedDecide,
   recorded: RecordedData,
   recorder: EvidenceRecorder,
 ): boolean {
@@ -68,7 +68,11 @@ export function isMasked(
 }
 
 /** The label includes the ref, so that one approval's document cannot pass for another's. */
-export function encryptRequest(ref: string, input: Asked, recorder: EvidenceRecorder): string {
+export function encryptRequest(
+  ref: string,
+  input: NormalizedDecide,
+  recorder: EvidenceRecorder,
+): string {
   return recorder.encrypt(`${EXACT_KIND} ${ref}`, JSON.stringify(exactRequestOf(input)));
 }
 

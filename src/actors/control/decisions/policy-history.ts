@@ -28,7 +28,7 @@ export interface ArchivedPolicy {
 }
 
 /** The index with `newest` first, and the entries that no longer fit. */
-export function keptWith(
+export function indexWith(
   index: readonly ArchivedPolicy[],
   newest: ArchivedPolicy,
 ): { readonly index: readonly ArchivedPolicy[]; readonly forgotten: readonly ArchivedPolicy[] } {
@@ -67,7 +67,7 @@ export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: stri
   const body = unit.document(POLICY_INDEX);
   const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
   const newest = { digest, characters: packed.length, atMs: unit.nowMs };
-  const { index, forgotten } = keptWith(before, newest);
+  const { index, forgotten } = indexWith(before, newest);
   unit.putDocument(POLICY_INDEX, JSON.stringify(index), null);
   const isKnown = before.some((one) => one.digest === digest);
   if (!isKnown) unit.putDocument({ kind: POLICY_KIND, id: digest }, packed, null);

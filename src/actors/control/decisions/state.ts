@@ -150,7 +150,7 @@ export class PolicyHolder {
   }
 
   /** The newest outcome, until it is audited. */
-  get unnoted(): PolicyOutcome | undefined {
+  get unaudited(): PolicyOutcome | undefined {
     return this.outcome;
   }
 

@@ -4,7 +4,7 @@ import t from 'tap';
 import {
   type ArchivedPolicy,
   archivePolicy,
-  keptWith,
+  indexWith,
   POLICY_INDEX,
 } from '../../../../src/actors/control/decisions/policy-history.js';
 import { policyDigest } from '../../../../src/policy/validation/check-policy.js';
@@ -110,12 +110,12 @@ t.test('the policy archive is bounded and evicts the least recently used', (t) =
     return { digest: `d${id}`, characters, atMs: id };
   };
   let index: readonly ArchivedPolicy[] = [];
-  for (let id = 0; id < 2_000; id += 1) ({ index } = keptWith(index, policy(id)));
-  const again = keptWith(index, policy(0));
+  for (let id = 0; id < 2_000; id += 1) ({ index } = indexWith(index, policy(id)));
+  const again = indexWith(index, policy(0));
   t.same([again.index.length, again.index[0], again.forgotten], [2_000, policy(0), []]);
-  const more = keptWith(again.index, policy(2_000));
+  const more = indexWith(again.index, policy(2_000));
   t.same([more.index.length, more.forgotten], [2_000, [policy(1)]]);
-  const large = keptWith(more.index, policy(2_001, 32 * 1024 * 1024 - 3));
+  const large = indexWith(more.index, policy(2_001, 32 * 1024 * 1024 - 3));
   t.same([large.index.length, large.forgotten.length], [4, 1_997]);
   t.end();
 });

@@ -100,7 +100,13 @@ onEachBackend('the signer must be entitled at redemption', WANTED, async (one, t
   const mandate = await register(one);
   t.equal(await redeem(mandate, { caller: { type: 'admin', id: 'Boss' } }), held('own'));
   const agent = { user: 'boss', actor: 'builder', actors: ['builder'], depth: 0, scope: [] };
-  t.equal(await redeem(mandate, { credential: { agent, caller: { user: "boss", agent: "builder", chain: ["builder"] } } }), held("own"), 'the user it acts for');
+  t.equal(
+    await redeem(mandate, {
+      credential: { agent, caller: { user: 'boss', agent: 'builder', chain: ['builder'] } },
+    }),
+    held('own'),
+    'the user it acts for',
+  );
 
   const others = `signers: [{user: boss, key: "${publicKeyOf(KEYS.temp)}"}]`;
   const rotated = await replicaWith(one, policyWith({ 'mandates.yaml': others }));
