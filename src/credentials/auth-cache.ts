@@ -1,7 +1,4 @@
-/**
- * What actors return about frequently checked credentials, so that HTTP threads can cache recent
- * successful authentications.
- */
+/** The protocol between actors and the HTTP threads' caches of successful authentications. */
 import { READ_LEASE_MS } from '../runtime/streams/freshness.js';
 import type { Position, SharedRevision, Store } from '../storage/store.js';
 

@@ -1,5 +1,3 @@
-/** The roles that determine what users and tokens may do. */
-
 /** In display order. */
 export const ROLES = ['viewer', 'auditor', 'approver', 'admin'] as const;
 export type Role = (typeof ROLES)[number];

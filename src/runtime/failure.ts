@@ -32,7 +32,6 @@ export interface Failure {
   readonly about?: string;
 }
 
-/** An error with a stable code. Thrown inside a thread, sent as a `Failure` between threads. */
 export class CodedError extends Error {
   constructor(
     readonly code: string,

@@ -1,6 +1,6 @@
 /**
- * The lifetime of a long-lived object, such as a thread or connection: dependent waits end with it.
- * `Promise.race` against a promise for that end would keep every result in memory until then.
+ * Rejects pending waits when a long-lived object, such as a thread or connection, ends. Racing each
+ * wait against one long-lived promise would keep every result in memory until then.
  */
 export class Lifetime {
   private readonly waiting = new Set<(reason: unknown) => void>();

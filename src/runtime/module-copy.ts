@@ -1,4 +1,3 @@
-/** Loads multiple independent instances of a stateful library in one process. */
 import { createRequire } from 'node:module';
 
 /**

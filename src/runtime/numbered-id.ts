@@ -12,7 +12,7 @@ const MARK = '-7a10-b';
 const SERIES_LENGTH = 33;
 const NUMBERED = /^[0-9a-f]{8}-[0-9a-f]{4}-7a10-b[0-9a-f]{3}-[0-9a-f]{9}[0-3][0-9a-f]{2}$/;
 
-/** Generates IDs. Each instance has its own random series. */
+/** Each instance has its own random series. */
 export class NumberedIds {
   private series = '';
   private startedAtMs = 0;
@@ -33,7 +33,6 @@ export class NumberedIds {
   }
 }
 
-/** Undefined for any other ID. */
 export function parseNumberedId(
   id: string,
 ): { readonly series: string; readonly number: number } | undefined {

@@ -5,7 +5,6 @@
 import { type CodedError, type Failure, failure, toError } from './failure.js';
 
 export interface ProblemFacts {
-  /** The HTTP status. */
   readonly status: number;
   readonly title: string;
   /** The default sentence for the caller. */
@@ -43,7 +42,6 @@ export function refusal(problem: Problem, detail = problem.detail): Failure {
   return failure(problem.code, detail, problem.retryAfterSeconds);
 }
 
-/** The problem as an error to throw. */
 export function refused(problem: Problem, detail = problem.detail): CodedError {
   return toError(refusal(problem, detail));
 }

@@ -1,4 +1,3 @@
-/** A set of waiters for a recurring event. */
 export class Waiters {
   private waiting: (() => void)[] = [];
 

@@ -1,4 +1,3 @@
-/** Configures how V8 calls into WebAssembly. */
 import { setFlagsFromString } from 'node:v8';
 
 /**

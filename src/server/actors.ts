@@ -54,7 +54,6 @@ type ParameterIntersection<Make> = (
   ? All
   : never;
 
-/** Throws a `RangeError` for an unknown actor. */
 export function actorDefinition(name: string, environment: ActorEnvironment): ActorDefinition {
   return DEFINITIONS[knownActor(name)](environment);
 }

@@ -10,7 +10,6 @@ export interface BannerFacts {
   readonly adminTokenFile: string;
 }
 
-/** The defaults of `halo`. */
 const CLI_DEFAULT_URL = 'http://127.0.0.1:8080';
 const CLI_DEFAULT_TOKEN_FILE = '.halos/admin-token';
 
@@ -48,7 +47,6 @@ API specification: ${facts.url}/openapi.json. Stop with Ctrl-C.
 `;
 }
 
-/** Quotes text as one shell word. */
 function quoted(text: string): string {
   return /^[A-Za-z0-9_.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

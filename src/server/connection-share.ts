@@ -6,7 +6,7 @@ import type { ServeOptions } from './options.js';
 
 /** Warn below this limit: a few thousand clients with persistent connections are common. */
 const LOW_FILE_LIMIT = 4_096;
-/** Logs, keys, policies, exports and metrics connections. */
+/** Descriptors reserved for logs, keys, policies, exports and metrics connections. */
 const OWN_FILES = 48;
 /** Six for a thread's pipes and event queues, plus headroom for short-lived files. */
 const THREAD_FILES = 12;

@@ -46,7 +46,6 @@ export type ActorName = (typeof ACTORS)[number]['name'];
 
 const BY_NAME = new Map<string, (typeof ACTORS)[number]>(ACTORS.map((one) => [one.name, one]));
 
-/** Throws a `RangeError` for an unknown actor. */
 export function knownActor(name: string): ActorName {
   const found = BY_NAME.get(name);
   if (found === undefined) throw new RangeError(`Unknown actor ${name}.`);
@@ -63,7 +62,6 @@ export function isActorWrite(actor: string, kind: string): boolean {
 /** Additional threads would host no actor. */
 export const ACTOR_THREADS_MAX = Math.max(...ACTORS.map(({ facts }) => facts.place)) + 1;
 
-/** Assigns actors to threads, by the placement in their contracts. */
 export function placeActors(threads: number): readonly (readonly string[])[] {
   const count = Math.max(1, Math.min(threads, ACTOR_THREADS_MAX));
   const places = Array.from({ length: count }, (): string[] => []);

@@ -15,7 +15,6 @@ export interface FrontResources
   readonly url: string;
 }
 
-/** Throws the `CodedError`s of `proveFreePort` and `signInSettings`. */
 export async function resolveFrontResources(
   {
     listen: { host, port: requestedPort },

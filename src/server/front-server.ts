@@ -65,13 +65,11 @@ import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import type { KnownTokens } from './token-files.js';
 
-/** The metrics of one HTTP thread, including its WebSocket connections. */
 export type ThreadSnapshot = FrontSnapshot & {
   readonly connections: ConnectionCounts;
   readonly push: PushSnapshot;
 };
 
-/** A `ForwardAuth` for any credential type. */
 type AnyForwardAuth = Pick<
   ForwardAuth<never, never>,
   'register' | 'start' | 'stop' | 'onBroadcast'

@@ -33,7 +33,6 @@ export interface FrontUpdate extends KnownTokens {
   readonly status: StatusDocument;
 }
 
-/** The main thread's calls to an HTTP thread, in addition to the supervisor's. */
 export interface FrontControl extends FrontThreadControl {
   update(update: FrontUpdate): void;
   snapshot(): ThreadSnapshot;

@@ -52,7 +52,6 @@ export class Leadership {
     return this.elector.stop();
   }
 
-  /** The leadership terms that this replica currently holds. */
   held(): readonly Fence[] {
     return this.elector.terms();
   }

@@ -21,7 +21,6 @@ import { notifiedStreamOf } from './contracts.js';
 /** Reaches every thread of this process, and no other process. */
 const CHANNEL = 'halos/hints';
 
-/** Triggers an actor's catch-up read. */
 type CatchUp = () => Promise<unknown>;
 
 export interface NotifiedThread {
@@ -65,7 +64,6 @@ export async function followNotifications(
   };
 }
 
-/** The catch-up function of each actor on this thread that receives notifications, by stream. */
 function catchUpsByStream(host: ActorHost, actors: readonly string[]): Map<string, CatchUp> {
   const found = new Map<string, CatchUp>();
   for (const actor of actors) {

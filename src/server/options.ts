@@ -86,12 +86,10 @@ const DEFAULT_LISTEN = '127.0.0.1:8080';
 /** The default port of OpenTelemetry's Prometheus exporters. */
 const DEFAULT_METRICS_LISTEN = '127.0.0.1:9464';
 const FREE_METRICS_LISTEN = '127.0.0.1:0';
-/** The token file that `serve` generates in a data directory. */
 export const ADMIN_TOKEN_NAME = 'admin-token';
 
 /** Orchestrators wait 30 s by default, and rarely more than 5 minutes. */
 const SHUTDOWN_GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
-/** The bounds that `leaseTiming` enforces. */
 const LEASE_TTL_BOUNDS = { minMs: LEASE_TTL_MIN_MS, maxMs: LEASE_TTL_MAX_MS };
 /** More threads than cores would only add context switches. */
 const THREAD_BOUNDS = { min: 1, max: 64 };
@@ -220,7 +218,6 @@ export type ServeOptionName = (typeof SERVE_OPTIONS)[number]['name'];
 
 type Given = GivenOptions<ServeOptionName>;
 
-/** Throws `UsageError`. */
 export function readServeOptions(given: Given): ServeOptions {
   const devMode = { origin: given.origin('dev'), dataDir: DEV_DATA_DIR };
   const trial = { hint: '--dev for a trial', ...(given.on('dev') ? { devMode } : {}) };

@@ -1,4 +1,3 @@
-/** `halo-server serve`: the main thread of a server. */
 import { runService } from '../service/run-service.js';
 import type { ServeOptions } from './options.js';
 import { Server } from './server.js';

@@ -1,4 +1,3 @@
-/** A server's threads and the data passed to each. */
 import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
 import { type TermBoardData, termBoardData } from '../runtime/leases/term-board.js';
 import { programFile } from '../runtime/program-file.js';

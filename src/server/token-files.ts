@@ -6,7 +6,6 @@ import type { Clock } from '../runtime/time/clock.js';
 import { type AdminTokensWatch, watchAdminTokens } from '../service/admin-tokens.js';
 import type { ServeOptions } from './options.js';
 
-/** The active tokens. */
 export interface KnownTokens {
   readonly adminTokens: readonly AdminToken[];
   /** SCIM client tokens, whose file has the same format. */

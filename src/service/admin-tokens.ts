@@ -50,7 +50,6 @@ export function parseAdminTokens(text: string, defaultName = 'admin'): AdminToke
   return distinct(tokens);
 }
 
-/** A token and its location, for error messages. */
 type FoundToken = AdminToken & { readonly where: string };
 
 /** Defaults to `admin`. An unknown role is not quoted, because it may be part of a token. */

@@ -86,7 +86,6 @@ export const BACKEND_OPTIONS = [
 
 export type BackendOptionName = (typeof BACKEND_OPTIONS)[number]['name'];
 
-/** How to try out a program without specifying its storage. */
 export interface DevModeDefaults {
   /** Completes the error message that lists the storage options. */
   readonly hint: string;
@@ -102,7 +101,6 @@ const DATABASE_ONLY = [
   'database-insecure-tls',
 ] as const satisfies readonly BackendOptionName[];
 
-/** Throws `UsageError` for no backend, two backends, or database options without a database. */
 export function readBackend(
   given: GivenOptions<BackendOptionName>,
   { hint, devMode }: DevModeDefaults,

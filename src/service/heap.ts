@@ -1,4 +1,3 @@
-/** The heap limit of each thread in a process. */
 import { totalmem } from 'node:os';
 import type { ThreadCounts } from '../runtime/threads/placement.js';
 

@@ -1,5 +1,3 @@
-/** The storage of a server that runs as a replica on PostgreSQL. */
-
 import { readDatabaseUrl } from '../command-line/private-file.js';
 import { describe } from '../runtime/failure.js';
 import type { StoreSource } from '../storage/open-store.js';

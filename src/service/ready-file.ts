@@ -2,7 +2,6 @@
 import { constants } from 'node:fs';
 import { removeReplaced, replaceFile } from '../storage/file/directory/atomic-file.js';
 
-/** The contents of `--ready-file`. */
 export interface ReadyFacts {
   readonly pid: number;
   readonly url: string;

@@ -14,7 +14,10 @@ import { clockOffsetMs, delay, systemClock } from '../runtime/time/clock.js';
 export const STOP_RESERVE_MS = 1_000;
 /** How long a thread that fails to stop can keep the process alive. */
 const EXIT_RESERVE_MS = 2_000;
-/** The longest that an orderly shutdown overruns the grace period, plus 1 s. Then it is killed. */
+/**
+ * The longest that an orderly shutdown overruns the grace period, plus 1 s. After that the process
+ * is killed.
+ */
 const KILL_RESERVE_MS = STOP_RESERVE_MS + EXIT_RESERVE_MS + 1_000;
 
 /** A program's threads, storage and ports, owned by the main thread. */
@@ -89,7 +92,10 @@ function scheduleExit(exitCode: number, server: Service, log: Log): number {
 
 const SHUTDOWN_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const STANDARD_STREAMS = [0, 1, 2];
-/** Signals this close together count as one: npm forwards what the terminal already sent to all. */
+/**
+ * Signals this close together count as one, because npm forwards a signal that the terminal has
+ * already sent to the whole process group.
+ */
 const DUPLICATE_SIGNAL_MS = 1_000;
 
 /**
@@ -127,7 +133,6 @@ function kill(log: Log, reason: string): void {
   process.kill(process.pid, 'SIGKILL');
 }
 
-/** A hint for startup errors whose message has none, or ''. */
 function startAdvice(code: string): string {
   switch (code) {
     case 'port_taken':

@@ -27,13 +27,11 @@ export interface ServiceOptions extends RunOptions {
   readonly readyFile: string | null;
 }
 
-/** An HTTP thread that can finish its requests before it stops. */
 export interface DrainableControl extends FrontThreadControl {
   /** Resolves when all requests have completed, or after that time at the latest. */
   drain(withinMs: number): Promise<void>;
 }
 
-/** What a program contributes to the periodic readiness check. */
 export interface ReadinessHooks {
   /** Reasons why the program cannot serve, other than storage. */
   problems(): Promise<readonly string[]>;
@@ -105,7 +103,6 @@ export abstract class ThreadedService<
   /** Opens everything. If it throws, whatever it opened so far is closed. */
   protected abstract open(): Promise<void>;
 
-  /** Stops watching files. */
   protected abstract closeWatchers(): void;
 
   /** Shutdown steps that run, in order, before requests in flight are drained. */

@@ -269,7 +269,6 @@ function statementBy({ masking, clock, random }: LinkerOptions, by: Statement['b
   return { ref: newRef(random, clock), at: isoTime(clock), by, masking };
 }
 
-/** A new audit ref: see `REF_PATTERN`. */
 export function newRef(random: Random, clock: Clock): string {
   return `ev_${uuidV7(random, clock.wallMs())}`;
 }

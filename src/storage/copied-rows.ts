@@ -18,7 +18,6 @@ export type CopiedTable = (typeof COPIED_TABLES)[number];
 /** Times are ms since the Unix epoch. */
 export type CopiedValue = string | number | null;
 
-/** A row, or its deletion. */
 export interface CopiedRow {
   readonly table: CopiedTable;
   /** The row's identity. Of rows with the same name, the last wins. */

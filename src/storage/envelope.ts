@@ -9,7 +9,6 @@
  */
 import { StoreError } from './store-error.js';
 
-/** The newest format that this release can read and write. */
 export const FORMAT_NEWEST = 2;
 /** The oldest format that it reads, which is the one that the previous release writes. */
 export const FORMAT_OLDEST = FORMAT_NEWEST - 1;

@@ -12,7 +12,6 @@ export interface EvidenceEvent {
   readonly text: string;
 }
 
-/** An event in the outbox. */
 export interface QueuedEvent extends EvidenceEvent {
   /** The row ID, for error messages. Not for ordering: IDs become visible out of order. */
   readonly id: number;

@@ -66,7 +66,6 @@ export async function openStore(
 /** A listener for other replicas' change notifications: see `Changes.hints`. */
 export interface Hints {
   readonly isListening: boolean;
-  /** The number of open connections. */
   readonly open: number;
   close(): Promise<void>;
 }

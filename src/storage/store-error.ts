@@ -1,4 +1,3 @@
-/** The errors of the storage interface. */
 import { CodedError } from '../runtime/failure.js';
 
 export const STORE_CODES = [
@@ -22,7 +21,6 @@ export const STORE_CODES = [
 /** Lets the compiler check that the HTTP error catalog covers every code. */
 export type StoreCode = (typeof STORE_CODES)[number];
 
-/** The error type of every backend. */
 export class StoreError extends CodedError {
   constructor(
     override readonly code: StoreCode,

@@ -88,7 +88,6 @@ export interface DocumentKey {
   readonly id: string;
 }
 
-/** An entry of `UnitOfWork.rows`. */
 export interface RowKey extends DocumentKey {
   /**
    * The row almost never exists yet, as with a key derived from a request ID. A backend may then
@@ -335,12 +334,10 @@ export const COMMIT_ATTEMPTS_MAX = 4;
 /** The most records in one catch-up read: about 5 MB, and tens of milliseconds of work. */
 export const CATCH_UP_PAGE_MAX = 10_000;
 
-/** The key of a document as one string, for maps. */
 export function documentName(key: DocumentKey): string {
   return `${key.kind}/${key.id}`;
 }
 
-/** See `RowKey.isNew`. */
 export function newRow({ kind, id }: DocumentKey): RowKey {
   return { kind, id, isNew: true };
 }

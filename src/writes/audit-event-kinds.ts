@@ -7,7 +7,6 @@
 import type { Json } from '../audit-format/canonical-json.js';
 import type { Party } from '../audit-format/event.js';
 
-/** The documentation of one kind. */
 export interface AuditEventKind {
   readonly when: string;
   /** The possible values of `by.type`. */
@@ -49,7 +48,6 @@ export function userParty(user: string): Party {
   return { type: 'user', id: user };
 }
 
-/** Whether the party is an admin token or a signed-in user, not a device or another program. */
 export function isAdministrator({ type }: Party): boolean {
   return type === 'admin' || type === 'user';
 }

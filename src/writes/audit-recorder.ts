@@ -15,7 +15,6 @@ import type { EvidenceEvent } from '../storage/evidence-store.js';
 
 export type EvidenceCode = 'evidence_too_large' | 'evidence_invalid';
 
-/** An action to record. */
 export interface Attribution {
   /** Such as `device.revoked`. */
   readonly kind: string;

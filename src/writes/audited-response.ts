@@ -6,7 +6,6 @@ export interface AuditedAnswer {
   readonly answer: unknown;
 }
 
-/** Wraps the result if the payload requests the ref and there is one. */
 export function withAuditRef(
   payload: unknown,
   answer: unknown,

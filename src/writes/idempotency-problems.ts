@@ -1,4 +1,3 @@
-/** The `Idempotency-Key` errors that all actors share. */
 import { problems } from '../runtime/problem.js';
 
 export const idempotencyProblems = problems({

@@ -23,7 +23,6 @@ export interface Idempotency {
   readonly bodyHmac: string;
 }
 
-/** The common fields of an administrative write. */
 export interface ByAdmin {
   /** The admin token or user, as named in the audit log. Records and responses use its `id`. */
   readonly by: Party;

@@ -10,7 +10,6 @@ import type {
   UnitOfWork,
 } from '../storage/store.js';
 
-/** The shared views that `emptyState` receives. */
 export type Views = SharedViews<StoredRecord>;
 
 export interface StorageTypes {

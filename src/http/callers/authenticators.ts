@@ -28,7 +28,6 @@ export interface BearerAuthenticator {
 /** A program supplies only the kinds that it has. `admin` serves every role. */
 export type BearerAuthenticators = Partial<Record<BearerKind | 'admin', BearerAuthenticator>>;
 
-/** Throws `credential_missing`, `token_unknown`, or an authenticator's error. */
 export function authenticateBearer(
   authenticators: BearerAuthenticators,
   authorization: string,
@@ -44,7 +43,6 @@ export function authenticateBearer(
   throw new HttpProblem(httpProblems.token_unknown);
 }
 
-/** Admin tokens; `tokens` returns the current set. */
 export function adminAuthenticator(tokens: () => AdminTokens): BearerAuthenticator {
   return {
     authenticate: (credential, { callers }) => {

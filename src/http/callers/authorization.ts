@@ -1,4 +1,3 @@
-/** Parses the `Authorization` header, and matches credentials against the configured tokens. */
 import { timingSafeEqual } from 'node:crypto';
 import type { Role } from '../../credentials/roles.js';
 import { digestOf } from '../../credentials/secrets.js';

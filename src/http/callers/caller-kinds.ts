@@ -1,4 +1,3 @@
-/** The kinds of callers that a route can list, and the role check for tokens and sessions. */
 import { mayActAs, ROLES, type Role } from '../../credentials/roles.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
@@ -32,12 +31,10 @@ export function needsCredential(callers: readonly CallerKind[]): boolean {
   return first !== 'anyone' && first !== 'token-in-body' && first !== 'websocket-gateway';
 }
 
-/** Whether a session cookie can authenticate a request. */
 export function acceptsSessions(callers: readonly CallerKind[]): boolean {
   return callers.includes('session') || callers.some(isRole);
 }
 
-/** Throws `role_missing` unless `roles` include or imply `role`. */
 export function requireRole(roles: readonly Role[], role: Role | undefined): void {
   if (role !== undefined && !mayActAs(roles, role)) throw roleMissing(role);
 }

@@ -16,7 +16,6 @@ export interface FailureCounter {
   failed(attempt: FailedAttempt, sink: AnswerSink): void;
 }
 
-/** An error response that is about to be sent. */
 export interface ProblemResponse {
   readonly problem: Problem;
   readonly extras: ProblemExtras;

@@ -1,5 +1,3 @@
-/** The classes under which the rate limiter counts invalid credentials. */
-
 /**
  * Each class has its own limit, so that a script with an old device credential cannot lock out the
  * administrator who is investigating it.

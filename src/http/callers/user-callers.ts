@@ -33,7 +33,6 @@ export interface SessionAuthenticator {
 export class UserCallers {
   private readonly names: readonly string[];
 
-  /** `publicOrigin`: see `isSameOrigin`. */
   constructor(
     private readonly authenticator: SessionAuthenticator,
     private readonly publicOrigin: string | undefined,

@@ -42,9 +42,7 @@ export interface AuthenticatingActor {
   stillAllowed(nothing: undefined, sink: AnswerSink): void;
 }
 
-/** A request that is waiting for the actor. */
 export interface PendingAuthentication extends AnswerSink {
-  /** The credential's digest. */
   readonly digest: string;
   /** On the monotonic clock. */
   readonly startedMs: number;
@@ -64,14 +62,12 @@ export class CredentialCache<Answer> {
   private old = new Map<string, Answer>();
   private youngLength = 0;
 
-  /** `build` turns the actor's packed result into a response. */
   constructor(
     private readonly actor: AuthenticatingActor,
     private readonly build: (packed: string) => Answer,
     private readonly clock: Clock,
   ) {}
 
-  /** Whether the credential is cached, which makes it cheap to confirm. */
   has(digest: string): boolean {
     return this.find(digest) !== undefined;
   }

@@ -4,14 +4,13 @@ import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest } from '../front/front-library.js';
 import type { Allowed } from './response.js';
 
-/** The credentials that are currently cached. */
 export interface KnownCredentials {
   has(digest: string): boolean;
 }
 
 /**
  * `Asked` holds the request data that is needed after the request's handler has returned. Methods
- * without an `asked` parameter run inside that handler, and read `noted`.
+ * without an `asked` parameter run inside that handler, and read `currentHeaders`.
  */
 export interface Credentials<Answer extends Allowed, Asked> {
   /** Served for any method. A trailing `/*` matches all subpaths. */
@@ -26,7 +25,6 @@ export interface Credentials<Answer extends Allowed, Asked> {
   /** The error for a request whose `digest` was ''. */
   missingCredentialError(): ProblemResponse;
 
-  /** Builds the response from the actor's packed result. */
   allowed(packed: string): Answer;
 
   /** After the actor denies a credential, returns the error to send or the next digest to try. */

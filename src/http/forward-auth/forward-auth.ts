@@ -47,7 +47,6 @@ interface Endpoint {
   readonly durationMs: Histogram;
 }
 
-/** A request that is waiting for its response. */
 class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
   /** The response was sent or the client disconnected, so nothing more may be written. */
   isDone = false;
@@ -101,7 +100,6 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     this.cache = new CredentialCache(actor, build, exchanges.clock);
   }
 
-  /** Starts expiring cache entries. */
   start(): void {
     const { clock } = this.host;
     this.agingTimer = repeat(clock, CACHED_MAX_MS / 2, () => this.cache.rotate());
@@ -194,7 +192,6 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  /** Handles the actor's response. */
   answer(pending: Pending<Answer, Asked>, answer: unknown, freshSinceMs: number): void {
     if (pending.isDone) return;
     try {
@@ -230,7 +227,6 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  /** Whether the request qualifies for the fast path. */
   private mayRespondNow(): boolean {
     const { logAllowed, draining } = this.host;
     return currentHeaders.lengths <= 1 && !currentHeaders.hasBody && !logAllowed && !draining;
@@ -363,7 +359,6 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
 const STALE: ProblemResponse = { problem: httpProblems.stale, extras: {} };
 
-/** The log field for the user or object that the error concerns. */
 function aboutOf({ about }: ProblemResponse): { readonly about?: string } {
   return about === undefined ? {} : { about };
 }

@@ -22,7 +22,6 @@ export function errorResponse(
   return { status: details.status, headers, body: page?.text ?? JSON.stringify(details) };
 }
 
-/** Redirects the browser to the sign-in page. */
 export function redirection(location: string, requestId: string): Written {
   const headers = { location, 'cache-control': 'no-store', 'x-request-id': requestId };
   return { status: 302, headers: headerText(headers), body: '' };

@@ -1,4 +1,3 @@
-/** Reads the headers of a forward-authentication request in one pass. */
 import type { HttpRequest } from '../front/front-library.js';
 import { announcesBody } from '../request/incoming-body.js';
 

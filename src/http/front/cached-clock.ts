@@ -20,7 +20,6 @@ export class CachedClock {
     return this.readMs;
   }
 
-  /** The monotonic time as last read in this event-loop iteration. */
   nowMs(): number {
     if (!this.fresh) {
       this.fresh = true;

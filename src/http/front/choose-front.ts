@@ -23,7 +23,6 @@ export interface ChosenFront {
 /** The first Node version whose servers can share a port between threads. */
 const REUSE_PORT_SINCE = 24;
 
-/** Throws `CodedError` `usage` if `native` is requested but unavailable. */
 export function chooseFront(choice: FrontChoice): ChosenFront {
   const major = Number(process.versions.node.split('.')[0]);
   // On other systems, one of the listeners on a shared port gets all connections.
@@ -41,7 +40,7 @@ export function chooseFront(choice: FrontChoice): ChosenFront {
   }
 }
 
-/** Replaces Node's message, which is about paths and symbols. */
+/** A readable reason to replace Node's load error, which lists only paths and symbols. */
 function whyNotNative(message: string): string {
   const { platform, arch, version } = process;
   const libraryVersion = /GLIBC_([\d.]+)/.exec(message)?.[1];
@@ -50,7 +49,6 @@ function whyNotNative(message: string): string {
     : `the native library for Node ${version} needs glibc ${libraryVersion} or newer`;
 }
 
-/** Loads the chosen library in the current thread. */
 export async function openFront({ kind, sharesPort }: ChosenFront): Promise<FrontLibrary> {
   if (kind === 'native') return nativeLibrary();
   const { portableLibrary } = await import('./portable/app.js');

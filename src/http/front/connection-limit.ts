@@ -12,7 +12,10 @@ import { FaultSeries } from '../../runtime/log/fault-series.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 
-/** The remaining connections serve one request each, while existing idle ones may stay open. */
+/**
+ * The rest of the limit is kept for connections that close after one request. Idle keep-alive
+ * connections are not evicted.
+ */
 export const CROWDED_SHARE = 0.8;
 /** How often a paused thread checks for capacity, which matches how often clients retry. */
 const POLL_MS = 250;
@@ -31,9 +34,8 @@ export interface ConnectionCounts {
 export interface ConnectionLimitHost {
   readonly clock: Clock;
   readonly log: Log;
-  /** The current number of connections, including WebSocket connections. */
+  /** Includes WebSocket connections. */
   readonly open: () => number;
-  /** Stops listening. */
   readonly stop: () => void;
   /** Listens again. Resolves with whether that succeeded. */
   readonly resume: () => Promise<boolean>;
@@ -41,7 +43,6 @@ export interface ConnectionLimitHost {
 
 /** One per HTTP thread. */
 export class ConnectionLimit {
-  /** How often accepting has stopped at the limit. */
   pauses = 0;
   private isPaused = false;
   private pausedAtMs = 0;

@@ -29,7 +29,6 @@ export async function idle(metrics: FrontMetrics, clock: Clock, deadlineMs: numb
   }
 }
 
-/** Resolves when a connection closes, or after `withinMs`. */
 async function connectionEnded(
   metrics: FrontMetrics,
   clock: Clock,

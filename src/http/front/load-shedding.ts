@@ -44,11 +44,14 @@ const GROWTH = 16;
 export const ROUTE_WEIGHT = 4;
 /** How long the thread must be behind, net of idle time, before it sheds. */
 export const BURST_MS = 250;
-/** How many API requests it serves first, however slow the machine is. */
+/** The minimum number of API requests served before shedding starts, even on a slow machine. */
 export const BURST_REQUESTS = 2_500;
 /** This much idle time in total ends any overload, as does one pause of `BURST_MS`. */
 export const CALM_MS = 500;
-/** Work between two long iterations counts up to this much: a busy thread need not be behind. */
+/**
+ * Caps the busy time between two long iterations that counts as being behind, because a busy thread
+ * may still be keeping up.
+ */
 const BUSY_COUNTED_MAX_MS = 100;
 /** The largest body of a frequent gateway call that is never shed: a dozen holds. */
 export const NEVER_SHED_BYTES_MAX = 2_048;
@@ -154,7 +157,6 @@ export class LoadShedding {
     this.isRejecting = false;
   };
 
-  /** Counts a shed request, and logs the count periodically. */
   countRejection(): void {
     const { clock, log } = this.host;
     this.unlogged += 1;

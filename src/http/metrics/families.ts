@@ -1,4 +1,3 @@
-/** Converts the threads' snapshots into metric families. Pure functions on plain data. */
 import type { ActorSnapshot } from '../../runtime/actors/actor-metrics.js';
 import type { HistogramSnapshot } from '../../runtime/histogram.js';
 import type { ConnectionCounts } from '../front/connection-limit.js';

@@ -5,7 +5,6 @@ import { httpProblems, problemOfCode } from './problems.js';
 
 export type Catalog = ReadonlyMap<string, Problem>;
 
-/** Throws if two problems have the same code. */
 export function catalogOf(
   routes: ReadonlyArray<{ readonly problems: readonly Problem[] }>,
 ): Catalog {

@@ -27,7 +27,6 @@ function entry({
   ];
 }
 
-/** Renders backtick spans as code. */
 function prose(text: string): string {
   return escaped(text).replace(/`([^`]*)`/g, '<code>$1</code>');
 }

@@ -79,7 +79,6 @@ export function problemDetails(
   };
 }
 
-/** Whether the same request, sent again later, can succeed. */
 export function isRetryable(problem: Problem): boolean {
   return problem.retryAfterSeconds !== undefined;
 }

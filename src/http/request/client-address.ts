@@ -21,7 +21,7 @@ export interface ForwardedHeaders {
 export class ClientAddresses {
   private readonly trusted: readonly Network[];
 
-  /** `trustedProxies` are addresses or CIDRs. Throws an error that names an invalid one. */
+  /** `trustedProxies` are addresses or CIDRs. */
   constructor(trustedProxies: readonly string[]) {
     this.trusted = trustedProxies.map(parseNetwork);
   }

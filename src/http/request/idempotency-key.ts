@@ -1,4 +1,3 @@
-/** Validates `Idempotency-Key`, and derives what an actor needs to recognize a retry. */
 import { createHmac } from 'node:crypto';
 import { canonicalJson, type Json } from '../../audit-format/canonical-json.js';
 import type { Idempotency } from '../../writes/idempotency.js';
@@ -9,7 +8,6 @@ import { httpProblems } from '../problems/problems.js';
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 const VISIBLE_ASCII = /^[!-~]+$/;
 
-/** Throws `headers_invalid` (400); undefined when the request has no key. */
 export function checkedIdempotencyKey(header: string | undefined): string | undefined {
   if (header === undefined) return undefined;
   if (header.length > IDEMPOTENCY_KEY_LENGTH_MAX || !VISIBLE_ASCII.test(header)) {

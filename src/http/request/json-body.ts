@@ -5,7 +5,7 @@ import { httpProblems } from '../problems/problems.js';
 
 const BYTE_ORDER_MARK = 0xfeff;
 
-/** Parses a body; throws `body_invalid_json` (400), whose detail never quotes the body. */
+/** Error details never quote the body. */
 export function parseJsonBody(bytes: Buffer): unknown {
   if (bytes.length === 0) throw invalid('The body is empty.');
   if (!isUtf8(bytes)) throw invalid('The body is not UTF-8.');

@@ -24,7 +24,6 @@ export class RequestIds {
     return this.prefix + this.count.toString(36);
   }
 
-  /** The caller's ID if it is valid, or else a new one. */
   for(header: string): string {
     return isValidRequestId(header) ? header : this.next();
   }

@@ -32,8 +32,8 @@ export function isSameOrigin(
 }
 
 /**
- * Whether a page of another origin caused a GET. Unlike other methods, a GET may come from the
- * address bar and has no `Origin` when it is a navigation, so only a foreign origin counts.
+ * Whether a page of another origin caused a GET. A navigation has no `Origin` and may come from the
+ * address bar, so a GET is foreign only if its headers show another origin.
  */
 export function isForeignGet(
   sent: OriginHeaders,

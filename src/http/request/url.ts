@@ -1,8 +1,7 @@
-/** Strict, single percent-decoding of paths, queries and form bodies. */
+/** Percent-decodes paths, queries and form bodies exactly once, and rejects bad encoding. */
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** Decodes one segment of a path; throws `url_invalid` (400). */
 export function decodedSegment(segment: string): string {
   if (!segment.includes('%')) return segment;
   try {

@@ -1,6 +1,5 @@
 /** Encodes arbitrary text, such as a user name, as a header value. */
 
-/** Visible ASCII except `%` needs no encoding. */
 const HEADER_SAFE = /^[!-$&-~]*$/;
 
 /** Percent-encodes `%` and all UTF-8 bytes outside visible ASCII. */

@@ -1,5 +1,3 @@
-/** Minimal HTML pages without scripts, and HTML escaping. */
-
 import { hash } from 'node:crypto';
 
 /**

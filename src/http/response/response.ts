@@ -13,7 +13,6 @@ export interface Response {
   readonly body: string | Buffer | undefined;
   /** For a HEAD request: sends only the headers and the body's length. */
   readonly head: boolean;
-  /** Close the connection afterward. */
   readonly close: boolean;
 }
 

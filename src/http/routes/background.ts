@@ -9,7 +9,6 @@ export function acceptsBackground({ method, callers, writes }: Route): boolean {
   return method === 'GET' && writes !== true && acceptsSessions(callers);
 }
 
-/** The encoded query without the parameter. */
 export function withoutBackground(query: string): string {
   if (!query.includes(PARAMETER)) return query;
   const others = query.split('&').filter((pair) => pair !== PARAMETER);

@@ -45,7 +45,6 @@ export interface ExchangeHost {
   readonly draining: boolean;
 }
 
-/** The route label for unmatched paths. */
 const NO_ROUTE = '(unknown)';
 /** The status under which an upgrade is counted (RFC 9110 §15.2.2). */
 const SWITCHING_PROTOCOLS = 101;
@@ -66,7 +65,7 @@ const CONTROL = /[^\t -~\xa0-\uffff]/;
 const START_PAGE: PageLink = { href: '/', text: 'Go to the start page' };
 const NO_HEADERS: ResponseHeaders = {};
 
-/** The creator must eventually call `answer`, `stream` or `refuse`. */
+/** The creator must eventually call `answer`, `stream` or `reject`. */
 export class Exchange {
   readonly method: string;
   /** As received, still percent-encoded, without the query. */
@@ -82,7 +81,6 @@ export class Exchange {
    * served.
    */
   hasTwoLengths = false;
-  /** Why the headers are invalid, if they are. */
   headerFault: string | undefined;
   /** 0 if the header is absent. */
   readonly contentLength: number;
@@ -95,7 +93,6 @@ export class Exchange {
   /** If undefined, responses are JSON and errors follow RFC 9457. */
   dialect: Dialect | undefined;
   problemLink: PageLink | undefined;
-  /** The audit ref that the response reports, if any. */
   ref: string | undefined;
   private about: string | undefined;
   private readonly startedMs: number;
@@ -150,7 +147,6 @@ export class Exchange {
     });
   }
 
-  /** The first value of a header; undefined if it is absent. */
   header(name: string): string | undefined {
     for (const header of this.headers) if (header[0] === name) return header[1];
     return undefined;

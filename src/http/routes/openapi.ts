@@ -171,7 +171,6 @@ function parametersOf(
   }));
 }
 
-/** One response for each status, naming the codes that come with it. */
 function problemResponses(problems: readonly Problem[], dialect?: Dialect): Record<string, Json> {
   const content = dialect
     ? { [dialect.mediaType]: { schema: { type: 'object' } } }

@@ -1,6 +1,6 @@
 /**
- * Opaque list cursors: base64url of `<epoch>.<n>` or `<epoch>.<n>.<id>`. The epoch exposes a cursor
- * from before a restore.
+ * Opaque list cursors: base64url of `<epoch>.<n>` or `<epoch>.<n>.<id>`. The epoch lets the server
+ * detect a cursor from before a restore.
  */
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
@@ -23,7 +23,6 @@ export function cursorText({ epoch, after, id }: Cursor): string {
   return Buffer.from(decoded, 'latin1').toString('base64url');
 }
 
-/** Throws `cursor_invalid` (400) unless `cursorText` produced the text. */
 export function parseCursor(text: string): Cursor {
   const decoded = Buffer.from(text, 'base64url').toString('latin1');
   const [, epoch, digits, id] = CURSOR_PATTERN.exec(decoded) ?? [];

@@ -8,7 +8,6 @@ import { httpProblems } from '../problems/problems.js';
 import { integerBetween, type Leaf, opaque } from '../schema/schema.js';
 import { CURSOR_LENGTH_MAX, type Cursor, cursorText, parseCursor } from './page-cursor.js';
 
-/** Encodes a position in a list as a cursor. */
 export interface CursorFormat<Position> {
   readonly lengthMax: number;
   readonly write: (place: Position) => string;
@@ -16,7 +15,6 @@ export interface CursorFormat<Position> {
   readonly read: (text: string) => Position | undefined;
 }
 
-/** For lists that are sorted by a name or ID. */
 export const BY_KEY: CursorFormat<string> = {
   // Fits a full-length name in base64url. NFC can expand a character to three of four bytes each.
   lengthMax: 4_096,
@@ -27,7 +25,6 @@ export const BY_KEY: CursorFormat<string> = {
   },
 };
 
-/** A page of a list that is sorted by key. */
 export interface KeyPage {
   /** The last key of the previous page; '' for the first page. */
   readonly after: string;
@@ -52,7 +49,6 @@ export interface Paging<Position> {
     readonly cursor: Struct<string | undefined, Leaf>;
   };
   readonly next: { readonly next: Struct<string | undefined, Leaf> };
-  /** Returns the page size and start position. Throws `cursor_invalid`. */
   parse(query: PageQuery): { readonly limit: number; readonly after: Position | undefined };
   /** The `next` cursor for the page's last position. Pass undefined on the final page. */
   nextOf(last: Position | undefined): string | undefined;

@@ -1,11 +1,9 @@
-/** Liveness and readiness probes. */
 import { enums } from 'superstruct';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { fields } from '../schema/schema.js';
 import { defineRoute, type Route } from './route.js';
 
-/** Whether this replica should get traffic, and if not, why. */
 export interface Readiness {
   readonly ready: boolean;
   /** Short human-readable phrases without secrets. Empty when ready. */

@@ -74,8 +74,8 @@ export class RouteServer {
   }
 
   /**
-   * Handles a GET under `/api/`. Reads cannot end an overload, so they are shed before parsing,
-   * which keeps rejection much cheaper than serving. Never throws.
+   * Handles a GET under `/api/`. Unlike kills and revocations, reads are never exempt from load
+   * shedding, so they are shed before parsing, which is much cheaper. Never throws.
    */
   serveRead(res: HttpResponse, req: HttpRequest): void {
     const { shedding, draining } = this.options.host;

@@ -46,7 +46,6 @@ export interface UserCaller {
   /** The canonical name. */
   readonly user: string;
   readonly roles: readonly Role[];
-  /** The session ID. */
   readonly session: string;
   readonly temporary?: TemporaryRoles;
 }
@@ -99,7 +98,6 @@ export interface AnswerStream {
  * HTTP server then fails to compile unless it provides them.
  */
 export interface RouteContext {
-  /** Returns an actor's client, as in `ask(devices).revoke(…)`. */
   readonly ask: Ask;
   readonly clock: Clock;
   readonly random: Random;
@@ -184,7 +182,6 @@ export interface AuthenticationRoute {
   readonly credential: 'device' | 'session' | 'agent';
   readonly query?: Struct<unknown, unknown>;
   readonly answer: AnswerShape & Required<Pick<AnswerShape, 'body'>>;
-  /** Descriptions of the response headers. */
   readonly headers: Readonly<Record<string, string>>;
   /** Describes the 302 response, if the route has one. */
   readonly redirect?: string;

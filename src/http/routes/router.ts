@@ -1,4 +1,3 @@
-/** Matches a method and a path against the route table. */
 import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import type { Dialect } from './dialect.js';
 import type { Route } from './route.js';
@@ -29,7 +28,6 @@ const WILDCARD = '{rest}';
 /** Far more than the number of budgets, whose paths fill this cache. */
 const CACHED_MAX = 1_024;
 
-/** Built once from the table; throws if two routes have the same method and path. */
 export class Router {
   /** Templates without parameters, by path. */
   private readonly literal = new Map<string, Template>();
@@ -102,7 +100,6 @@ export class Router {
   }
 }
 
-/** The name in a template segment such as `{id}`; undefined for a literal segment. */
 export function parameterOf(segment: string): string | undefined {
   return segment.startsWith('{') && segment.endsWith('}') ? segment.slice(1, -1) : undefined;
 }

@@ -1,4 +1,4 @@
-/** `stale=allow`: lists that operators need during a storage outage. */
+/** `stale=allow` lets a list return its last known state during a storage outage. */
 import { optional } from 'superstruct';
 import type { ResponseHeaders } from '../response/response.js';
 import { word } from '../schema/schema.js';
@@ -8,7 +8,6 @@ export const staleQuery = {
   stale: optional(word(['allow'], 'If storage is unavailable, return the last known state.')),
 };
 
-/** For `AnswerShape.headers`. */
 export const STALE_HEADERS = { age: 'Only on a stale response: its age in seconds.' };
 
 /** Spread into the actor call. */

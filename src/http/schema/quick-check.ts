@@ -18,7 +18,6 @@ const leaves = new WeakMap<object, QuickCheck>();
 const shapes = new WeakSet<object>();
 const checks = new WeakMap<AnyStruct, QuickCheck>();
 
-/** Registers the check for structs with this schema. */
 export function quickLeaf(schema: object, test: QuickCheck): void {
   leaves.set(schema, test);
 }
@@ -28,7 +27,6 @@ export function quickShape(schema: object): void {
   shapes.add(schema);
 }
 
-/** Registers the check for one struct. */
 export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
   checks.set(struct, check);
 }

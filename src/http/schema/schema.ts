@@ -141,7 +141,6 @@ export function name(description: string): Struct<string, Leaf> {
   return leaf('name', { ...NAME_JSON, description }, NAME_EXPECTED, isName);
 }
 
-/** A name that is not only whitespace. */
 export function nameWithText(description: string): Struct<string, Leaf> {
   const isNameWithText = (value: unknown): boolean => isName(value) && /\S/.test(value as string);
   const json = { ...NAME_JSON, pattern: '\\S', description };
@@ -172,7 +171,7 @@ export function jsonObject(description: string): Struct<Record<string, unknown>,
   return leaf('JSON object', { type: 'object', description }, 'an object', isRecord);
 }
 
-/** An integer within bounds. In a query it is written in decimal digits. */
+/** In a query, the integer is written in decimal digits. */
 export function integerBetween(
   minimum: number,
   maximum: number,

@@ -6,7 +6,7 @@
 import { instantMs, timeText } from '../../runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
 
-/** The part of a struct that is used here. `TYPE` is the type that it validates. */
+/** `TYPE` is the type that the struct validates. */
 interface Described {
   readonly TYPE: unknown;
   readonly type: string;

@@ -360,7 +360,6 @@ export class ActorCell {
     this.answerAll(this.writeLane.take(Number.MAX_SAFE_INTEGER), reason);
   }
 
-  /** Resolves when no batch is running. */
   private async settled(): Promise<void> {
     if (this.reading || this.writing) await this.batchEnded.wait();
   }

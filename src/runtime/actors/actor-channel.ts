@@ -11,7 +11,6 @@ import { type ActorRef, type AnswerSink, type AskOptions, rejectAsync } from './
 import { CoalescedQueries } from './coalesced-queries.js';
 import type { AnswerMessage, AskMessage, FromActorThread } from './protocol.js';
 
-/** The part of a MessagePort that the channel uses. */
 export interface AskPort {
   postMessage(message: AskMessage): void;
   close(): void;
@@ -148,7 +147,6 @@ export class ActorChannel {
     this.clock.afterTurn(this.flush);
   }
 
-  /** Finds or creates the unsent group that the call belongs to. */
   private groupFor(actor: string, kind: string, options: AskOptions | undefined): Group {
     const operator = options?.operator ?? false;
     const shared = options?.shared ?? false;

@@ -32,7 +32,6 @@ export interface AnswerPort {
 export class ActorHost {
   private readonly cells = new Map<string, ActorCell>();
   private readonly subscribers = new Set<AnswerPort>();
-  /** Groups with responses that have not been sent yet. */
   private readonly unsent = new Set<GroupReply>();
   private expiryTimer: Timer | undefined;
 
@@ -91,7 +90,6 @@ export class ActorHost {
     return new LocalRef(cell, this.environment);
   }
 
-  /** Resolves when all queues are empty and no batch is running. */
   async drained(): Promise<void> {
     await Promise.all([...this.cells.values()].map((cell) => cell.drained()));
   }
@@ -131,7 +129,6 @@ class GroupReply implements Reply {
     this.answers.push(answer);
   }
 
-  /** Does nothing if there are no unsent responses. */
   send(): void {
     if (!this.unsent.delete(this)) return;
     const { indexes, answers, freshSinceMs } = this;

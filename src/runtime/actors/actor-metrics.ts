@@ -1,4 +1,3 @@
-/** The metrics of one actor, sent between threads as `ActorSnapshot`. */
 import {
   BATCH_BOUNDS,
   Histogram,

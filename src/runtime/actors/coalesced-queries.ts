@@ -13,7 +13,6 @@ const MANY = 8;
 const PAUSE_MS = 1;
 
 interface Pace {
-  /** A query is in flight. */
   isInFlight: boolean;
   /** A query with `MANY` callers was sent less than `PAUSE_MS` ago. */
   pausing: boolean;

@@ -83,7 +83,6 @@ export function isWriteOf({ calls }: ActorContract): (kind: string) => boolean {
   return (kind) => calls[kind]?.lane === 'write';
 }
 
-/** The names of a contract's reads, or of its writes. */
 export type KindsOf<C extends ActorContract, Lane extends 'read' | 'write'> = {
   [Kind in keyof C['calls']]: C['calls'][Kind] extends Call<Lane, never, unknown> ? Kind : never;
 }[keyof C['calls']];

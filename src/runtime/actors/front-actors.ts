@@ -14,7 +14,6 @@ export class FrontActors {
   private readonly channels = new Map<string, ActorChannel>();
   private readonly hosts = new Map<string, ActorChannel>();
 
-  /** `isWrite` and `onBroadcast` are passed to each `ActorChannel`. */
   constructor(
     private readonly clock: Clock,
     private readonly isWrite: (actor: string, kind: string) => boolean,

@@ -1,11 +1,9 @@
 /** The read queue or the write queue of an actor's mailbox: bounded, and drained in batches. */
 
-/** The destination of a call's response. */
 export interface Reply {
   reply(index: number, answer: unknown, freshSinceMs: number): void;
 }
 
-/** A queued call. */
 export interface Message {
   readonly kind: string;
   readonly payload: unknown;
@@ -57,7 +55,6 @@ export class Lane {
     return true;
   }
 
-  /** Records the size and duration of a batch. */
   recordBatch(count: number, ms: number): void {
     this.msPerCall = count < ESTIMATE_BATCH_MIN ? 0 : ms / count;
   }

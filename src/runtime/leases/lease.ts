@@ -34,7 +34,6 @@ export interface LeaseRow extends Fence {
   readonly remainingMs: number;
 }
 
-/** A request to acquire or renew a lease. */
 export interface LeaseClaim {
   readonly lease: string;
   readonly holder: string;
@@ -56,7 +55,10 @@ export interface LeaseStore {
   claim(claims: readonly LeaseClaim[], ttlMs: number): Promise<readonly ClaimedLease[]>;
   /** Frees leases that still match their fence, and notifies other replicas. Keeps the tokens. */
   release(fences: readonly Fence[]): Promise<void>;
-  /** Whether releases by other replicas are notified. If not, candidates must poll often. */
+  /**
+   * Whether this replica is notified when another releases a lease. If not, candidates must poll
+   * often.
+   */
   readonly isHinted: boolean;
   /** `callback` is called when a lease may have become free, or a step-down was requested. */
   onHint(callback: () => void): void;
@@ -69,7 +71,6 @@ export interface LeaseTiming {
   readonly renewEveryMs: number;
   /** How long a claim is trusted from the moment it was sent. */
   readonly trustMs: number;
-  /** The delay before a failed claim is retried. */
   readonly retryMs: number;
   /** A candidate's polling interval without notifications. */
   readonly campaignEveryMs: number;
@@ -90,7 +91,6 @@ const HINTED_CAMPAIGN_MIN_MS = 1_500;
 /** Leader tasks are abortable, and the writes of one that outlasts this are fenced. */
 const WIND_UP_MAX_MS = 1_000;
 
-/** Throws a `RangeError` if `ttlMs` is out of bounds. */
 export function leaseTiming(ttlMs: number): LeaseTiming {
   if (!(ttlMs >= LEASE_TTL_MIN_MS && ttlMs <= LEASE_TTL_MAX_MS)) {
     throw new RangeError(
@@ -109,7 +109,6 @@ export function leaseTiming(ttlMs: number): LeaseTiming {
   };
 }
 
-/** The term granted to a claim that was sent at `sentMs`. */
 export function termOf(fence: Fence, sentMs: number, timing: LeaseTiming): Term {
   const { lease, holder, token } = fence;
   return { lease, holder, token, trustedUntilMs: sentMs + timing.trustMs };

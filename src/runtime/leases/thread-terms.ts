@@ -42,7 +42,6 @@ export interface ThreadTermsEnvironment {
   readonly onFenced: (fence: Fence) => void;
 }
 
-/** The delay before a failed leader task is restarted. */
 const RESTART_DELAY_MS = 1_000;
 
 export class ThreadTerms {

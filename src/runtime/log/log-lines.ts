@@ -34,7 +34,6 @@ export class LogLines {
 
   constructor(
     private readonly clock: Clock,
-    /** Increments the process-wide count of dropped lines. */
     private readonly countDropped: () => void,
     private readonly onDrained: OnDropped = () => undefined,
     private readonly writeNow: WriteNow = (bytes) => writeSync(1, bytes),

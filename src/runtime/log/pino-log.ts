@@ -8,7 +8,6 @@ import { LogLines } from './log-lines.js';
 import { RepeatLimit } from './repeat-limit.js';
 import { terminalLine } from './terminal-line.js';
 
-/** The environment data key of the counter that all threads share. */
 const DROPPED_KEY = 'log-lines-dropped';
 
 /** The first thread creates the counter of dropped lines, and its workers inherit it. */
@@ -22,7 +21,6 @@ function droppedCounter(): Int32Array {
 
 const dropped = droppedCounter();
 
-/** The number of log lines dropped by all threads. */
 export function droppedLogLines(): number {
   return Atomics.load(dropped, 0);
 }

@@ -7,7 +7,10 @@ import type { LogFields } from './log.js';
 type Write = (fields: LogFields, message: string) => void;
 
 const WINDOW_MS = 60_000;
-/** Per window: lines that differ only in numbers and request IDs, and lines with one message. */
+/**
+ * Limits per window: for lines that differ only in numbers and request IDs, and for all lines with
+ * the same message.
+ */
 const IDENTICAL_MAX = 5;
 const SAME_MESSAGE_MAX = 50;
 const VARYING_FIELDS = new Set(['requestId', 'traceId']);

@@ -1,5 +1,3 @@
-/** Formats a JSON log line for a terminal. */
-
 /** Text that is unambiguous without quotes. */
 const BARE_VALUE = /^[\w.:/@{}+-]+$/;
 /** Could move the cursor, reorder text or forge a line. JSON escapes only some of them. */

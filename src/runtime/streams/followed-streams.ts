@@ -101,7 +101,6 @@ export class FollowedStreams<State, T extends StoreTypes> {
   }
 }
 
-/** One actor's use of shared views. */
 class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
   readonly views: readonly SharedView<T>[];
   private readonly unsubscribe: Array<() => void> = [];

@@ -33,7 +33,6 @@ const viewsByStore = new WeakMap<object, Map<object, unknown>>();
 export class SharedView<T extends StoreTypes> {
   readonly state: unknown;
   readonly listeners = new Set<(change: unknown) => void>();
-  /** Rejects if the replay fails. */
   readonly replayed: Promise<void>;
   /** Empty until `replayed` resolves. */
   position: T['position'] = { epoch: '', cursors: {} };

@@ -32,7 +32,6 @@ import {
   WRITE_REFUSED,
 } from './stream-store.js';
 
-/** A replay logs its progress after this many records. */
 const REPLAY_PROGRESS_RECORDS = 100_000;
 /** Storage responses can arrive out of order by at most this much: it exceeds their timeouts. */
 const REORDERED_MAX_MS = 10_000;
@@ -59,7 +58,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   private dueOffered = 0;
   /** Settles when a multi-page catch-up read has been applied or has failed. */
   private paging: Promise<void> | undefined;
-  /** The start of the first catch-up read since the last successful one. */
+  /** When the first catch-up read after the last successful one began. */
   private silentSinceMs: number | undefined;
   private lastFault = 'no response';
 

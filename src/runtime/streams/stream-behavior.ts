@@ -48,7 +48,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   prefetch?(batch: readonly WriteAsk[]): readonly T['documentKey'][] | undefined;
   /** See `ActorHandlers.read`. */
   read(state: State, kind: string, payload: unknown, view: ReadView<T>): unknown;
-  /** Consecutive writes share a commit only if this is equal for them. */
+  /** Consecutive writes share a commit only if this returns the same value for them. */
   commitGroup?(ask: WriteAsk): string;
   /** The rows to read under the lock for these writes. */
   needs(batch: readonly WriteAsk[], state: State): T['needs'];

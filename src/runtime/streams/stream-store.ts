@@ -34,7 +34,6 @@ export interface StreamCatchUp<T extends StoreTypes> {
   readonly documents?: T['documents'];
 }
 
-/** The records that a unit of work committed, and the position after them. */
 export interface StreamCommitted<Position, Rec> {
   readonly records: readonly Rec[];
   readonly position: Position;

@@ -1,9 +1,9 @@
 /** Makes hidden characters readable. The web console uses this too. */
 
-/** They draw nothing, look like a space or a line break, or reorder the text around them. */
+/** Characters that are invisible, look like a space or a line break, or reorder nearby text. */
 const INVISIBLE = /(?![ \n])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
 
-/** JSON in which every such character is escaped. */
+/** JSON with every `INVISIBLE` character escaped. */
 export function visibleJson(value: unknown, indent = 0): string {
   return (JSON.stringify(value, null, indent) ?? '').replace(INVISIBLE, (found) =>
     found.replace(/./gs, (half) => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`),

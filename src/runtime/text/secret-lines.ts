@@ -24,7 +24,10 @@ export interface ParsedToken {
 const OTHER_COMMENT = /^(;|\/\/|--|<!)/;
 /** The characters of a bearer token (RFC 6750 §2.1), including trailing padding. */
 const PLAIN = /[\w.~+/-]|=+$/g;
-/** Leftover syntax of another file format. A password with symbols has more, or other ones. */
+/**
+ * Matches the symbols left over from another file format, such as quotes. A real password with
+ * symbols has more than four, or different ones.
+ */
 const STRAY_SYNTAX = /^["'`,;:=|#<>(){}[\]]{1,4}$/;
 
 /** Strips comments, which start with a `#` at the start of a word. Preserves line numbers. */

@@ -10,7 +10,7 @@ import { systemClock } from '../time/clock.js';
 export interface CpuPool {
   /** Runs the module's export `task`. Aborting `signal` terminates the task and its worker. */
   run<Result>(task: string, input: unknown, signal?: AbortSignal): Promise<Result>;
-  /** Ends the workers. Idempotent. */
+  /** Idempotent. */
   close(): Promise<void>;
 }
 
@@ -37,7 +37,7 @@ export function openCpuPool(module: URL, threadsMax: number): CpuPool {
     } catch (error) {
       if (!used.isAbandoned) throw error;
       if (used.startFailure !== undefined) throw used.startFailure;
-      // It never ran, and a new pool shows whether workers can still start.
+      // The task never ran, so retry it on a new pool, which fails if workers cannot start.
       return run(task, input, signal);
     }
   };

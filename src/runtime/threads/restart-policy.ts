@@ -20,7 +20,6 @@ export const RESTART_BOUNDS: RestartBounds = {
   windowMs: 60_000,
 };
 
-/** Counts crashes in a sliding window. */
 export class RestartIntensity {
   private crashesMs: number[] = [];
 

@@ -44,9 +44,7 @@ export interface SupervisionEnvironment {
   readonly answers?: PingTimeouts;
 }
 
-/** When an unresponsive thread is considered stuck. */
 export interface PingTimeouts {
-  /** How long a thread may take to load its modules. */
   readonly loadWithinMs: number;
   readonly pingPeriodMs: number;
   /**
@@ -208,7 +206,6 @@ export class SupervisedThread<Control extends ThreadControl> {
     });
   }
 
-  /** Pings the worker periodically, until it stops or is replaced. */
   private watch(worker: Worker): void {
     const { clock } = this.environment;
     const { pingPeriodMs, pingsMissedMax } = this.bounds;
@@ -249,7 +246,6 @@ export class SupervisedThread<Control extends ThreadControl> {
     await (this.remote as unknown as Remote<PingedControl> | undefined)?.ping();
   }
 
-  /** Whether the work finished within `EXIT_TIMEOUT_MS`. */
   private inTime(work: Promise<unknown> | undefined): Promise<boolean> {
     const late = delay(this.environment.clock, EXIT_TIMEOUT_MS).then(() => false);
     return Promise.race([Promise.resolve(work).then(() => true), late]);

@@ -44,7 +44,6 @@ interface ActorThread {
 
 /** A thread whose snapshot takes longer is reported as not responding. */
 const SNAPSHOT_TIMEOUT_MS = 1_000;
-/** The default timeout of a call to the HTTP threads. */
 const FRONT_TIMEOUT_MS = 1_000;
 
 /** The threads of one process. `stop` may be called at any time: before `start`, and again. */

@@ -50,11 +50,10 @@ export interface ActorThreadControl extends ThreadControl {
 /** Plain data, so that comlink can send it. */
 export interface ActorThreadSnapshot {
   readonly actors: readonly ActorSnapshot[];
-  /** The figures of this thread's storage client. */
+  /** Statistics of this thread's storage client. */
   readonly store: Readonly<Record<string, number>>;
 }
 
-/** The part of an HTTP thread's control interface that the supervisor uses. */
 export interface FrontThreadControl extends ThreadControl {
   /** The port to an actor thread that hosts these actors; replaces an earlier one. */
   attach(thread: string, actors: readonly string[], port: MessagePort): void;
@@ -81,7 +80,6 @@ export type ThreadEvent =
   /** Storage rejected a write with this fence. */
   | { readonly type: 'fenced'; readonly fence: Fence };
 
-/** The start data of the current thread. */
 export function threadStart<Data>(): ThreadStart<Data> {
   return workerData as ThreadStart<Data>;
 }

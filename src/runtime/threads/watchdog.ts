@@ -7,7 +7,6 @@ import { type Log, silentLog } from '../log/log.js';
 import { programFile } from '../program-file.js';
 import { type Clock, repeat } from '../time/clock.js';
 
-/** The index of the heartbeat counter in the shared memory. */
 export const BEATS_CELL = 0;
 /** 0 until `endWithin` is called, then its timeout in milliseconds. */
 export const ARMED_CELL = 1;

@@ -1,4 +1,3 @@
-/** Exponential backoff. */
 import type { Random } from '../random.js';
 
 export interface BackoffBounds {

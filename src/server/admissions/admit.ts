@@ -1,7 +1,7 @@
 /**
- * One admission: the caller, its posture, the decision and then the hold, so that a denial holds
- * nothing. If an approval or a mandate would be used up, the hold comes first instead, so that a
- * full budget wastes neither.
+ * One admission: identifies the caller, checks its posture, decides, and takes the hold last, so
+ * that a denial reserves no budget. If the call would consume an approval or a mandate, the hold
+ * comes before the decision, so that an exhausted budget wastes neither.
  */
 import { hash } from 'node:crypto';
 import type { Infer } from 'superstruct';
@@ -38,12 +38,15 @@ const HOLD_TTL_SECONDS = 900;
 declare module '../../http/routes/route.js' {
   interface RouteContext {
     readonly settings: AcceptedSettings;
-    /** How the API would report the error. With an address, a failed attempt counts against it. */
+    /**
+     * Converts an error to the form that the API reports. If `address` is given, an invalid
+     * credential counts as a failed attempt from it.
+     */
     reportOf(error: unknown, address?: string): Promise<Omit<NotAdmitted, 'admitted'>>;
   }
 }
 
-/** Ends an admission with a result that is not an error of the API. */
+/** Ends an admission with a denial code that is not in the API error catalog. */
 class Denial extends Error {
   constructor(
     readonly code: string,
@@ -171,7 +174,7 @@ class Steps {
     });
   }
 
-  /** With arguments, even empty ones, the server finds the approval of an identical call. */
+  /** Passing arguments, even empty ones, lets the server find the approval of an identical call. */
   private decisionRequest(intent: Intent): Decide {
     const { identified, credential } = this.found;
     const { agent, user = '' } = identified.caller;

@@ -70,7 +70,10 @@ async function ofAgent(
   return { caller: { ...caller, teams }, identity, expiresAt, watch, credential };
 }
 
-/** A listed budget that differs from its definition is charged as listed, as by older gateways. */
+/**
+ * If the gateway lists a budget that differs from the server's definition, the gateway's version is
+ * charged, as older gateways do.
+ */
 function budgetsOf(
   caller: Caller,
   listed: readonly BudgetRule[],

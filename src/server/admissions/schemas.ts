@@ -1,4 +1,4 @@
-/** The wire format of admissions. `src/client/admission-types.ts` has the same as types. */
+/** The wire format of admissions. `src/client/admission-types.ts` mirrors it as types. */
 import { array, optional, string } from 'superstruct';
 import { mandateId } from '../../actors/control/decisions/mandates/schemas.js';
 import { caller, madeDecision, round } from '../../actors/control/decisions/schemas.js';

@@ -1,4 +1,3 @@
-/** Loads `--signing-key-file`. */
 import { generateKeyPairSync } from 'node:crypto';
 import { type Keyring, parseKeyring, signingKeyPem } from '../../audit-format/keyring.js';
 import { hasCode, readOrMakePrivateFile, readText } from '../../command-line/private-file.js';

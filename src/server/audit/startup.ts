@@ -17,7 +17,6 @@ export interface ServerEvidence {
   readonly data: ThreadEvidenceData;
 }
 
-/** Throws the errors of `openSigningKeyFile`, or `CodedError` `checkpoint_file_unwritable`. */
 export async function openServerEvidence(
   options: Pick<ServeOptions, 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'>,
   replica: ThreadEvidenceData['replica'],

@@ -46,7 +46,6 @@ export interface ThreadEvidence {
   close(): Promise<void>;
 }
 
-/** Throws `CodedError` `signing_key_invalid`. */
 export function threadEvidence(
   data: ThreadEvidenceData,
   { clock, random }: { readonly clock: Clock; readonly random: Random },

@@ -22,7 +22,6 @@ const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBL
 const VOLUME_DATA = '..data';
 /** Substrings that match policy files, and the temporary copies that editors and rsync write. */
 const WATCHED_NAME_PARTS = ['.cedar', HALOS_FILE, ...SETTINGS_NAMES];
-/** Limit on the subdirectories that are searched for misplaced policy files. */
 const FOLDERS_MAX = 100;
 /** Subdirectory names that mark their contents as inactive, such as backups, versions and dates. */
 const IGNORED_FOLDER = new RegExp(

@@ -73,7 +73,8 @@ export class PolicyWatch implements PolicySource {
       const isFirstPoll = this.stamp === undefined;
       this.stamp = stamp;
       this.sinceMs = nowMs;
-      // At start-up the files' own times decide, which saves a polling period.
+      // On the first poll, the files' timestamps show whether they are stable, which saves a
+      // polling period.
       if (!isFirstPoll) return undefined;
     }
     const isEvaluated = this.evaluated?.stamp === stamp && nowMs < this.evaluated.untilMs;

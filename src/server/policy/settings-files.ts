@@ -1,4 +1,4 @@
-/** The files in the policy directory that configure streams. */
+/** The settings files in the policy directory. */
 
 import { mandatesFile } from '../../actors/control/decisions/mandates/settings.js';
 import { releasesFile } from '../../actors/control/releases/settings.js';

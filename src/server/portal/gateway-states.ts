@@ -1,4 +1,3 @@
-/** The connection state of every gateway, for the search and the overview. */
 import { type GatewayView, gateways } from '../../actors/control/gateways/contract.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 

@@ -34,7 +34,6 @@ const TOKEN_LENGTH_MAX = 256;
 const GRANTS_MAX = 500;
 const NO_ENROLLMENT: SelfEnrollment = { allowed: false, reason: 'disabled', devices: 0 };
 
-/** The roles of a signed-in user or an admin token. */
 export function rolesOf(caller: RouteCaller): readonly Role[] {
   if (caller.kind === 'admin') return [caller.role];
   return caller.kind === 'person' ? caller.roles : [];

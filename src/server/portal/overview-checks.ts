@@ -18,7 +18,6 @@ import type { overview, overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
-/** One check's part of the overview. */
 export type Findings = Partial<Omit<View<typeof overview>, 'asOfMs'>>;
 
 /** Runs at most once a second on each HTTP thread, for all callers together. */

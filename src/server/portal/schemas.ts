@@ -12,7 +12,6 @@ const roles = array(enums(ROLES));
 const { subject, limit, used, held, remaining, resetAt } = explainedSubject.schema;
 const { id, signedInAt, expiresAt } = session.schema;
 
-/** The caller's identity and access. */
 export const me = fields({
   kind: word(['user', 'token'], 'A signed-in user or an admin token.'),
   name: name('The user name, or the name of the token.'),
@@ -34,7 +33,6 @@ export const me = fields({
   version: name('The server version.'),
 });
 
-/** Something that needs an operator's attention. */
 export const overviewProblem = fields({
   code: name('A stable name for the kind of problem, such as `gateway_lagging`.'),
   severity: word(['critical', 'warning'], 'Critical problems come first.'),

@@ -72,7 +72,6 @@ function byId(
   };
 }
 
-/** A rejection handler that turns one expected error into a value. */
 function fallbackOn<Value>({ code }: Problem, value: Value): (error: unknown) => Value {
   return (error) => {
     if (error instanceof CodedError && error.code === code) return value;

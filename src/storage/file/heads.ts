@@ -83,7 +83,8 @@ export class HeadsWriter {
   }
 
   set(stream: string, head: Cursor, isShortLived = false): void {
-    // The commit that marks a stream still changes `quiet`, which its followers have used so far.
+    // The commit that first marks a stream as short-lived still changes `quiet`, because the
+    // stream's followers have been watching that counter.
     const isQuiet = this.shortLived.has(stream);
     if (isShortLived) this.shortLived.add(stream);
     this.heads.set(stream, head);
@@ -135,7 +136,8 @@ export class HeadsReader {
   /** Call before comparing the position, so that a commit in between changes the revision. */
   revision(cursors: Readonly<Record<string, Cursor>>): SharedRevision {
     const { all, quiet } = this.revisions;
-    // Loaded before the marks, so that a stream that is marked afterward changes this value.
+    // Read before the short-lived flags, so that flagging a stream afterward invalidates this
+    // value.
     const value = Atomics.load(quiet, 0);
     const needsAll = Object.keys(cursors).some((stream) => this.mayBeShortLived(stream));
     return needsAll ? { word: all, value: Atomics.load(all, 0) } : { word: quiet, value };

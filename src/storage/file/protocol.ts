@@ -89,7 +89,6 @@ export interface LockRequestBody {
   readonly fence?: Fence;
 }
 
-/** The decided changes of a unit of work. */
 export interface WriteBody {
   readonly unit: number;
   /** At most one per stream and key. */

@@ -120,7 +120,10 @@ const POOLER_MEANINGS: readonly (readonly [RegExp, string])[] = [
 const DATA_CLASSES = new Set(['21', '22', '23', '44', '54']);
 /** The schema is not what this release expects. */
 const SCHEMA_CLASS = '42';
-/** Where transaction ID wraparound protection rejects a write. It shares a long key's SQLSTATE. */
+/**
+ * The server routines that reject writes to prevent transaction ID wraparound. They use the same
+ * SQLSTATE as an oversized key.
+ */
 const IDS_EXHAUSTED = /^GetNew(Transaction|MultiXact)Id$/;
 /** Temporary: a retry succeeds once an operator grants the privilege. */
 const INSUFFICIENT_PRIVILEGE = '42501';
@@ -193,7 +196,6 @@ function unavailable(code: string, meaning: string | undefined): StoreError {
 const SAFE_DRIVER_MESSAGE =
   /^(timeout|Query read|Connection terminated|The server does not support SSL|There was an|SASL:)/;
 
-/** Advice for common system error codes. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'check that it is running, and that the host and port in the URL are correct.',
   ENOENT: 'check that it is running, and that the socket path in the URL is correct.',

@@ -1,4 +1,3 @@
-/** Parses column text into typed values. */
 import { StoreError } from '../store-error.js';
 
 /** The text of each column, as the server sent it. */

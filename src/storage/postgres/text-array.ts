@@ -1,5 +1,3 @@
-/** Encodes `text[]` parameters. */
-
 const TEXT_OID = 25;
 /** The header: dimensions, null flag, element type, element count and lower bound. */
 const ARRAY_HEAD_BYTES = 5 * 4;

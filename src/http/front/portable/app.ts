@@ -24,7 +24,6 @@ import { PortableWebSocket } from './web-socket.js';
 const KEEP_ALIVE_MS = 12_000;
 /** The timeout for a whole request, which allows a 256 KB body at 22 KB/s. */
 const REQUEST_MS = 12_000;
-/** How often to check for idle sockets. */
 const IDLE_CHECK_SECONDS = 4;
 
 interface Route {

@@ -1,4 +1,3 @@
-/** Adapts a request of Node's `http` to the uWebSockets.js API. */
 import type { IncomingMessage } from 'node:http';
 import type { HttpRequest } from '../front-library.js';
 

@@ -9,7 +9,6 @@ import ipaddr = require('ipaddr.js');
 
 import type { HttpResponse, Text, UpgradeContext } from '../front-library.js';
 
-/** Completes a WebSocket upgrade. */
 export type Upgrade = (data: unknown, protocol: string) => void;
 
 const CONTINUE = '100 Continue';

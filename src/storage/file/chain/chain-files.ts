@@ -95,7 +95,6 @@ export class Segment {
     return this.firstSeq + this.ends.length;
   }
 
-  /** Undefined if the record is not in this segment. */
   line(seq: number): string | undefined {
     const at = seq - this.firstSeq;
     if (at < 0 || at >= this.ends.length) return undefined;

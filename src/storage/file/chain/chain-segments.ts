@@ -26,7 +26,6 @@ import {
   tidyChain,
 } from './chain-files.js';
 
-/** The tail of an empty audit log. */
 export const NO_TAIL: ChainTail = { seq: -1, hash: '', record: '', chainId: '' };
 /** When this many records are waiting for a writable segment, new audit events are rejected. */
 const UNWRITTEN_MAX = 10_000;
@@ -71,7 +70,6 @@ export class ChainSegments {
     return this.syncFailure;
   }
 
-  /** Throws `store_unavailable` while too many records are waiting for a segment. */
   requireCapacity(): void {
     if (this.unwritten.length < UNWRITTEN_MAX) return;
     const message = 'The audit log segments are not writable.';
@@ -345,7 +343,6 @@ export function tailAfter(tail: ChainTail, chained: readonly ChainedRecord[]): C
   return { seq: last.seq, hash: last.hash, record: last.text, chainId };
 }
 
-/** The audit log's head, for a snapshot's trailer. */
 export function chainOf({ seq, hash, chainId }: ChainTail): SnapshotTrailer['chain'] {
   return seq < 0 ? undefined : { seq, hash, id: chainId };
 }

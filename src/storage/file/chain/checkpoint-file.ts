@@ -1,4 +1,3 @@
-/** Stores published checkpoints in their own file. */
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import {

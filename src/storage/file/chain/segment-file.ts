@@ -136,7 +136,6 @@ export class SegmentFile {
   }
 }
 
-/** A byte range to read, and the number of requested lines in it. */
 interface Step {
   readonly from: number;
   readonly to: number;

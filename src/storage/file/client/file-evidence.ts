@@ -206,7 +206,6 @@ export class FileEvidence implements EvidenceStore {
   }
 }
 
-/** The progress of a search. */
 class Walk {
   readonly records: ChainedRecord[] = [];
   readonly marks: Marks;
@@ -228,7 +227,6 @@ class Walk {
     this.at = isBack ? Math.min(from, headSeq + 1) : from;
   }
 
-  /** Undefined at the end. */
   get next(): number | undefined {
     const next = this.wanted.isBack ? this.at - 1 : this.at + 1;
     return next < 0 || next > this.headSeq ? undefined : next;
@@ -252,7 +250,7 @@ class Walk {
   }
 }
 
-/** Whether two time ranges overlap. An unknown range may. */
+/** An unknown range counts as overlapping. */
 function mayOverlap(one: Seconds | undefined, [from, to]: Seconds): boolean {
   return one === undefined || (one[0] <= to && from <= one[1]);
 }

@@ -47,7 +47,6 @@ export class StorageCalls {
     port.on('close', () => this.end());
   }
 
-  /** Throws `store_unavailable` if the store is closed or the storage thread has exited. */
   requireOpen(): void {
     if (this.closing !== undefined || this.ended) throw closedError();
   }

@@ -50,7 +50,6 @@ export interface StorageThread {
   connect(): FileStoreConnection;
   /** Resolves once an empty commit has been written and synced. */
   probe(): Promise<void>;
-  /** For the elector. */
   readonly leases: LeaseStore;
   /** Called once if the thread ends without `close`; every store on it is then unavailable. */
   onDeath(callback: (cause: unknown) => void): void;

@@ -27,7 +27,6 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** `random` generates the temporary socket names. */
 export interface DirectoryLockOptions {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;

@@ -19,7 +19,6 @@ const PART_RECORDS = 500;
 export interface ChainPart {
   readonly texts: readonly string[];
   readonly firstSeq: number;
-  /** Whether they start a segment. */
   readonly isBeginning: boolean;
 }
 
@@ -139,7 +138,6 @@ function* commitRows([, batch, ...operations]: CommitLine, nowMs: number): Gener
   }
 }
 
-/** Undefined for an operation that is not copied as a row here. */
 function rowOf(operation: Operation, batch: string, nowMs: number): CopiedRow | undefined {
   switch (operation[0]) {
     case 'j': {

@@ -119,7 +119,6 @@ export const systemFileSystem: FileSystem = {
   close: (descriptor) => closeSync(descriptor),
 };
 
-/** Writes all of the bytes, or throws. */
 export function writeAll(
   fileSystem: FileSystem,
   descriptor: number,

@@ -15,14 +15,12 @@ import { FileDatabase } from '../writer/file-database.js';
 import { lockDirectory } from './directory-lock.js';
 import { type FileSystem, systemFileSystem } from './file-system.js';
 
-/** Tests override the system's file system, clock and randomness. */
 export interface FinishOptions {
   readonly dataDir: string;
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly log?: Log;
-  /** Obsolete records to remove from a stream. */
   readonly superseded?: SupersededRecords;
 }
 

@@ -21,7 +21,6 @@ const LOG_NAME = /^log-(\d{10})\.jsonl$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{10})\.jsonl$/;
 const UNFINISHED_NAME = /^(log|snapshot)-\d{10}\.jsonl\.tmp$/;
 
-/** Whether the file name shows that its directory has been used for storage. */
 export function isStorageFile(name: string): boolean {
   return /^(log|snapshot)-\d{10}\.jsonl|^lock-.+\.sock$|^chain$/.test(name);
 }

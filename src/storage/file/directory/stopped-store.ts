@@ -28,7 +28,6 @@ export interface TornEnd {
   readonly bytes: number;
 }
 
-/** Tests override the system's file system and randomness. */
 export interface StoppedStoreOptions {
   readonly dataDir: string;
   readonly fileSystem?: FileSystem;

@@ -22,7 +22,6 @@ import {
 } from './line-format.js';
 import { LineScanner, type ScannedLine } from './line-scanner.js';
 
-/** The location and size of a truncated partial write, for the log. */
 export interface TornTail {
   readonly file: string;
   readonly line: number;

@@ -32,7 +32,6 @@ const LOG_PART_OF_SNAPSHOT = 0.5;
  */
 const SHORT_LIVED_PART = 0.15;
 
-/** Tracks the current files, and the obsolete ones that are waiting to be removed. */
 export class Generations {
   private snapshot: number | undefined;
   private closedLogs: number[];

@@ -121,7 +121,6 @@ export function isTorn(bytes: Buffer, offset: number): boolean {
   return !whole;
 }
 
-/** The error for corrupt or missing data, with its location. */
 export function damaged(file: string, line: number, offset: number, what: string): StoreError {
   return new StoreError(
     'damaged',
@@ -129,7 +128,6 @@ export function damaged(file: string, line: number, offset: number, what: string
   );
 }
 
-/** Throws `damaged` or `incompatible` unless the line is the header of such a file. */
 export function checkHeader(
   value: unknown,
   kind: FileHeader['halos'],

@@ -28,7 +28,7 @@ export class LineScanner {
   private position: number;
   private number = 0;
 
-  /** Scans from the beginning up to `endOffset`. `file` names it in errors. */
+  /** `file` is the name to use in errors. */
   constructor(
     private readonly fileSystem: FileSystem,
     private readonly descriptor: number,

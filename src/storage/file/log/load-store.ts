@@ -29,7 +29,6 @@ export interface LoadState {
   newestId: number;
 }
 
-/** The files that the state was loaded from. */
 export interface LoadedStore {
   /** Generation of the newest snapshot. */
   readonly snapshot: number | undefined;
@@ -41,7 +40,6 @@ export interface LoadedStore {
   readonly log: CommitLog;
 }
 
-/** `random` generates the epoch of new storage. */
 export interface LoadOptions {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;

@@ -1,5 +1,3 @@
-/** Expiring rows, and the sweep that removes them from memory. */
-
 /** Milliseconds since the Unix epoch; null if the row never expires. */
 export interface Expiring {
   readonly expiresAtMs: number | null;

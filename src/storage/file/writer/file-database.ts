@@ -91,7 +91,6 @@ export class FileDatabase {
     return headOf(this.state.chain.tail);
   }
 
-  /** Throws `incompatible` when the directory was opened without a signing key. */
   get linker(): DirectLinker {
     const { linker } = this.options;
     if (linker !== undefined) return linker;
@@ -102,7 +101,6 @@ export class FileDatabase {
     this.group.add(write);
   }
 
-  /** See `Tables.sweep`. */
   sweep(limit: number): number {
     const swept = this.tables.sweep(limit, this.nowMs);
     this.state.heads.setDocumentBytes(this.tables.bytes);

@@ -25,7 +25,6 @@ import type { JournalTail } from './journal-tail.js';
 import type { LockRequest, LockTable } from './lock-table.js';
 import type { StoreClock } from './store-clock.js';
 
-/** The result of evaluating one write of a group. */
 export interface Evaluated {
   readonly appends: readonly Append[];
   readonly operations: readonly TableOperation[];
@@ -85,7 +84,6 @@ interface Waiting {
   readonly deadlineMs: number;
 }
 
-/** The part of `Generations` that rotates the log. */
 interface LogKeeper {
   rotateIfLinked(): void;
   committed(shortLivedBytes: number): void;

@@ -275,7 +275,6 @@ function isInOrder(queued: readonly QueuedEvent[]): boolean {
   });
 }
 
-/** The last `count` of each writer in a batch. */
 function newestOf(queued: readonly QueuedEvent[]): ReadonlyMap<string, number> {
   return new Map(queued.map(({ writer, count }) => [writer, count]));
 }

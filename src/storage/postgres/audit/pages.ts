@@ -62,12 +62,10 @@ export function evidencePages(
   };
 }
 
-/** Throws `damaged` if the head row is missing. */
 export async function readHead(connections: Connections): Promise<StoredHead> {
   return headOf((await connections.read(HEAD, []))[0]);
 }
 
-/** Runs a statement built by `paged`. */
 export async function readRecords(
   connections: Connections,
   statement: Statement,
@@ -76,7 +74,6 @@ export async function readRecords(
   return (await connections.read(statement, values)).map(recordOf);
 }
 
-/** Throws `damaged` if the row is missing. */
 export function headOf(row: Row | undefined): StoredHead {
   if (row === undefined) {
     const message = 'The head of the audit log is missing: restore halo_audit_head.';

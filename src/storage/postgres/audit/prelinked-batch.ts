@@ -45,7 +45,6 @@ function matches(
   );
 }
 
-/** A shallow comparison. */
 function isSame<T extends object>(one: T, other: T | undefined): boolean {
   return (Object.keys(one) as (keyof T)[]).every((name) => one[name] === other?.[name]);
 }

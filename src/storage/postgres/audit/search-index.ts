@@ -113,7 +113,6 @@ interface SearchStep {
   readonly reached: number;
 }
 
-/** A search filter as statement parameters. */
 interface Criteria {
   readonly marks: Marks;
   /** An inclusive start and an exclusive end. */
@@ -221,7 +220,6 @@ class EvidenceIndex {
   }
 }
 
-/** Collects the index entries of one block. */
 class BlockMarks {
   /** Mark 0 has an empty list, which stands for every record. */
   private readonly numbers = new Map<number, number[]>([[0, []]]);

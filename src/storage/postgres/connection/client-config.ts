@@ -66,7 +66,6 @@ const TLS_MODES = ['disable', 'require', 'verify-ca', 'verify-full'];
 /** A user without a host, as with a socket directory in `host=`. The WHATWG parser rejects this. */
 const NO_HOST = /^(postgres(?:ql)?:\/\/[^/@?]*@)(?=[/?]|$)/;
 
-/** A parsed database URL. */
 interface Target {
   readonly host: string;
   readonly port: number;

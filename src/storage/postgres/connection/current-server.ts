@@ -85,7 +85,6 @@ export function isNewer(one: ServerRun, other: ServerRun): boolean {
   return one.system === other.system && one.age >> START_BITS > other.age >> START_BITS;
 }
 
-/** The error for a query on a connection whose server is no longer current. */
 export function serverMovedError(): StoreError {
   return new StoreError('store_unavailable', 'The database has moved to another server.');
 }

@@ -79,7 +79,6 @@ export class DedicatedConnection {
     this.socket.destroy();
   }
 
-  /** Closes the connection gracefully. */
   async end(): Promise<void> {
     this.isBroken = true;
     await this.client.end().catch(() => undefined);

@@ -6,7 +6,6 @@ import { flag, integer, type Row, rawText, text } from '../row.js';
 import { CONNECT_MAX_MS } from './client-config.js';
 import { type ServerRun, serverRun } from './current-server.js';
 
-/** Runs a statement without parameters, and resolves with its first row. */
 export type QueryRow = (text: string) => Promise<Row>;
 
 /** The server's start time in milliseconds, which distinguishes its runs. */
@@ -55,7 +54,6 @@ export async function identify(ask: QueryRow): Promise<ServerIdentity> {
   return { ...run, database: text(row, 1) };
 }
 
-/** Identifies the server of a new direct connection, and applies `SETTINGS`. */
 export async function handshake(ask: QueryRow): Promise<ServerRun> {
   const [run] = await Promise.all([identify(ask), ask(SETTINGS)]);
   return run;

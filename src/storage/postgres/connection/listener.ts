@@ -72,7 +72,6 @@ export class NotificationListener {
     return this.listening;
   }
 
-  /** The number of open connections. */
   get open(): number {
     return this.connection === undefined ? 0 : 1;
   }

@@ -34,7 +34,6 @@ const IDLE_MAX_MS = 60_000;
 /** Errors from queries, to distinguish them from errors of the surrounding code. */
 const queryErrors = new WeakSet<object>();
 
-/** `pooled` is true if the URL points to a pooler. */
 export interface ConnectionsOptions {
   readonly config: pg.ClientConfig;
   readonly connectionsMax: number;
@@ -211,7 +210,7 @@ export class Connections {
     this.server = current.run;
   }
 
-  /** pg's pool would leave them waiting after it ends. */
+  /** pg's pool does not reject callers that are still waiting for a connection when it ends. */
   private rejectWaiting(error: StoreError): void {
     for (const reject of this.waiting) reject(error);
     this.waiting.clear();

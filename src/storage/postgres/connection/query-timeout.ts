@@ -5,12 +5,14 @@
  */
 import type { Clock, Timer } from '../../../runtime/time/clock.js';
 
-/** A query in flight. Pass it to `end`. */
 export interface InFlight {
   /** Both times are monotonic. */
   readonly sentMs: number;
   readonly deadlineMs: number;
-  /** Overdue at one check. It gets another, since after a pause the response may be unread. */
+  /**
+   * Was overdue at the last check. It gets one more period, because after a process pause its
+   * response may be waiting unread.
+   */
   late: boolean;
   /** Destroys the connection, which fails its queries. */
   readonly abandon: () => void;

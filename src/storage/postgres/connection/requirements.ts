@@ -75,7 +75,6 @@ export async function readHazards(client: pg.Client): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-/** Undefined if the database is writable. */
 export async function readOnlyReason(client: pg.Client): Promise<string | undefined> {
   const { rows } = await client.query<{ standby: boolean; read_only: string }>(WRITABLE);
   if (rows[0]?.standby === true) return 'it is a standby, or still in recovery';

@@ -14,7 +14,6 @@ export interface Statement {
 
 export type Write = readonly [statement: Statement, values: readonly unknown[]];
 
-/** The part of `Session` that this module uses. */
 export interface Transactor {
   readonly isPooled: boolean;
   readonly current: CurrentServer;

@@ -140,7 +140,6 @@ export class TableCopy {
     return this.waiting.size >= this.rowsMax || this.characters >= CHARACTERS_MAX;
   }
 
-  /** Flushes the buffered rows. */
   async write(): Promise<void> {
     const rows = [...this.waiting.values()];
     this.waiting = new Map();

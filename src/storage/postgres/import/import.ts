@@ -29,7 +29,6 @@ export interface ImportOptions extends DatabaseAccess {
   readonly onProgress?: (copied: { readonly records: number; readonly done: number }) => void;
 }
 
-/** The number of rows in each table. */
 export type ImportedRows = Readonly<Record<CopiedTable, number>>;
 
 /** A session that holds a lock for longer is unlikely to release it soon. */

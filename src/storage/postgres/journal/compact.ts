@@ -8,8 +8,9 @@ import { connected, type MigrationOptions } from '../migration/migrate.js';
 /** A few megabytes of bodies. */
 const PAGE_MAX = 10_000;
 /**
- * A starting replica reads a stream page by page. If it read a record of the first part, it must
- * also find its counterpart in the second. This pause lets any such replay finish.
+ * The pause between removing `first` and `second` (see `SupersededRecords.ids`). A replay reads
+ * page by page, and one that saw a `first` record must also find its `second` counterpart, so this
+ * lets running replays finish.
  */
 const PAUSE_MS = 60_000;
 

@@ -1,4 +1,3 @@
-/** The journal: reads records after a position, and appends records. */
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import {
   type Append,
@@ -197,7 +196,6 @@ function readStream(
   return newest;
 }
 
-/** A stream that is not in the position starts at the beginning. */
 export function cursorOf(position: Position, stream: string): Cursor {
   return position.cursors[stream] ?? BEGINNING;
 }

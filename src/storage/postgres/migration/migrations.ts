@@ -18,7 +18,6 @@ const FOLDER = fileURLToPath(programFile('../../migrations/'));
 const FILE_NAME = /^(\d{4})_([a-z0-9_]+)\.sql$/;
 const HEADER = /^-- min-binary-schema: (\d+)$/;
 
-/** Throws `migration_invalid` if a file is missing, misnamed or without its header. */
 export function readMigrations(folder: string = FOLDER): readonly Migration[] {
   const names = readdirSync(folder).sort();
   const migrations = names.map((name, index) => {
