@@ -30,7 +30,6 @@ const FILE_TIMEOUT_SECONDS = Number(process.env['TAP_TIMEOUT'] ?? 1_200);
 
 /** These take the longest, so they start first and none is left running at the end. */
 const SLOWEST = [
-  'faults/short-run.system',
   'load/run.long',
   'load/profiles-run.long',
   'load/profiles-scale.long',
@@ -64,6 +63,7 @@ const ALONE = [
   'actors/control/gateways/hints',
   'actors/replicas/leader/handover',
   'deploy/proxy-nginx-limiter',
+  'faults/short-run',
   'server/burst',
   'server/database-load',
   'server/half-open',
