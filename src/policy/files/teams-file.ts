@@ -55,7 +55,7 @@ export const teamsFile: SettingsFile<Teams> = {
       for (const kind of MEMBER_KINDS) {
         for (const [at, member] of team[kind].entries()) {
           if (!UNLIKELY[kind].test(member)) continue;
-          const message = `${JSON.stringify(member)} may match nobody: list one exact name per item`;
+          const message = `${JSON.stringify(member)} may match nobody: list one name per item`;
           yaml.warnAt(['teams', index, kind, at], message);
         }
       }

@@ -35,7 +35,8 @@ export function vacuousIssues(
     );
     for (const key of new Set(unnamed.map(entityKey))) {
       if (named.has(key)) continue;
-      const message = `${key.includes('Team::') ? 'teams.yaml or ' : ''}halos.yaml does not declare ${key}, so no entity is in it or has it`;
+      const file = key.includes('Team::') ? 'teams.yaml or halos.yaml' : 'halos.yaml';
+      const message = `${file} does not declare ${key}, so no entity is in it or has it`;
       issues.push(issueAt(policy, 'warning', 'entity_unnamed', message));
     }
   }
