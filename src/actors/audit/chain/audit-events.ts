@@ -1,4 +1,3 @@
-/** Audit events that replicas record about themselves. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const replicaAuditEvents = {

@@ -1,5 +1,3 @@
-/** `halo audit tail | export | sinks | checkpoint | rotate-key | accept-restore | rotate`. */
-
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { type Api, ApiError, textOf } from '../../../command-line/api.js';
 import {
@@ -211,7 +209,6 @@ const ROTATE: CommandSpec = {
   },
 };
 
-/** In help order. The program adds `verify`. */
 export function auditCommands(withChain: WithChain): readonly CommandSpec[] {
   return [
     tailCommand(withChain),
@@ -225,7 +222,6 @@ export function auditCommands(withChain: WithChain): readonly CommandSpec[] {
   ];
 }
 
-/** Requests a statement, such as a checkpoint, and formats its record. */
 async function requestStatement(
   api: Api,
   name: string,

@@ -1,5 +1,3 @@
-/** The audit chainer's calls, as plain data that crosses threads. */
-
 import type { Party } from '../../../audit-format/event.js';
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -33,7 +31,6 @@ export interface TailAudit extends EvidenceFilter, PartyFilter {
   readonly beforeSeq?: number;
 }
 
-/** A request for a checkpoint, a key rotation or the acceptance of a restore. */
 export interface AuditStatement {
   readonly by: Party;
 }
@@ -50,10 +47,8 @@ export interface TokensChange {
   readonly removed: readonly string[];
 }
 
-/** Identifies a record by sequence number or by ref. */
 export type EvidenceName = { readonly seq: number } | { readonly ref: string };
 
-/** The audit log's state, for the status page and metrics. */
 export interface AuditFacts {
   readonly mode: 'direct' | 'deferred';
   /** Events waiting to be chained (`chain_lag_records`). Null if storage did not respond. */
@@ -63,7 +58,6 @@ export interface AuditFacts {
   /** The batches that this replica chained, and the records in them. */
   readonly drains: number;
   readonly drained: number;
-  /** Drains that failed. */
   readonly errors: number;
   /** Why chaining has stopped on this replica, as `code: message`; otherwise ''. */
   readonly stopped: string;
@@ -77,7 +71,6 @@ export const auditChainer = actor(
     /** A chained record or a pending event; null if there is neither. */
     find: read<EvidenceName, FoundEvidence | null>(),
     page: read<ReadAudit, AuditPage>(),
-    /** The records after a sequence number, oldest first, for exports. */
     records: read<ReadRecords, readonly ChainedRecord[]>(),
     tail: read<TailAudit, AuditPage>(),
     /** Appends a checkpoint and publishes it. This replica then requires the log to contain it. */

@@ -3,7 +3,6 @@ import { parseKeyring } from '../../../audit-format/keyring.js';
 
 export { firstBadSignature } from '../../../verify/signatures.js';
 
-/** Hexadecimal hashes to sign with one key of a key file. */
 export interface SignBatch {
   /** The key file's content, because pool threads read no files. */
   readonly pem: string;
@@ -11,7 +10,6 @@ export interface SignBatch {
   readonly hashes: readonly string[];
 }
 
-/** The length of an Ed25519 signature. */
 export const SIGNATURE_BYTES = 64;
 
 /** Cached, because parsing a key costs as much as several signatures. */

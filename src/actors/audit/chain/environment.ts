@@ -1,4 +1,3 @@
-/** The dependencies of the audit chainer. */
 import type { Keyring } from '../../../audit-format/keyring.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { CpuPool } from '../../../runtime/threads/cpu-pool.js';

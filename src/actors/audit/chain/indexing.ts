@@ -10,7 +10,6 @@ import type { EvidenceStore } from '../../../storage/evidence-store.js';
 /** At most a quarter of a tick. */
 const INDEXING_MAX_MS = 500;
 
-/** One per incarnation of the audit chainer. */
 export class Indexing {
   private failure = '';
 

@@ -1,5 +1,3 @@
-/** Metric families for the audit log. */
-
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type AuditFacts, auditChainer } from './contract.js';

@@ -1,4 +1,3 @@
-/** Error codes for the audit log. */
 import { problems } from '../../../runtime/problem.js';
 
 export const auditProblems = problems({

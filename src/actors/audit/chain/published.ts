@@ -17,7 +17,6 @@ export interface Rewound {
   readonly checkpoints: readonly PublishedCheckpoint[];
 }
 
-/** The lost range if the log lacks a published checkpoint; otherwise undefined. */
 export async function rewound(
   store: ReadableChain,
   published: PublishedCheckpoints,
@@ -63,7 +62,6 @@ export async function isAnotherChain(
   return all.length > 0 && (await applicableCheckpoints(store, all)).length === 0;
 }
 
-/** Converts a checkpoint record to its entry in the checkpoint file. */
 export function publishedAs({ seq, hash, text }: ChainedRecord): Required<PublishedCheckpoint> {
   const { data } = JSON.parse(text) as { data: { chain: string } };
   return { chain: data.chain, seq, hash };

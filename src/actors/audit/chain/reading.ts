@@ -1,5 +1,3 @@
-/** Paginated, filtered reads of the audit log in either direction. */
-
 import type {
   ChainedRecord,
   EvidencePage,
@@ -17,7 +15,6 @@ const SCAN_MAX = 10_000;
 const SCAN_BYTES_MAX = 32 * 1024 * 1024;
 const SCAN_PAGE = 500;
 
-/** Finds by sequence number or ref. Null if the event is neither chained nor pending. */
 export async function find(
   store: EvidenceStore,
   name: EvidenceName,
@@ -27,7 +24,6 @@ export async function find(
   return record?.seq === name.seq ? { pending: false, record } : null;
 }
 
-/** The records after a sequence number, oldest first. */
 export async function readPage(
   store: EvidenceStore,
   { afterSeq: from, limit, ...filter }: ReadAudit,
@@ -37,7 +33,6 @@ export async function readPage(
   return { records, head, ...(next === undefined ? {} : { nextAfterSeq: next }) };
 }
 
-/** The newest records, newest first. */
 export async function readTail(
   store: EvidenceStore,
   { beforeSeq: from = Number.MAX_SAFE_INTEGER, limit, ...filter }: TailAudit,

@@ -8,14 +8,12 @@ import { isRecord } from '../../../runtime/is-record.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Fields } from './source.js';
 
-/** An API call that reapplies a change. */
 export interface RedoCall {
   readonly method: 'post' | 'put' | 'delete';
   readonly path: string;
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** A lost change: its description, and how to reapply it. */
 export interface Redo {
   readonly what: string;
   /** Absent if only the target's owner can repair it. */
@@ -110,7 +108,6 @@ function newToken(data: Data): TargetedRedo {
   return { name: id, what: `gateway ${id}`, advice: 'needs a new token: halo gateway rotate' };
 }
 
-/** Whether the record describes a change that can be reapplied. */
 export function isRedoable({ kind, by }: Fields): boolean {
   // The server will end the request again on its own.
   const isByServer = isRecord(by) && by['type'] === SERVER.type;

@@ -19,7 +19,6 @@ export class ReplicaAuditor {
     private readonly replica: { readonly id: string; readonly version: string },
   ) {}
 
-  /** Records only the first call. */
   async started(): Promise<void> {
     if (this.hasStarted) return;
     await this.record(this.serving('server.started'));

@@ -1,5 +1,3 @@
-/** Audit log routes: lookup by ref, paginated reads and full export. */
-
 import { boolean, optional, string } from 'superstruct';
 import type { Party } from '../../../audit-format/event.js';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '../../../audit-format/format.js';
@@ -34,7 +32,6 @@ const PAGE_LIMIT_DEFAULT = 100;
 const PAGE_BYTES_MAX = 1024 * 1024;
 /** Concurrent exports per thread. Each reads the whole log, so more would starve requests. */
 const EXPORTS_MAX = 2;
-/** Distinguishes a sequence number from a ref. */
 const ALL_DIGITS = /^\d{1,16}$/;
 
 function byRef(path: string, operationId: string): Route {
@@ -206,7 +203,6 @@ function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
   return end === -1 ? records : records.slice(0, end);
 }
 
-/** The exports running on this thread. */
 const exporting = { count: 0 };
 
 const exportAudit = defineRoute({

@@ -2,7 +2,6 @@
  * Identical requests of one batch share a result, since all of them arrived before the work began.
  */
 
-/** For one batch. */
 export class SameRequests {
   private readonly results = new Map<string, unknown>();
 

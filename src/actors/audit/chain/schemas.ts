@@ -1,4 +1,3 @@
-/** Response schemas of the audit log routes. */
 import { array, optional, record, string, unknown } from 'superstruct';
 import { count, fields, integerBetween, name, time } from '../../../http/schema/schema.js';
 

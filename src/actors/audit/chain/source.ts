@@ -26,7 +26,6 @@ export interface Page {
   readonly headSeq: number;
 }
 
-/** The audit log as JSON Lines. */
 export interface ExportedChain {
   /** The head when the export began. An export from a server may extend beyond it. */
   readonly headSeq: number;
@@ -35,7 +34,6 @@ export interface ExportedChain {
   readonly isSigned: boolean;
 }
 
-/** Access to the audit log, through a server or directly from storage. */
 export interface AuditSource {
   page(query: PageQuery): Promise<Page>;
   exported(): Promise<ExportedChain>;

@@ -1,4 +1,3 @@
-/** This replica's in-memory view of the audit log, and its counters. */
 import type { StoredHead } from '../../../storage/evidence-store.js';
 import type { AuditFacts } from './contract.js';
 
@@ -14,7 +13,6 @@ export class AuditState {
   private drained = 0;
   private errors = 0;
 
-  /** Counts a transaction that chained this many events. */
   chained(events: number): void {
     if (events === 0) return;
     this.drains += 1;

@@ -1,5 +1,3 @@
-/** `halo audit tail`: prints the newest records and optionally follows new ones. */
-
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { ApiError, textOf } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';

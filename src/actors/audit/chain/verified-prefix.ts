@@ -18,7 +18,6 @@ interface Taken {
   readonly last: ChainedRecord;
 }
 
-/** Verifies from the oldest record onward, one step at a time. */
 export class VerifiedPrefix {
   /** The highest verified sequence number; -1 before the first. */
   upTo = -1;

@@ -9,7 +9,6 @@ const BYTES_MAX = 1_048_576;
 const PATIENCE_FACTOR = 16;
 const PATIENCE_MAX = 4_096;
 
-/** One per sink. */
 export class BatchSize {
   /** How many records are worth reading for the next batch. */
   recordsMax = Number.POSITIVE_INFINITY;
@@ -35,7 +34,6 @@ export class BatchSize {
     return records.slice(0, count);
   }
 
-  /** The receiver accepted the last batch. */
   succeeded(): void {
     if (!this.last.isFull) return;
     if (this.isProbing) this.patience = 1;
@@ -46,7 +44,6 @@ export class BatchSize {
     this.bytesMax = Math.min(BYTES_MAX, 2 * Math.max(this.bytesMax, this.last.bytes));
   }
 
-  /** The receiver did not accept the last batch. */
   failed(): void {
     if (this.isProbing) this.patience = Math.min(PATIENCE_MAX, this.patience * PATIENCE_FACTOR);
     this.isProbing = false;

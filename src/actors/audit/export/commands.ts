@@ -1,5 +1,3 @@
-/** `halo audit sinks`: export sinks and their progress. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';

@@ -1,4 +1,3 @@
-/** The audit export actor's calls, as plain data that crosses threads. */
 import type { View } from '../../../http/schema/view.js';
 import { actor, read } from '../../../runtime/actors/contract.js';
 import type { sink } from './schemas.js';
@@ -17,7 +16,6 @@ export interface SinkFacts {
   readonly errors: number;
 }
 
-/** The result of the actor's `inspect`. */
 export interface AuditExportFacts {
   readonly sinks: readonly SinkFacts[];
 }

@@ -38,7 +38,6 @@ export const DELIVERY_MAX_MS = 15_000;
 const BACKOFF: BackoffBounds = { backoffMinMs: 500, backoffMaxMs: 60_000 };
 /** A lower cap, so that delivery resumes soon after storage recovers. */
 const STORE_BACKOFF: BackoffBounds = { ...BACKOFF, backoffMaxMs: 5_000 };
-/** The cap on a receiver's `Retry-After`. */
 const RETRY_AFTER_MAX_MS = 300_000;
 
 /** A cursor, with the document version and position that its next write expects. */
@@ -53,7 +52,6 @@ export class Forwarder {
   /** Records delivered and attempts failed by this process. */
   delivered = 0;
   errors = 0;
-  /** Consecutive failures. */
   private attempts = 0;
   private readonly size = new BatchSize();
   /** A delivery that is still running, perhaps after an abort. It blocks further ones. */

@@ -1,5 +1,3 @@
-/** Metric families for audit export sinks. */
-
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import type { AuditExportFacts, SinkFacts } from './contract.js';

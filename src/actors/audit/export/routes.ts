@@ -1,5 +1,3 @@
-/** The route that reports audit export sinks and their progress. */
-
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import { auditExport } from './contract.js';
 import { sinkList } from './schemas.js';

@@ -1,4 +1,3 @@
-/** Audit export schemas for HTTP and for messages between threads. */
 import { array, enums, nullable } from 'superstruct';
 import { fields, integerBetween, integerOrNull, name, time } from '../../../http/schema/schema.js';
 

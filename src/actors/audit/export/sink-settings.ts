@@ -1,8 +1,5 @@
-/** A process's sink configuration, as plain data that crosses threads. */
-
 interface NamedSettings {
   readonly name: string;
-  /** Maximum records per batch. */
   readonly batchMax: number;
 }
 
@@ -13,7 +10,6 @@ export interface FileSinkSettings extends NamedSettings {
   readonly path: string;
 }
 
-/** Posts signed batches to a URL. */
 export interface WebhookSinkSettings extends NamedSettings {
   readonly type: 'webhook';
   readonly url: string;

@@ -1,4 +1,3 @@
-/** The interface between a forwarder and its sink. */
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { SinkStatus } from './contract.js';
 

@@ -1,5 +1,3 @@
-/** Opens a sink of one of the supported types. */
-
 import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
 import type { HostLookup } from '../../../effects/host-lookup.js';
 import { JsonLinesFile } from '../../../effects/json-lines-file.js';

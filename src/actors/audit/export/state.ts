@@ -14,7 +14,6 @@ export interface ChainMark {
   readonly hash: string;
 }
 
-/** A sink's stored progress. */
 export interface SinkCursor extends ChainMark {
   /** The storage epoch at the last write; '' before the first. */
   readonly epoch: string;
@@ -41,13 +40,11 @@ export function cursorKey(sink: string): DocumentKey {
   return { kind: AUDIT_SINK_KIND, id: sink };
 }
 
-/** A sink without a document starts at the beginning. */
 export function cursorOf(document: StoredDocument | undefined): SinkCursor {
   if (document === undefined) return CURSOR_AT_BEGINNING;
   return { ...CURSOR_AT_BEGINNING, ...(JSON.parse(document.body) as Partial<SinkCursor>) };
 }
 
-/** The cursor after delivering the records up to `last`. */
 export function advanced(
   cursor: SinkCursor,
   last: ChainMark,

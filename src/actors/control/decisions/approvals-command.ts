@@ -1,5 +1,3 @@
-/** `halo approvals`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';

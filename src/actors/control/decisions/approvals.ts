@@ -108,7 +108,7 @@ export class ApprovalsDraft {
       this.unit.putDocument(exactKey(ref), encryptRequest(ref, input, this.recorder), expiresAtMs);
     }
     if (input.arguments === undefined) return;
-    // It outlives the approval, so that a last-minute rejection is still reported.
+    // The index entry outlives the approval, so that a last-minute denial is still reported.
     this.unit.putDocument(this.indexKey(input), JSON.stringify({ ref }), expiresAtMs + ttlMs);
   }
 
@@ -128,7 +128,7 @@ export class ApprovalsDraft {
     return this.record(key, input, capped, status);
   }
 
-  /** Open to every approver, because it grants nothing. */
+  /** Any approver may withdraw, because a withdrawal grants nothing. */
   withdraw(input: Settle): Settled {
     const { key, approval } = this.find(input.ref);
     if (this.unit.nowMs >= approval.expiresAtMs) throw refused(decisionProblems.approval_unknown);
@@ -139,7 +139,7 @@ export class ApprovalsDraft {
   reveal({ ref, by }: Pick<Settle, 'ref' | 'by'>): ExactRequest {
     const { approval } = this.find(ref);
     const body = this.unit.document(exactKey(ref));
-    // An older replica ends an approval without deleting that document.
+    // An older release ends an approval without deleting the encrypted request.
     const isKept = body !== undefined && isOpen(approval) && this.unit.nowMs < approval.expiresAtMs;
     const exact = isKept ? decryptRequest(ref, body, this.recorder) : undefined;
     if (exact === undefined) throw refused(decisionProblems.nothing_to_reveal);
@@ -236,7 +236,7 @@ function labelOf(input: NormalizedDecide): string {
 /** The same request has the same text, whatever the order of its fields. */
 function canonical(input: NormalizedDecide): string {
   const { arguments: all, caller } = input;
-  // A tool call is taken as sent, so that replicas with different schemas agree on it.
+  // Use a tool call as sent, not normalized, so that replicas with different schemas agree.
   const { principal, action, resource, context } = all === undefined ? input.request : input.sent;
   const agent = agentOf(input);
   return canonicalJson({

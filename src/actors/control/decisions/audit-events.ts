@@ -1,4 +1,3 @@
-/** Audit events for decisions and their policies. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const decisionAuditEvents = {

@@ -1,5 +1,3 @@
-/** The decisions actor's calls, as plain data that crosses threads. */
-
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import type { Caller } from '../../../client/admission-types.js';
@@ -38,7 +36,7 @@ export interface Decide {
   readonly arguments?: JsonObject;
   /** For a tool call that may take several rounds: see `call-rounds.ts`. */
   readonly round?: string;
-  /** The caller must hold its budgets before an approval or a mandate is used up. */
+  /** If set, no approval or mandate is consumed until the caller has placed its budget holds. */
   readonly awaitsHold?: boolean;
   /** Documents that an earlier attempt turned out to need: see `decision-flow.ts`. */
   readonly locks?: readonly DocumentKey[];
@@ -55,12 +53,9 @@ export type NormalizedDecide = Omit<Decide, 'request'> & {
 
 /** Inputs to add before the request is sent again. Nothing was decided or recorded. */
 export interface MissingInputs {
-  /** IDs of devices whose users are needed. */
   readonly devices?: readonly string[];
-  /** The subject whose posture is needed. */
   readonly posture?: string | undefined;
   readonly locks?: readonly DocumentKey[];
-  /** See `Decide.awaitsHold`. */
   readonly hold?: true;
 }
 
@@ -96,7 +91,7 @@ export interface Decided {
   /** For a tool call: the ref of the approval that it waits for, redeemed or is denied by. */
   readonly approval?: string;
   readonly mandate?: string;
-  /** It is a later round of a call that was allowed before. */
+  /** Set for a later round of a tool call that was already allowed. */
   readonly isFollowUp?: true;
 }
 
@@ -172,7 +167,6 @@ export interface WaitingPage {
   readonly next?: string;
 }
 
-/** Policy status, for the status page and metrics. */
 export interface PolicyFacts {
   /** The active policy's digest, or null. */
   readonly digest: string | null;

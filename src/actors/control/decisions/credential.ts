@@ -26,7 +26,6 @@ interface Sent {
   readonly audience?: string | undefined;
 }
 
-/** Throws `validation_failed` unless `credential` and `audience` are both there. */
 export async function credentialOf(
   { principal, credential, audience }: Sent,
   context: RouteContext,

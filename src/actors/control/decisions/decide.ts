@@ -1,5 +1,3 @@
-/** Logic for decisions, applied to a batch's draft. */
-
 import { canonicalJson } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
@@ -44,7 +42,6 @@ interface Outcome extends PolicyVerdict {
   readonly follows?: { readonly key: DocumentKey; readonly round: CallRound };
 }
 
-/** Per-process dependencies of decisions. */
 export interface DecidingProcess {
   readonly holder: PolicyHolder;
   readonly recorder: EvidenceRecorder;
@@ -53,14 +50,12 @@ export interface DecidingProcess {
   readonly replica: string;
 }
 
-/** The uncommitted changes of one batch. */
 export class DecisionsDraft {
   /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
   readonly approvals: ApprovalsDraft;
   readonly mandates: MandatesDraft;
   readonly rounds: CallRounds;
-  /** Undefined without a policy. */
   private readonly evaluation: Evaluation | undefined;
 
   constructor(

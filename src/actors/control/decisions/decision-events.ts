@@ -1,4 +1,3 @@
-/** Decodes a decision from its audit record. */
 import type { Party } from '../../../audit-format/event.js';
 import type { DecisionOutcome, RequestedDecision } from './contract.js';
 

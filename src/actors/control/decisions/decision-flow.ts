@@ -18,14 +18,20 @@ import {
 } from './contract.js';
 import { lookUpPosture } from './posture.js';
 
-/** Facts, a call's index entry, its approval and a hold take five; the rest is for races. */
+/**
+ * Five attempts supply the facts, a call's index entry, its approval and a hold. The other five
+ * allow for concurrent changes.
+ */
 const ATTEMPTS_MAX = 10;
 
-/** What an admission adds to a request that turns out to need approval. */
+/** Callbacks that an admission supplies. They run only if the request needs approval. */
 export interface Redemption {
-  /** Only such a request needs one, and storing it would slow down all others. */
+  /** Lazy, because storing an idempotency row for every request would slow down all decisions. */
   readonly idempotency: () => Idempotency;
-  /** Rejects if a budget is full. Called at most once, before anything is used up. */
+  /**
+   * Holds the budgets, or rejects if one is exhausted. Called at most once, before an approval or
+   * mandate is consumed.
+   */
   readonly hold: () => Promise<unknown>;
 }
 

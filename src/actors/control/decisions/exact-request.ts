@@ -14,7 +14,6 @@ const RECORDED_BYTES_MAX = EVENT_BYTES_MAX / 2;
 /** Above this, the arguments are not recorded a second time in the context. */
 const REPEATED_BYTES_MAX = 16 * 1024;
 
-/** The fields of an audit event that hold a request's data. */
 export interface RecordedData {
   readonly context: JsonObject;
   readonly arguments: JsonObject | null;
@@ -44,7 +43,7 @@ export function recordedData(
   const whole = { context, arguments: isVouched ? (all ?? null) : null };
   if (bytes <= REPEATED_BYTES_MAX && !isVouched) return whole;
   const others = exactRequestOf(input).context;
-  // A masked secret is longer than most secrets.
+  // Masking can enlarge the arguments, because a mask is longer than most secrets.
   const isTooLarge = (): boolean => {
     const masked = canonicalJson(recorder.maskData({ arguments: all ?? null }));
     return Buffer.byteLength(masked) > RECORDED_BYTES_MAX * 1.5;

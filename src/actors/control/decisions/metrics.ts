@@ -1,5 +1,3 @@
-/** Policy metrics and readiness, as reported by the decisions actor. */
-
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { decisions, type PolicyFacts } from './contract.js';

@@ -1,4 +1,3 @@
-/** The users and devices behind a request's principal. */
 import type { Owners, Policy } from '../../../policy/policy.js';
 import type { AgentContext } from '../../../policy/request/agent-context.js';
 import type { PolicyRequest } from '../../../policy/request/request.js';

@@ -1,5 +1,3 @@
-/** The route that returns accepted policies, for auditing their decisions. */
-
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields, name } from '../../../http/schema/schema.js';

@@ -1,4 +1,3 @@
-/** The interface that supplies the decisions actor with its policy. */
 import type { Policy, PolicyOutcome } from '../../../policy/policy.js';
 
 export interface PolicySource {

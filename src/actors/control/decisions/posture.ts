@@ -43,7 +43,10 @@ export function principalPosture(policy: Policy, input: Input): Posture | undefi
   return posture && posture.subject === subjectOf(policy, input) ? posture.value : 'unknown';
 }
 
-/** Rejects if the state cannot be read: a policy might treat `unknown` better than the truth. */
+/**
+ * Rejects if the state cannot be read, because a policy might allow `unknown` where it would deny
+ * the real posture.
+ */
 export async function lookUpPosture(ask: Ask, subject: string): Promise<Posture> {
   const id = subject.slice(subject.indexOf('/') + 1);
   try {

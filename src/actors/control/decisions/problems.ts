@@ -1,4 +1,3 @@
-/** Error codes for decisions, approvals and policies. */
 import { problems } from '../../../runtime/problem.js';
 
 export const decisionProblems = problems({

@@ -1,5 +1,3 @@
-/** Routes for authorization decisions and human approvals. */
-
 import { array, optional } from 'superstruct';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { EVENT_BYTES_MAX, REF_PATTERN } from '../../../audit-format/format.js';
@@ -50,7 +48,7 @@ const BY_REF: CursorFormat<string> = {
   write: (ref) => ref,
   read: (text) => (REF_PATTERN.test(text) ? text : undefined),
 };
-/** Arguments, and as much other data as an audit event can hold. */
+/** Fits a tool call's arguments plus as much other data as an audit event can hold. */
 const DECISION_BYTES_MAX = ARGUMENTS_BYTES_MAX + EVENT_BYTES_MAX;
 
 const byRef = fields({ ref: name('The decision’s ref.') });

@@ -1,5 +1,3 @@
-/** Response schemas of decisions, approvals and policies. */
-
 import { array, boolean, enums, optional, string } from 'superstruct';
 import { fields, jsonObject, name, textLike, time, yesOrNo } from '../../../http/schema/schema.js';
 

@@ -149,7 +149,6 @@ export class PolicyHolder {
     this.outcome = outcome;
   }
 
-  /** The newest outcome, until it is audited. */
   get unaudited(): PolicyOutcome | undefined {
     return this.outcome;
   }

@@ -1,4 +1,3 @@
-/** Audit events for gateways. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const GATEWAY = 'gateway ID';

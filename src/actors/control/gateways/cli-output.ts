@@ -1,5 +1,3 @@
-/** CLI output for gateways. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
@@ -64,7 +62,6 @@ export async function allGateways(api: Api, behind: boolean): Promise<GatewayLis
   }
 }
 
-/** The token is shown only once. */
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {
   const value = await api.post(PATH, { name });
   const { id, token } = readAs(createdGateway, value);
@@ -77,7 +74,6 @@ export async function createGateway(api: Api, name: string): Promise<CommandOutp
   };
 }
 
-/** The old token stays valid for `overlapSeconds`. */
 export async function rotateGateway(
   api: Api,
   id: string,
@@ -89,7 +85,6 @@ export async function rotateGateway(
   return { value, text: `${token}\n` };
 }
 
-/** Removes a gateway permanently. Idempotent. */
 export async function removeGateway(api: Api, id: string): Promise<CommandOutput> {
   const value = await api.delete(`${PATH}/${encodeURIComponent(id)}`);
   const { removedAt } = readAs(removedGateway, value);

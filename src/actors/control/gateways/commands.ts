@@ -1,5 +1,3 @@
-/** `halo gateway list | create | rotate | remove | watch`. */
-
 import type { CommandSpec } from '../../../command-line/command.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
 import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
@@ -62,5 +60,4 @@ const WATCH: CommandSpec = {
   },
 };
 
-/** In help order. */
 export const GATEWAY_COMMANDS: readonly CommandSpec[] = [LIST, CREATE, ROTATE, REMOVE, WATCH];

@@ -1,5 +1,3 @@
-/** The gateways actor's calls, as plain data that crosses threads. */
-
 import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';

@@ -11,7 +11,6 @@ import { type DirectoryState, userIn } from '../../identity/directory/state.js';
 import type { CreateGateway } from './contract.js';
 import { type Gateway, GatewaysState, type TokenCreator } from './state.js';
 
-/** The gateways actor's view. */
 export class GatewaysWithCreators extends GatewaysState {
   readonly directory: DirectoryState;
   /** Digests whose first use on this replica is not stored yet. Authentication never writes. */

@@ -1,5 +1,3 @@
-/** Logic for gateway changes, applied to a batch's draft. */
-
 import type { Party } from '../../../audit-format/event.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';

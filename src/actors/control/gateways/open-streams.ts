@@ -18,7 +18,6 @@ const FLUSH_MS = 1_000;
  */
 export const ACK_TTL_MS = 25_000;
 
-/** One gateway's connections across all replicas. */
 export interface ConnectionSummary {
   readonly connections: number;
   readonly ackVersion: number;

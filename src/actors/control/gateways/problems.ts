@@ -1,4 +1,3 @@
-/** Error codes for gateways. */
 import { problems } from '../../../runtime/problem.js';
 
 export const gatewayProblems = problems({

@@ -1,5 +1,3 @@
-/** Gateway routes: creation, tokens and acknowledgment status. */
-
 import { optional } from 'superstruct';
 import type { Cursor } from '../../../http/routes/page-cursor.js';
 import { cursorInvalid } from '../../../http/routes/paging.js';

@@ -1,4 +1,3 @@
-/** Gateway schemas for HTTP and for messages between threads. */
 import { array, boolean, optional } from 'superstruct';
 import { BY_EPOCH_POSITION, paging } from '../../../http/routes/paging.js';
 import { count, fields, name, opaque, time } from '../../../http/schema/schema.js';

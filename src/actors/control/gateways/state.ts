@@ -21,7 +21,6 @@ export interface Gateway {
   readonly name: string;
   readonly createdAtMs: number;
   readonly rotatedAtMs: number | undefined;
-  /** Digest of the current token. */
   readonly digest: string;
   /** Digest of the previous token, valid until `previousUntilMs` on the storage clock. */
   readonly previousDigest: string | undefined;
@@ -39,7 +38,6 @@ export interface TokenCreator {
   readonly status: 'unused' | 'used' | 'void';
 }
 
-/** When a gateway was removed, and by which administrator. */
 export interface Removal {
   readonly id: string;
   readonly atMs: number;
@@ -106,7 +104,6 @@ function digestsOf({ digest, previousDigest }: Gateway): readonly string[] {
   return previousDigest === undefined ? [digest] : [digest, previousDigest];
 }
 
-/** Whether the digest authenticates the gateway at that storage time. */
 export function isLiveToken(gateway: Gateway, digest: string, storeTimeMs: number): boolean {
   return (
     gateway.digest === digest ||
@@ -122,7 +119,6 @@ export function followGateways(state: GatewaysState, stored: StoredRecord): void
   state.ending.clear();
 }
 
-/** Throws `token_unknown` unless the digest authenticates this gateway. */
 export function requireLiveGateway(
   state: GatewaysState,
   id: string,

@@ -1,4 +1,3 @@
-/** `halo gateway watch`: prints kill list updates as a gateway receives them. */
 import { followKillList, type KillEntry, type KillListEvent } from '../../../client/gateway.js';
 import { type Api, ApiError } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
@@ -48,7 +47,6 @@ export function watchKillList(
   });
 }
 
-/** Writes the event as JSON or as text, depending on the output format. */
 type Show = (event: KillListEvent, text: string) => void;
 
 function printEvent(

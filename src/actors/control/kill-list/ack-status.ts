@@ -3,7 +3,6 @@
 import type { Api } from '../../../command-line/api.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 
-/** A kill list version and its epoch. */
 export interface ListPosition {
   readonly epoch: string;
   readonly version: number;

@@ -1,4 +1,3 @@
-/** Audit events for the kill list. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const TARGET = '`kind` and `id`';

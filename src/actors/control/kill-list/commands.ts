@@ -1,5 +1,3 @@
-/** `halo kill`, `halo kill list` and `halo lift`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
@@ -28,7 +26,6 @@ const WAIT_DEFAULT = '30s';
 interface KillRequest extends Target {
   readonly reason: string;
   readonly expiresAt?: string;
-  /** Wait up to `forMs` for every gateway to acknowledge. */
   readonly wait?: { readonly forMs: number; readonly connectedOnly: boolean };
 }
 
@@ -122,7 +119,6 @@ const LIFT: CommandSpec = {
   },
 };
 
-/** In help order. */
 export function killListCommands(waitForGateways: WaitForGateways): readonly CommandSpec[] {
   return [killCommand(waitForGateways), LIFT];
 }
@@ -166,7 +162,6 @@ function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
   return undefined;
 }
 
-/** The API response for a kill, and the facts to print. */
 interface Killed {
   readonly value: object;
   readonly place: ListPosition;

@@ -1,4 +1,3 @@
-/** The kill-list actor's calls, as plain data that crosses threads. */
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
@@ -39,7 +38,6 @@ export interface Lifted {
   readonly lifted?: boolean;
 }
 
-/** The whole list at one version. */
 export interface KillListView {
   readonly epoch: string;
   /** Ordinal in the kill stream, the same on every replica. */

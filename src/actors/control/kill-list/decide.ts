@@ -1,5 +1,3 @@
-/** Logic for kills and lifts, applied to a batch's draft of the list. */
-
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
@@ -82,7 +80,7 @@ export const decideKills: Writes<typeof killList, KillListDraft> = {
   followRenames,
 };
 
-/** Entries that the other names of killed users lack, as far as the list has capacity. */
+/** The kills to add so that every name of a killed user is covered, up to the list's capacity. */
 export function missingKills(
   state: LinkedKillList,
   entries: Pick<OverlaidMap<string, KillEntry>, 'get' | 'size'> & { values(): Iterable<KillEntry> },

@@ -1,4 +1,3 @@
-/** Error codes for the kill list. */
 import { problems } from '../../../runtime/problem.js';
 
 export const killListProblems = problems({

@@ -1,5 +1,3 @@
-/** Kill list routes: polling for gateways, and kill and lift for operators. */
-
 import { optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields, instant, name, userName } from '../../../http/schema/schema.js';
@@ -92,7 +90,7 @@ function canonical({ kind, id }: { kind: string; id: string }): { kind: string; 
   return { kind, id: kind === USER ? validated('path', { id }, userById).id : id };
 }
 
-/** A host in another spelling would block nothing. */
+/** Normalizes a host pattern, because a kill with any other spelling would match nothing. */
 function killable({ kind, id }: KillTarget): KillTarget {
   return { kind, id: kind === 'host' ? (canonicalHostPattern(id) ?? id) : id };
 }

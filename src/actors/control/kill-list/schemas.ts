@@ -1,4 +1,3 @@
-/** Kill schemas for HTTP and for messages between threads. */
 import { array, boolean, optional } from 'superstruct';
 import { count, fields, name, textLike, time } from '../../../http/schema/schema.js';
 

@@ -7,7 +7,6 @@
  */
 export const LIFTED_KEPT_MS = 8 * 24 * 3600 * 1000;
 
-/** The slot-related fields of a record. */
 interface Slotted {
   readonly slot: number | undefined;
   readonly isKilled: boolean;
@@ -23,7 +22,10 @@ export class KillSlots {
   next = 1;
   private readonly names = new Map<number, string>();
 
-  /** Applies a record. Returns the slot's previous target if that still appears killed. */
+  /**
+   * Applies a record. Returns the slot's previous target if its lift was never seen, so that the
+   * caller removes its entry.
+   */
   note(name: string, { slot, isKilled, atMs }: Slotted): string | undefined {
     const before = this.byName.get(name);
     if (before !== undefined && before !== slot) {

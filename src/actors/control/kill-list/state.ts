@@ -67,7 +67,6 @@ export class LinkedKillList extends KillListState {
   }
 }
 
-/** Whether the kill is active at that storage time. */
 export function isKillActive(entry: KillEntry, storeTimeMs: number): boolean {
   return entry.expiresAtMs === undefined || storeTimeMs < entry.expiresAtMs;
 }
@@ -77,7 +76,6 @@ export function targetKey({ kind, id }: KillTarget): string {
   return `${kind}/${id}`;
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function applyKillRecord(state: KillListState, stored: StoredRecord): KillListRecord {
   const record = decodeKillRecord(stored.body);
   state.version = record.version;
@@ -114,7 +112,6 @@ function fieldsOf(record: KillListRecord): Readonly<Record<string, unknown>> {
   return { version, kind, id, by, atMs, slot, killedAtMs };
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function decodeKillRecord(body: string): KillListRecord {
   const envelope = decodeEnvelope(body);
   const { type } = envelope;

@@ -1,4 +1,3 @@
-/** The JSON representation of a kill. */
 import type { KillEntry } from './contract.js';
 
 /** Used for both push and polling. */

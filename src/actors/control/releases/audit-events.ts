@@ -1,4 +1,3 @@
-/** Audit events for experiments and rollouts. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const releaseAuditEvents = {

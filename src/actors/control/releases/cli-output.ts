@@ -1,4 +1,3 @@
-/** The output of `halo exp`. */
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
 import type { Received } from '../../../command-line/read-response.js';
 import { pullRequestFacts } from '../../delivery/pull-requests/proposal.js';
@@ -6,7 +5,6 @@ import type { trial, trialDetails } from './schemas.js';
 
 /** A list item, from any server version. */
 export type Summary = Received<typeof trial>;
-/** A list item plus its intervals and history. */
 export type Details = Received<typeof trialDetails>;
 
 const words = (code: string): string => code.replaceAll('_', ' ');

@@ -1,5 +1,3 @@
-/** `halo exp list | show | analyze | approve | pause | resume | restart | rollback`. */
-
 import { array } from 'superstruct';
 import { type Api, ApiError } from '../../../command-line/api.js';
 import type { CommandSpec } from '../../../command-line/command.js';
@@ -114,7 +112,6 @@ const ACTIONS = {
   rollback: 'Kill the candidate immediately and return to the stable value',
 } as const;
 
-/** In help order. */
 export const EXP_COMMANDS: readonly CommandSpec[] = [
   LIST,
   SHOW,

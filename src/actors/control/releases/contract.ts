@@ -1,4 +1,3 @@
-/** The calls of the releases actor, as plain data that crosses threads. */
 import type { ReleaseConfig, Variant } from '../../../client/assignment.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';

@@ -135,7 +135,8 @@ export class Controller {
       this.stored.set(id, text);
     } catch (error) {
       const failure = tolerated(error);
-      // A duplicate is better than a missed rollback. The next tick stores it, with the same keys.
+      // Deliver the rollback unstored: a duplicate is better than a miss. The next tick stores
+      // it under the same keys.
       const rollback = preview.events.filter(({ wasServed }) => wasServed);
       const jobs = jobsOf(release, rollback, nowMs, receiversOf(this.environment));
       if (jobs.length > 0) await this.effects.performUnstored(jobs, this.term);

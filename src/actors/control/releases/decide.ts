@@ -1,4 +1,3 @@
-/** Decides the writes of the releases actor: applies a transition and stores what it did. */
 import type { Party } from '../../../audit-format/event.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { refused } from '../../../runtime/problem.js';
@@ -30,7 +29,6 @@ export function verdictKey(kind: TrialKind, release: string): DocumentKey {
   return { kind: 'verdict', id: `${kind}/${release}` };
 }
 
-/** A batch's changes over the view. */
 export class ReleasesDraft {
   readonly releases: OverlaidMap<string, Release>;
 

@@ -15,7 +15,6 @@ export function historyKey(kind: TrialKind, release: string): DocumentKey {
   return { kind: HISTORY_KIND, id: `${kind}/${release}` };
 }
 
-/** Links an entry to the last one. */
 export function appended(
   history: readonly HistoryEntry[],
   entry: Omit<HistoryEntry, 'seq' | 'prevHash' | 'hash'>,

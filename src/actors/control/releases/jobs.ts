@@ -25,7 +25,6 @@ export interface CurrentChange {
   readonly experiment?: string;
 }
 
-/** The body of a kill or notification job. */
 export interface ReleaseJob {
   readonly key: string;
   readonly subject: string;
@@ -35,7 +34,6 @@ export interface ReleaseJob {
   readonly isUrgent: boolean;
 }
 
-/** The payload of a kill job. */
 export interface RunsToKill {
   readonly kind: TrialKind;
   readonly runs: readonly string[];
@@ -43,7 +41,6 @@ export interface RunsToKill {
   readonly expiresAtMs: number;
 }
 
-/** Which destinations are configured. */
 export interface Receivers {
   readonly hasWebhook: boolean;
   readonly hasForge: boolean;

@@ -18,7 +18,7 @@ export interface TrialEvent {
 }
 
 /**
- * Bounds the record; a value rejected this many rollbacks ago is no longer in anyone's checkout.
+ * Bounds the record's size. A value rolled back this many rollbacks ago is in no policy checkout.
  */
 const REJECTED_MAX = 32;
 
@@ -28,7 +28,6 @@ const WAITS: Readonly<Partial<Record<Verdict['reason'], string>>> = {
   undecided: 'The metrics are still undecided.',
 };
 
-/** A new release starts with `current` as its stable value. */
 export function newRelease(spec: ReleaseSpec, salt: string): Release {
   return { spec, salt, stable: spec.current, rejected: [], heads: {}, jobs: 0 };
 }
@@ -53,7 +52,6 @@ export class Transition {
     this.cancel(activeTrial(this.release), 'The release was removed.');
   }
 
-  /** Acts on the verdict for the active trial. */
   conclude(verdict: Verdict, isKilled: boolean): void {
     const trial = activeTrial(this.release);
     if (trial === undefined) return;
@@ -181,7 +179,7 @@ export class Transition {
     else if (rollout.state !== 'paused') this.followSteps(rollout);
   }
 
-  /** After an edit, continues at a step that skips none of those still ahead. */
+  /** After the steps were edited, picks the step to continue at without skipping a larger share. */
   private followSteps(rollout: Trial): void {
     const { steps } = this.release.spec;
     const passed = steps.filter(({ share }) => share < rollout.share).length;

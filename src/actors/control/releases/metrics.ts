@@ -1,9 +1,7 @@
-/** Metric families for experiments and rollouts. */
 import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { releases } from './contract.js';
 
-/** The facts of the releases actor. */
 export interface ReleaseFacts {
   /** Stored, or configured and not stored yet. */
   readonly releases: number;

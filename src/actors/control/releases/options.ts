@@ -1,8 +1,6 @@
-/** The controller's options of `halo-server serve`. */
 import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
 
-/** In ms. */
 export interface ControllerTiming {
   readonly tickMs: number;
   /** How long a change must stay in the leader's policy before it applies. */
@@ -35,7 +33,6 @@ export const RELEASE_OPTIONS = [
   },
 ] as const satisfies readonly OptionSpec<string>[];
 
-/** Throws `UsageError`. */
 export function readControllerTiming(
   given: GivenOptions<(typeof RELEASE_OPTIONS)[number]['name']>,
 ): ControllerTiming {

@@ -1,4 +1,3 @@
-/** Errors of experiments and rollouts. */
 import { problems } from '../../../runtime/problem.js';
 
 export const releaseProblems = problems({

@@ -1,4 +1,3 @@
-/** The reads of the releases actor. */
 import { assign, type Variant } from '../../../client/assignment.js';
 import { refused } from '../../../runtime/problem.js';
 import { documentName, type Store } from '../../../storage/store.js';
@@ -25,7 +24,6 @@ export function sortedReleases(state: ReleasesState): Release[] {
   return [...state.byId.values()].sort((one, other) => (one.spec.id < other.spec.id ? -1 : 1));
 }
 
-/** Throws `token_unknown`. */
 export function evaluate(state: ReleasesState, input: Evaluate, nowMs: number): Variant[] {
   const { gateway, gatewayToken, release: id, unit } = input;
   if (gatewayToken !== undefined) requireLiveGateway(state.gateways, gateway, gatewayToken, nowMs);
@@ -33,7 +31,6 @@ export function evaluate(state: ReleasesState, input: Evaluate, nowMs: number): 
   return wanted.flatMap((release) => (release ? assign(state.configOf(release, nowMs), unit) : []));
 }
 
-/** All trials of a kind, without their histories. */
 export function listTrials(
   store: Store,
   state: ReleasesState,
@@ -42,7 +39,6 @@ export function listTrials(
   return viewsOf(store, [...state.byId.values()], kind, false);
 }
 
-/** Throws `trial_unknown`. */
 export async function getTrial(
   store: Store,
   state: ReleasesState,

@@ -27,7 +27,6 @@ export function totalsKey(run: string, reporter: number): DocumentKey {
   return { kind: REPORT_KIND, id: `${run}/totals/${reporter}` };
 }
 
-/** The number of a run's rows. */
 export function rowCountKey(run: string): DocumentKey {
   return { kind: REPORT_KIND, id: `${run}/count` };
 }

@@ -1,4 +1,3 @@
-/** Routes for gateways' configuration, and for watching and steering experiments and rollouts. */
 import { array, optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route, type RouteContext } from '../../../http/routes/route.js';
 import { fields, nameWithText } from '../../../http/schema/schema.js';

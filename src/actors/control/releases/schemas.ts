@@ -1,4 +1,3 @@
-/** Release schemas, for HTTP and for messages between threads. */
 import { array, enums, optional } from 'superstruct';
 import {
   count,
@@ -72,7 +71,6 @@ export const interval = fields({
   status: enums(['worse', 'acceptable', 'undecided']),
 });
 
-/** The latest evaluation of a run. */
 export const verdict = fields({
   action: enums(['rollback', 'hold', 'promote']),
   reason: enums([
@@ -90,7 +88,6 @@ export const verdict = fields({
   ratio: enums(['unknown', 'ok', 'low', 'high']),
 });
 
-/** One entry of a trial's history. */
 export const historyEntry = fields({
   seq: count('The position in the history, from 0.'),
   at: time('When it happened.'),
@@ -107,7 +104,6 @@ export const historyEntry = fields({
   hash: name('SHA-256 over the other fields.'),
 });
 
-/** An experiment or a rollout. */
 export const trial = fields({
   name: name('The experiment’s name. A rollout has the ID of its release.'),
   kind: enums(TRIAL_KINDS),

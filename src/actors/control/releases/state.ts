@@ -71,7 +71,6 @@ export function releaseRecord(id: string, release: Release | undefined, format: 
   return { stream: RELEASES_STREAM, key: id, body };
 }
 
-/** Throws `StoreError` `incompatible` for a record of an unknown type. */
 export function decodeRelease(body: string): readonly [id: string, release: Release | null] {
   const envelope = decodeEnvelope(body);
   if (envelope.type !== 'release') {
@@ -83,7 +82,6 @@ export function decodeRelease(body: string): readonly [id: string, release: Rele
   return decodedFields(envelope, ['id', 'release']) as [string, Release | null];
 }
 
-/** Applies a record of any stream that the view follows. */
 export function applyRecord(state: ReleasesState, record: StoredRecord): void {
   if (record.stream === GATEWAYS_STREAM) followGateways(state.gateways, record);
   else if (record.stream === KILL_LIST_STREAM) applyKillRecord(state.kills, record);

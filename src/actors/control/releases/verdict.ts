@@ -114,7 +114,6 @@ function clustered(residuals: readonly number[]): number {
   return (length / (length - 1)) * sum(residuals, (one) => one ** 2);
 }
 
-/** Whether the effective number of reporters is large enough. */
 function isSpread(counts: readonly number[]): boolean {
   const total = sum(counts, (one) => one);
   return total > 0 && total ** 2 / sum(counts, (one) => one ** 2) >= REPORTERS_MIN;

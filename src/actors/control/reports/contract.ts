@@ -1,4 +1,3 @@
-/** The calls of the reports actor, as plain data that crosses threads. */
 import { actor, write } from '../../../runtime/actors/contract.js';
 import type { AsGateway } from '../releases/contract.js';
 

@@ -1,4 +1,3 @@
-/** Errors of outcome reports. */
 import { problems } from '../../../runtime/problem.js';
 
 export const reportProblems = problems({

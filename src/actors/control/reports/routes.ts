@@ -1,4 +1,3 @@
-/** The route with which gateways report outcomes. */
 import { REPORTERS } from '../../../client/assignment.js';
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import {

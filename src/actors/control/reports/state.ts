@@ -17,7 +17,6 @@ import { reportProblems } from './problems.js';
 /** About 150 gateway processes, counting restarts, that each serve all 64 reporters. */
 export const ROWS_MAX = 10_000;
 
-/** The documents that a report locks. */
 export function rowsOf({
   run,
   reporter,

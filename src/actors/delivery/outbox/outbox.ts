@@ -39,7 +39,6 @@ export interface Job {
   readonly atMs: number;
 }
 
-/** One receiver, and the kind of documents queued for it. */
 export interface Destination<Queued extends Job = Job> {
   /** The `destination` label in metrics. */
   readonly name: string;
@@ -206,7 +205,7 @@ export class Outbox<Queued extends Job = Job> {
     return 'done';
   }
 
-  /** Also applies if there was no receiver for that long: a new one must not get old events. */
+  /** Jobs also expire while no receiver is configured, so that a new one gets no old events. */
   private hasExpired({ key, atMs }: Job): boolean {
     const { clock, log } = this.environment;
     if (clock.wallMs() - atMs <= KEPT_MS) return false;

@@ -17,7 +17,6 @@ export interface DeliveryStatus {
 /** Keeps the periodic read small. Operators respond to any larger backlog the same way. */
 const BACKLOG_COUNTED_MAX = 1_000;
 
-/** The document with a destination's latest failure. */
 export function failureKey(destination: string): DocumentKey {
   return { kind: 'delivery-failure', id: destination };
 }
@@ -28,7 +27,6 @@ interface Queue {
   jobOf(document: StoredDocument): { readonly atMs: number };
 }
 
-/** Rejects with `StoreError`. */
 export async function readStatus(
   store: Store,
   queue: Queue,
@@ -46,7 +44,6 @@ export async function readStatus(
   };
 }
 
-/** Collects the `deliveries` fact from the facts of all actors. */
 export function deliveriesOf(
   facts: readonly Readonly<Record<string, unknown>>[],
 ): DeliveryStatus[] {

@@ -28,7 +28,6 @@ export const webhook = object({
 });
 export type WebhookSettings = Infer<typeof webhook>;
 
-/** Reports invalid settings through `yaml`. */
 export function checkWebhook(yaml: YamlReader, settings: WebhookSettings): void {
   const { url, allowPrivate } = settings;
   if (!isWebhookAddress(url, allowPrivate)) {

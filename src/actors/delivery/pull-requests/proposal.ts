@@ -18,7 +18,6 @@ export const pullRequest = fields({
 
 export type PullRequestView = View<typeof pullRequest>;
 
-/** A change to propose. */
 export interface Proposal<Change> {
   /** The key of its intent, which names the branch. */
   readonly key: string;
@@ -42,7 +41,6 @@ export interface ProposalJob<Change> {
   readonly proposal?: Proposal<Change>;
 }
 
-/** A document to commit. */
 export interface Queued extends DocumentKey {
   readonly body: string;
   readonly expiresAtMs: number | null;
@@ -60,7 +58,6 @@ export function code(text: string): string {
   return longest === 0 ? `\`${line}\`` : `${fence} ${line} ${fence}`;
 }
 
-/** The lines that commands print for a proposal. */
 export function pullRequestFacts(
   view: Received<typeof pullRequest> | undefined,
 ): [string, string][] {
@@ -76,7 +73,6 @@ export function pullRequestFacts(
   ];
 }
 
-/** The documents of one actor's proposals. */
 export class ProposalQueue<Change> {
   readonly statusKind: string;
   readonly jobKind: string;

@@ -24,7 +24,6 @@ export interface ForgeEnvironment extends OutboxEnvironment {
 const REFRESH_EVERY_MS = 60_000;
 const REFRESHED_AT_ONCE = 20;
 
-/** `editOf` turns a stored change into the edit of its file. */
 export function forgeDestination<Change>(
   environment: ForgeEnvironment,
   queue: ProposalQueue<Change>,

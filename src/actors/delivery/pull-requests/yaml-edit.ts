@@ -1,10 +1,8 @@
-/** Shared by the edits that pull requests make to YAML files of the policy directory. */
 import type { Document } from 'yaml';
 import { ObsoleteChange } from '../../../effects/forge/propose.js';
 import { readSettings, type SettingsFile } from '../../../policy/files/settings-file.js';
 import type { PolicyIssue } from '../../../policy/validation/issue.js';
 
-/** Throws `ObsoleteChange` for the first error. */
 export function requireNoErrors(issues: readonly PolicyIssue[]): void {
   const error = issues.find(({ severity }) => severity === 'error');
   if (error !== undefined)

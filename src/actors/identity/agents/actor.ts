@@ -44,7 +44,7 @@ interface AgentsDraft extends Issuing {
   readonly slots: Slots;
 }
 
-/** A result this close to the token's expiry is not cached; it exceeds `CACHED_MAX_MS`. */
+/** Results this close to the token's expiry are not cached. Must exceed `CACHED_MAX_MS`. */
 const NEAR_END_MS = 60_000;
 
 export function agentsActor(environment: AgentsEnvironment): ActorDefinition {

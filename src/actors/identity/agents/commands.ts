@@ -1,4 +1,3 @@
-/** `halo token exchange | issue | explain | revoke`. */
 import { type CommandOutput, type CommandSpec, Offline } from '../../../command-line/command.js';
 import { factsText } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';

@@ -15,7 +15,7 @@ export type AgentSummary = View<typeof agentSummary>;
 
 export type TeamSummary = View<typeof teamSummary>;
 
-/** The most that an entry of `workloads.yaml` grants. */
+/** The upper limits that an entry of `workloads.yaml` sets on a token. */
 export interface Grant {
   readonly agent: string;
   readonly scope: readonly string[];

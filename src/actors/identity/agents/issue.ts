@@ -38,7 +38,7 @@ interface Planned extends Pick<Claims, 'sub' | 'aud' | 'scope' | 'exp' | 'halo'>
   readonly checked?: ReplayChecked | undefined;
 }
 
-/** A new link, and the most that its agent may have. */
+/** A new link in the chain, with the upper limits on its scope, audiences and expiry. */
 interface Step extends Pick<Grant, 'scope' | 'audiences'>, Pick<Planned, 'exp' | 'checked'> {
   readonly link: Link;
 }

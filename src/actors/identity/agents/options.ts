@@ -1,4 +1,3 @@
-/** The server options of agent identity, and the key file that they name. */
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import type { OptionSpec } from '../../../command-line/option-table.js';
 import {
@@ -79,7 +78,6 @@ function isP256(pem: string): boolean {
   }
 }
 
-/** Throws as `readTokenKeys` does. */
 export async function agentSettings(
   { keyFile, createsKey, ...others }: AgentOptions,
   issuer: string,

@@ -6,9 +6,8 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { Holder, WorkloadToken } from './contract.js';
 import { agentProblems } from './problems.js';
 
-/** The document kind of used workload tokens and holder proofs. */
 export const REPLAY_KIND = 'token-replay';
-/** For the clocks of external issuers and clients. */
+/** The tolerated clock skew of external issuers and clients. */
 const LEEWAY_MS = 60_000;
 const PROOF_AGE_MAX_MS = 60_000;
 const REMAINING_MAX_MS = 24 * 3_600_000;
@@ -32,7 +31,6 @@ export function rejected(detail: string): CodedError {
   return refused(agentProblems.exchange_rejected, detail);
 }
 
-/** The rows that `checkReplay` reads. */
 export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): readonly RowKey[] {
   const row = { kind: REPLAY_KIND, id: replayId };
   const rows = issuanceId === undefined ? [row] : [row, { kind: REPLAY_KIND, id: issuanceId }];

@@ -1,4 +1,3 @@
-/** Agent identity schemas, for HTTP and for messages between threads. */
 import { array, optional, string } from 'superstruct';
 import {
   count,

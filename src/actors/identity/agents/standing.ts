@@ -16,7 +16,6 @@ export interface Snapshot {
   readonly nowMs: number;
 }
 
-/** Why the token is rejected; undefined if it is valid. */
 export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | undefined {
   if (at.nowMs >= exp * 1000) {
     return refusal(agentProblems.agent_token_expired, 'The token has expired.');

@@ -63,7 +63,6 @@ export class AgentsState {
   }
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function applyAgentsRecord(state: AgentsState, record: StoredRecord): void {
   state.outdated.addAll();
   if (record.stream === KILL_LIST_STREAM) {
@@ -88,7 +87,6 @@ export function applyAgentsRecord(state: AgentsState, record: StoredRecord): voi
   state.nextSlot = Math.max(state.nextSlot, slot + 1);
 }
 
-/** The record that replaces the slot's content. */
 export function revocationRecord(slot: number, revoked: Revocation, format: Format): Append {
   const { jti, reason, by, revokedAtMs } = revoked;
   const body = encodeFields(format, 'revocation', { slot, jti, reason, by, revokedAtMs });

@@ -1,4 +1,3 @@
-/** `halo teams`. */
 import { array } from 'superstruct';
 import type { CommandSpec } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';

@@ -6,7 +6,6 @@ import { BindingIndex, type Bindings, tablesOf } from './state.js';
 
 const UNBOUND = { issuer: '', subject: '', scimId: '', externalId: '', isOpen: false, barred: '' };
 
-/** The distinct bindings among those given. */
 export function distinct(...bindings: readonly (Binding | undefined)[]): readonly Binding[] {
   return [...new Set(bindings)].filter((binding) => binding !== undefined);
 }

@@ -19,7 +19,6 @@ export const BINDINGS_STREAM = 'bindings';
 /** Bounds what a kill or a deprovisioning of one user writes. */
 export const NAMES_MAX = 100;
 
-/** An account at an OpenID provider. */
 export interface OidcIdentity {
   readonly issuer: string;
   readonly subject: string;
@@ -60,14 +59,12 @@ const FIELDS = [
   'barred',
 ] as const satisfies readonly (keyof Binding)[];
 
-/** Encodes a binding in the format that storage specifies. */
 export function bindingRecord(binding: Binding, format: Format): Append {
   const fields = Object.fromEntries(FIELDS.map((name) => [name, binding[name]]));
   const body = encodeFields(format, 'binding', fields);
   return { stream: BINDINGS_STREAM, key: String(binding.ordinal), body };
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function decodeBinding({ body }: StoredRecord): Binding {
   const envelope = decodeEnvelope(body);
   const fields = envelope.type === 'binding' ? decodedFields(envelope, FIELDS) : [];

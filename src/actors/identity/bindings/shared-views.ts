@@ -1,4 +1,3 @@
-/** The views of the bindings that the actors of a thread share. */
 import type { SharedStreams } from '../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../storage/store.js';
 import { BINDINGS_STREAM } from './record.js';

@@ -1,5 +1,3 @@
-/** In-memory views of the stream `bindings`. */
-
 import type { StoredRecord } from '../../../storage/store.js';
 import { type Binding, decodeBinding, type OidcIdentity, oidcKey } from './record.js';
 
@@ -25,7 +23,6 @@ function eachKey(binding: Binding, visit: (kind: keyof ByKey<unknown>, key: stri
   if (binding.externalId !== '') visit('externalId', binding.externalId);
 }
 
-/** Finds bindings by any of their keys. */
 export class BindingIndex<ByOrdinal extends Table<number>, Keyed extends Table<string>> {
   constructor(
     readonly byOrdinal: ByOrdinal,

@@ -1,4 +1,3 @@
-/** Audit events for devices and enrollment tokens. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const DEVICE = 'device ID';

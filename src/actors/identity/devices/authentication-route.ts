@@ -8,7 +8,7 @@ import type { AuthenticationRoute } from '../../../http/routes/route.js';
 import { deviceProblems } from './problems.js';
 import { allowedDevice } from './schemas.js';
 
-/** The second is what Envoy's HTTP ext_authz makes of the first by appending the original path. */
+/** The second path serves Envoy's HTTP ext_authz, which appends the original request's path. */
 export const DEVICE_AUTHENTICATION_PATHS = [
   '/api/v1/auth/device',
   '/api/v1/auth/device/*',

@@ -1,5 +1,3 @@
-/** `halo devices` and `halo enroll-token`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
@@ -28,7 +26,6 @@ function stateOf({ revokedAt, killed }: Device): string {
   return killed ? 'killed' : 'active';
 }
 
-/** Fetches as many pages as needed for `limit` devices. */
 export async function listDevices(
   api: Api,
   query: { readonly limit: number; readonly user?: string },
@@ -60,7 +57,6 @@ export async function rotateDevice(
   return { value, text: `${credential}\n` };
 }
 
-/** Creates a single-use token that enrolls one device for the user. */
 export async function mintEnrollmentToken(
   api: Api,
   user: string,

@@ -1,5 +1,3 @@
-/** `halo devices list | show | revoke | rotate` and `halo enroll-token`. */
-
 import type { CommandSpec } from '../../../command-line/command.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
 import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
@@ -17,7 +15,6 @@ import {
 /** Matches the API's limit of one day. */
 const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: 86_400_000 };
 
-/** `halo enroll-token`, a top-level command. */
 export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   usage: 'enroll-token <user>',
   description: 'Create a single-use enrollment token for a user’s device',
@@ -31,7 +28,6 @@ export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   },
 };
 
-/** In help order. */
 export const DEVICE_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

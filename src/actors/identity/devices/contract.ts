@@ -1,5 +1,3 @@
-/** The devices actor's calls, as plain data that crosses threads. */
-
 import type { Party } from '../../../audit-format/event.js';
 import {
   type ForgetCredentials,
@@ -154,17 +152,14 @@ export type DeviceView = View<typeof device>;
 /** The length of `dev_` plus a UUID, which is where a packed result splits. */
 const DEVICE_ID_LENGTH = 40;
 
-/** Packs the result of `authenticate` into one string. */
 export function packAllowed(id: string, user: string, holds: 'once' | 'lasting' = 'once'): string {
   return packAuthentication(id + user, holds);
 }
 
-/** The device ID in a packed result. */
 export function allowedId(packed: string): string {
   return packed.slice(1, 1 + DEVICE_ID_LENGTH);
 }
 
-/** The user in a packed result. */
 export function allowedUser(packed: string): string {
   return packed.slice(1 + DEVICE_ID_LENGTH);
 }

@@ -1,4 +1,3 @@
-/** Work that an HTTP thread offloads to its CPU pool: named functions of plain data. */
 import { verifyEd25519 } from './ed25519-proof.js';
 
 /** The key and the signature are in base64url. */

@@ -240,7 +240,6 @@ function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
 
 /** The inputs for validating a token, under the lock or before it. */
 export interface TokenValidator {
-  /** The storage clock. */
   readonly nowMs: number;
   /** The time of the user's last void, or 0. */
   voidedUpToMs(user: string): number;
@@ -248,7 +247,6 @@ export interface TokenValidator {
   isTokenEnded(token: IssuedToken): boolean;
 }
 
-/** Whether the token is neither expired, voided nor ended by a deprovisioning. */
 export function isTokenLive(validator: TokenValidator, row: TokenRow): boolean {
   const isVoid = validator.voidedUpToMs(row.user) > (row.limited ?? row).voidedBeforeMs;
   return row.expiresAtMs > validator.nowMs && !isVoid && !validator.isTokenEnded(row);

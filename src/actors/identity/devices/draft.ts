@@ -1,4 +1,3 @@
-/** A write batch's pending device changes, layered over the view. */
 import type { Random } from '../../../runtime/random.js';
 import type { BatchEvidence } from '../../../writes/batch-audit.js';
 import type { BatchValues } from '../../../writes/batch-values.js';
@@ -23,7 +22,6 @@ import {
   toAppend,
 } from './state.js';
 
-/** Lookups see the batch's own changes. */
 export class DevicesDraft {
   private readonly devices;
   private readonly digests;

@@ -3,7 +3,6 @@ import { createPublicKey, verify } from 'node:crypto';
 
 const PREFIX = 'halo-enroll-v1\n';
 
-/** The message that the device signs. */
 export function enrollmentProofMessage(token: string): string {
   return PREFIX + token;
 }

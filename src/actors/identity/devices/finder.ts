@@ -15,7 +15,6 @@ const ID_PREFIX = 'dev_';
 const END = '\0';
 const ORDINAL_DIGITS = 10;
 
-/** One per view. */
 export class DeviceFinder {
   readonly users: KeyIndex;
   private readonly ids: KeyIndex;

@@ -52,7 +52,6 @@ export function tokenGeneration(known: Generations, token: IssuedToken): number 
   return ended !== undefined && token.voidedBeforeMs >= ended.upToMs ? ended.generation : 0;
 }
 
-/** Whether a deprovisioning ended the token. */
 export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
   const { creator } = token;
   if (creator && isBlocked(known.directory.get(creator.user), creator.generation)) return true;
@@ -72,7 +71,6 @@ export function impliedRevocation(known: Generations, device: Device): Revocatio
   return { id: device.id, atMs, reason: REASON, by: SERVER.id, generation };
 }
 
-/** The device's explicit or implied revocation. */
 export function revocationOf(state: DevicesState, device: Device): Revocation | undefined {
   return state.revocations.get(device.id) ?? impliedRevocation(state, device);
 }

@@ -45,7 +45,6 @@ export class LastSeenTracker {
     return seen;
   }
 
-  /** Called in the background. */
   async flushIfDue(): Promise<void> {
     if (this.clock.monotonicMs() - this.flushedAtMs >= LAST_SEEN_FLUSH_MS) await this.flush();
   }

@@ -1,4 +1,3 @@
-/** Error codes for devices. */
 import { problems } from '../../../runtime/problem.js';
 
 export const deviceProblems = problems({

@@ -1,4 +1,3 @@
-/** Identifies the requester on routes that devices, gateways and users can all call. */
 import type { RouteCaller } from '../../../http/routes/route.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { allowedId, allowedUser, devices } from './contract.js';

@@ -1,5 +1,3 @@
-/** Routes that list, show and revoke devices and rotate their credentials. */
-
 import { optional } from 'superstruct';
 import type { PageQuery } from '../../../http/routes/paging.js';
 import { cursorInvalid } from '../../../http/routes/paging.js';
@@ -63,7 +61,6 @@ const listDevices = defineRoute({
   },
 });
 
-/** The response with one page of the devices that match the filter. */
 export async function listedDevices(
   ask: Ask,
   query: PageQuery,

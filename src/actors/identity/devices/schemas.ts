@@ -1,5 +1,3 @@
-/** Device schemas for HTTP and for messages between threads. */
-
 import { array, boolean, optional } from 'superstruct';
 import { BY_EPOCH_POSITION, paging } from '../../../http/routes/paging.js';
 import { count, fields, name, opaque, time, userName, word } from '../../../http/schema/schema.js';
@@ -12,7 +10,6 @@ const identity = {
   enrolledAt: time('When it enrolled.'),
 };
 
-/** A device in the enrollment response. */
 export const enrolledDevice = fields(identity);
 
 /** A device in API responses. Excludes digests. */

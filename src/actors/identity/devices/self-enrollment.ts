@@ -1,4 +1,3 @@
-/** Decides whether a user may enroll a device without an administrator. */
 import type { SelfEnrollment } from './contract.js';
 import { countUnrevoked } from './generations.js';
 import type { PortalSettings } from './settings.js';

@@ -32,7 +32,6 @@ export interface Device {
   readonly name: string;
   readonly platform: string;
   readonly enrolledAtMs: number;
-  /** Digest of the current credential. */
   readonly digest: string;
   /** Digest of the previous credential, valid until `previousUntilMs` on the storage clock. */
   readonly previousDigest: string | undefined;
@@ -99,7 +98,6 @@ export class DeviceRecords {
   readonly endedTokens = new Map<string, EndedTokens>();
 }
 
-/** What one record changed. */
 export interface DeviceChange {
   /** The device as it was before it was replaced or revoked. */
   readonly before?: Device | undefined;
@@ -107,7 +105,6 @@ export interface DeviceChange {
   readonly isRevocation?: true;
 }
 
-/** The devices that the actors of a thread share. */
 export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecord> = {
   streams: [DEVICES_STREAM],
   emptyState: () => new DeviceRecords(),
@@ -144,7 +141,6 @@ export class DevicesState extends DeviceRecords {
     return this.byOrdinal.length;
   }
 
-  /** The ordinals of the user's devices, ascending. */
   ordinalsOf(user: string): readonly number[] {
     const ordinals = this.byUser.get(user);
     return ordinals === undefined ? [] : typeof ordinals === 'number' ? [ordinals] : ordinals;
@@ -229,7 +225,6 @@ function outdateAllOf(state: DevicesState, user: string): void {
   for (const ordinal of state.ordinalsOf(user)) outdate(state, state.byOrdinal[ordinal]);
 }
 
-/** Whether the digest authenticates the device at that storage time. */
 export function isLiveCredential(device: Device, digest: string, storeTimeMs: number): boolean {
   return (
     device.digest === digest ||
@@ -237,7 +232,6 @@ export function isLiveCredential(device: Device, digest: string, storeTimeMs: nu
   );
 }
 
-/** Whether the device or its user is on the kill list at that storage time. */
 export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
   const { kills } = state;
   if (kills.entries.size === 0) return false;

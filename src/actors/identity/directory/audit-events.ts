@@ -1,4 +1,3 @@
-/** Audit events for users and groups. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const BY_SERVICE = ['directory-service'];

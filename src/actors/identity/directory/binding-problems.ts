@@ -1,4 +1,3 @@
-/** Error codes for identity bindings. */
 import { problems } from '../../../runtime/problem.js';
 
 export const bindingProblems = problems({

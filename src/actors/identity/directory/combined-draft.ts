@@ -13,7 +13,6 @@ import { ScimState } from './scim/state.js';
 import { directoryView } from './shared-view.js';
 import type { DirectoryState } from './state.js';
 
-/** The streams that the actor follows. */
 export class DirectoryView {
   readonly users: DirectoryState;
   readonly scim = new ScimState();

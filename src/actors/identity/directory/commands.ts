@@ -1,5 +1,3 @@
-/** `halo user show | deprovision | reinstate | relink`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec, Output } from '../../../command-line/command.js';
 import { factsText } from '../../../command-line/console.js';
@@ -41,7 +39,6 @@ const RELINK: CommandSpec = {
   },
 };
 
-/** In help order. */
 export const USER_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'show <user>',

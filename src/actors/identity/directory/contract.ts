@@ -1,5 +1,3 @@
-/** The directory actor's calls, as plain data that crosses threads. */
-
 import type { Party } from '../../../audit-format/event.js';
 import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
 import type { PrefixPage } from '../../../runtime/collections/key-index.js';
@@ -41,7 +39,6 @@ export interface DirectoryUser {
   readonly signedOut: number;
   /** The user's SCIM groups. */
   readonly groups: readonly string[];
-  /** Whether the user is provisioned through SCIM. */
   readonly isProvisioned: boolean;
   /** When `generation` last increased, in Unix epoch ms on the storage clock; 0 if never. */
   readonly endedAtMs: number;
@@ -66,19 +63,17 @@ export interface SignOutUser extends ByAdmin {
   readonly user: string;
 }
 
-/** The user's new sign-out counter, and the audit record's ref. */
 export interface SignedOutUser {
   readonly signedOut: number;
   readonly ref: string;
 }
 
-/** The identity behind a user name. */
 export interface UserIdentity {
   /** Whether the name has signed in through OIDC or was provisioned. */
   readonly isKnown: boolean;
   /** All names of the identity, starting with the requested one. */
   readonly names: readonly string[];
-  /** Those that the requested name's last deprovisioning applied to. */
+  /** The names that the requested name's last deprovisioning applied to. */
   readonly endedNames: readonly string[];
   readonly binding: Binding | undefined;
 }
@@ -98,13 +93,11 @@ export interface RelinkAll extends ByAdmin {
   readonly page?: { readonly from: number; readonly end: number };
 }
 
-/** How many names one page relinked. */
 export interface RelinkedPage {
   readonly relinked: number;
   readonly next?: NonNullable<RelinkAll['page']>;
 }
 
-/** Sets whether only users provisioned through SCIM are allowed. */
 export interface RequireDirectory extends ByAdmin {
   readonly isRequired: boolean;
 }

@@ -1,5 +1,3 @@
-/** Logic for each user directory write, applied to a batch's draft. */
-
 import type { Writes } from '../../../writes/stream.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { directory } from './contract.js';

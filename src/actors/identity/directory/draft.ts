@@ -50,7 +50,7 @@ export class DirectoryDraft {
     return this.put({ ...user, active: true }, 'user.reinstated', by, reason);
   }
 
-  /** Ends everything that was issued to the user, who stays active if they were. */
+  /** Revokes everything issued to the user, without changing their status. */
   endCredentials(name: string): void {
     const user = this.get(name);
     if (user.active) this.store({ ...user, ...this.ended(user) });
@@ -75,7 +75,6 @@ export class DirectoryDraft {
     this.store({ ...user, ...ended, isProvisioned: true });
   }
 
-  /** Marks the user as no longer provisioned through SCIM. */
   release(name: string): void {
     const user = this.get(name);
     if (user.isProvisioned) this.store({ ...user, isProvisioned: false });
@@ -89,7 +88,6 @@ export class DirectoryDraft {
     }
   }
 
-  /** Sets whether unprovisioned users are blocked. */
   require(isRequired: boolean, by: Party): RequiredDirectory {
     if (isRequired === this.isRequired) return { isRequired };
     const data = { required: isRequired };

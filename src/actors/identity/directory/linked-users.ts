@@ -52,7 +52,6 @@ export function reinstateAll(
   return reinstated;
 }
 
-/** Ends the sessions under every name. */
 export function signOutAll(
   { users, bindings }: CombinedDraft,
   { user, by }: SignOutUser,
@@ -62,7 +61,6 @@ export function signOutAll(
   return signedOut;
 }
 
-/** What the directory knows about the identity behind a name. */
 export function identityOf({ users, bindings }: DirectoryView, user: string): UserIdentity {
   const { endedAtMs, isProvisioned } = userIn(users, user);
   const binding = bindings.ofName(user);

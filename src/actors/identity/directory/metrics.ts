@@ -1,9 +1,7 @@
-/** Metric families for SCIM provisioning. */
 import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { directory } from './contract.js';
 
-/** The part of the actor's `inspect` result that is used here. */
 interface DirectoryFacts {
   readonly provisioned: number;
   readonly massRemovalAtMs: number;

@@ -1,4 +1,3 @@
-/** Error codes for deprovisioned and unprovisioned users. */
 import { problems } from '../../../runtime/problem.js';
 
 export const directoryProblems = problems({

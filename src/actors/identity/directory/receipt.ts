@@ -21,7 +21,6 @@ export interface CreatedCredential {
   readonly user?: string;
 }
 
-/** Lists the user's credentials of one kind. */
 export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCredential[]>;
 
 /** What the directory's routes need from actors that it cannot import. */

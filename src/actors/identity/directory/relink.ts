@@ -73,7 +73,8 @@ function release(draft: CombinedDraft, { user, to, by, reason }: Relink, barred:
   if (scimHolder) bindings.put({ ...scimHolder, scimId: '', externalId: '' });
   const oidcHolder = to && bindings.ofOidc(to);
   if (oidcHolder) bindings.put({ ...oidcHolder, issuer: '', subject: '', isOpen: true });
-  // An open binding keeps its old identity, which therefore cannot escape a revocation by renaming.
+  // An open binding keeps its old OIDC identity, so that this identity cannot escape a
+  // revocation by signing in under another name.
   const named = bindings.ofName(user);
   const { issuer = '', subject = '' } = to ?? named ?? {};
   const change = { issuer, subject, scimId, externalId: '', isOpen: to === undefined, barred };

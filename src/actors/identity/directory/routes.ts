@@ -1,5 +1,3 @@
-/** Routes that show, deprovision, reinstate and relink users. */
-
 import { optional } from 'superstruct';
 import { httpProblems } from '../../../http/problems/problems.js';
 import {
@@ -139,7 +137,6 @@ function relinkAllUsers(sources: UserSources): Route {
   });
 }
 
-/** `sources` gives access to the other actors that hold data about a user. */
 export function directoryRoutes(sources: UserSources): readonly Route[] {
   return [
     getUser(sources),

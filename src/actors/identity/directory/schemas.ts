@@ -1,4 +1,3 @@
-/** Response schemas of the user routes. */
 import { array, boolean, enums, optional } from 'superstruct';
 import { count, fields, name, time, userName } from '../../../http/schema/schema.js';
 

@@ -1,7 +1,3 @@
-/**
- * The view of the directory that the actors of a thread share; see
- * `runtime/streams/shared-view.ts`.
- */
 import type { SharedStreams } from '../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../storage/store.js';
 import type { DirectoryUser } from './contract.js';

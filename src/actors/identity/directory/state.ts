@@ -26,7 +26,6 @@ export class DirectoryState {
   /** The stored users, by canonical name. */
   readonly named = new Map<string, DirectoryUser>();
   readonly nameIndex = new KeyIndex(this.named);
-  /** Whether only users provisioned through SCIM are allowed. */
   isRequired = false;
 
   /** Whether the directory blocks no user at all. */
@@ -100,7 +99,6 @@ export function userRecord({ last, ...user }: DirectoryUser, format: Format): Ap
   return { stream: DIRECTORY_STREAM, key: user.user, body };
 }
 
-/** The record that stores whether SCIM provisioning is required. */
 export function requiredRecord(isRequired: boolean, format: Format): Append {
   const body = encodeFields(format, 'settings', { isRequired });
   return { stream: DIRECTORY_STREAM, key: SETTINGS_KEY, body };

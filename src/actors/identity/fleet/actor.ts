@@ -53,7 +53,7 @@ export interface FleetEnvironment extends SettledEnvironment, Omit<PollerEnviron
   readonly random: Random;
 }
 
-/** A result this close to its expiry is not cached; it exceeds `CACHED_MAX_MS`. */
+/** Results this close to their expiry are not cached. Must exceed `CACHED_MAX_MS`. */
 const NEAR_END_MS = 60_000;
 const FORGET_ALL: ForgetCredentials = { credentials: 'all' };
 
@@ -196,7 +196,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
       about: `${device.id} of ${device.user}: ${codes}`,
     };
     if (!device.unconfirmed) return rejection;
-    // The first use of a credential ends the retries of its enrollment.
+    // Tell the devices actor too: a credential's first use ends the retries of its enrollment.
     return this.environment
       .ask(devices)
       .authenticate(digest)

@@ -6,12 +6,11 @@ import type { FleetSummary } from './contract.js';
 import { summarize } from './inventory.js';
 import type { Snapshot } from './posture.js';
 
-/** 100,000 devices are counted every 30 seconds. */
+/** The pause between counts grows with the fleet: 30 seconds for 100,000 devices. */
 const PAUSE_MS_PER_DEVICE = 0.3;
 /** Counts that are overdue by this much, as in a storage outage, are no longer trusted. */
 const OVERDUE_MAX_MS = 30_000;
 
-/** The latest counts by posture. */
 export class Census {
   private last: FleetSummary | undefined;
   private dueMs = Number.NEGATIVE_INFINITY;

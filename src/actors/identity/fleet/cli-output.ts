@@ -1,4 +1,3 @@
-/** The output of `halo fleet list` and `show`. */
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
 import type { Received } from '../../../command-line/read-response.js';
 import type { devicePosture, fleetDevice, fleetSummary } from './schemas.js';
@@ -22,7 +21,6 @@ const COLUMNS: ReadonlyArray<Column<Device>> = [
   },
 ];
 
-/** One row per device, with its first reason. */
 export function devicesText(devices: readonly Device[]): string {
   return devices.length === 0 ? 'No devices.\n' : tableText(COLUMNS, devices);
 }
@@ -31,7 +29,6 @@ function counts(pairs: ReadonlyArray<readonly [string, number]>): string {
   return pairs.map(([name, devices]) => `${name}: ${devices}`).join(', ') || '-';
 }
 
-/** The counts, and the release pointer if one is required. */
 export function summaryText(summary: Summary): string {
   const { configured, devices, silent, posture, release, pointer } = summary;
   const tally = (all: Summary['versions']) => counts(all.map((one) => [one.name, one.devices]));
@@ -58,7 +55,6 @@ function pointerFacts(pointer: NonNullable<Summary['pointer']>): Fact[] {
   return facts;
 }
 
-/** Every reason with its hint, followed by the reported facts. */
 export function deviceText(
   id: string,
   { posture, release, reportedAt, reasons }: Received<typeof devicePosture>,

@@ -1,4 +1,3 @@
-/** `halo fleet list | show | keygen | sign-pointer`. */
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
@@ -67,5 +66,4 @@ async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
 }
 
-/** In help order. */
 export const FLEET_COMMANDS: readonly CommandSpec[] = [LIST, SHOW, ...POINTER_COMMANDS];

@@ -1,5 +1,3 @@
-/** The calls of the fleet actor, as plain data that crosses threads. */
-
 import type { ForgetCredentials, StillAllowed } from '../../../credentials/auth-cache.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';

@@ -1,5 +1,3 @@
-/** Stores reports, on a batch's draft. */
-
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { failure, toError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
@@ -21,7 +19,6 @@ import { deviceOf, type FleetState, reportRecord } from './state.js';
 
 const KINDS_MAX = 8;
 
-/** The state overlaid with one batch's reports. */
 export class FleetDraft implements Snapshot {
   readonly nowMs: number;
   readonly pointer: PointerDraft;

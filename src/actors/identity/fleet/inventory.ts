@@ -17,7 +17,7 @@ import { postureOf, type Snapshot } from './posture.js';
 import { factOf } from './rules.js';
 import { MAX_AGE_DEFAULT_MS } from './settings.js';
 
-/** A fraction of a millisecond. */
+/** Devices scanned per event-loop iteration, which takes a fraction of a millisecond. */
 const DEVICES_PER_TURN = 500;
 /** Devices choose their platform and version, so the number of distinct ones needs a bound. */
 const TALLY_MAX = 50;
@@ -57,7 +57,6 @@ function versionIn(report: Report | undefined): string | undefined {
   return typeof version === 'string' && VERSION.test(version) ? version : undefined;
 }
 
-/** Counts by posture, release, platform and daemon version. */
 export async function summarize(at: Snapshot, clock: Clock): Promise<FleetSummary> {
   const posture = { compliant: 0, noncompliant: 0, unknown: 0 };
   const release = { current: 0, outdated: 0, unknown: 0 };

@@ -1,12 +1,9 @@
-/** Metric families for the fleet. */
 import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type FleetSummary, fleet } from './contract.js';
 
-/** The result of the fleet actor's `inspect`. */
 export interface FleetFacts {
   readonly reports: number;
-  /** Whether there is a `posture.yaml`. */
   readonly hasPosturePolicy: boolean;
   /** Null until the first count. */
   readonly posture: FleetSummary['posture'] | null;

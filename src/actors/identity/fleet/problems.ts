@@ -1,4 +1,3 @@
-/** Error codes for fleet reports and posture. */
 import { problems } from '../../../runtime/problem.js';
 
 export const fleetProblems = problems({

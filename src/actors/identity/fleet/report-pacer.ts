@@ -13,7 +13,6 @@ declare module '../../../http/routes/route.js' {
 /** The shortest time between two groups. */
 export const GROUP_PERIOD_MS = 100;
 
-/** One per HTTP thread. */
 export class ReportPacer {
   private releasedAtMs = Number.NEGATIVE_INFINITY;
   private group: Promise<void> | undefined;

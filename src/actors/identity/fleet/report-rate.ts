@@ -23,7 +23,6 @@ export class ReportRate {
     return Math.ceil(((recent[0] ?? nowMs) + WINDOW_MS - nowMs) / 1000);
   }
 
-  /** Counts a committed report. */
   add(key: string): void {
     const nowMs = this.clock.monotonicMs();
     const recent = this.recent(key, nowMs);

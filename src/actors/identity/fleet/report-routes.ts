@@ -1,4 +1,3 @@
-/** Routes that store and list fleet reports. */
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '../../../http/routes/paging.js';
 import { defineRoute, type Route, type RouteCaller } from '../../../http/routes/route.js';

@@ -1,4 +1,3 @@
-/** Routes that show the posture of the fleet, a device or a user. */
 import { array, optional } from 'superstruct';
 import { mayActAs } from '../../../credentials/roles.js';
 import { httpProblems } from '../../../http/problems/problems.js';

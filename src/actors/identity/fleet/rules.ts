@@ -3,12 +3,10 @@ import type { Reason } from './contract.js';
 
 export const OPERATORS = ['eq', 'ne', 'in', 'gte', 'lte', 'versionGte'] as const;
 
-/** The value of a fact. */
 export type Scalar = string | number | boolean;
 /** A report's facts. Null counts as absent. */
 export type Facts = Readonly<Record<string, unknown>>;
 
-/** One entry of `require`. */
 export interface Rule {
   readonly fact: string;
   readonly op: (typeof OPERATORS)[number];
@@ -33,7 +31,7 @@ const EXPECTED: Readonly<Record<Rule['op'], string>> = {
 };
 const SHOWN_MAX = 200;
 
-/** Other names of `halod`'s platforms. A rule that misses its devices would pass them all. */
+/** Aliases of `halod`'s platform names. A rule for an unmatched name would apply to no device. */
 const PLATFORM_ALIASES: ReadonlyMap<string, string> = new Map([
   ...['darwin', 'mac', 'macosx', 'osx'].map((alias) => [alias, 'macos'] as const),
   ...['win', 'win32', 'win64'].map((alias) => [alias, 'windows'] as const),
@@ -55,12 +53,10 @@ export function versionOf(value: unknown): readonly number[] | undefined {
   return VERSION.exec(String(value))?.[1]?.split('.').map(Number);
 }
 
-/** The fact's value; undefined if it is absent. */
 export function factOf(facts: Facts, name: string): Scalar | undefined {
   return Object.hasOwn(facts, name) ? ((facts[name] as Scalar | null) ?? undefined) : undefined;
 }
 
-/** Whether masking replaced the value or a part of it. */
 export function isMasked(value: Scalar): boolean {
   return typeof value === 'string' && MASKED.test(value);
 }

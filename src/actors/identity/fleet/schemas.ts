@@ -1,4 +1,3 @@
-/** Fleet schemas for HTTP and for messages between threads. */
 import { array, optional } from 'superstruct';
 import {
   count,

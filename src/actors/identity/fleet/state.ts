@@ -32,7 +32,6 @@ export const FLEET_STREAM = 'fleet';
 /** Every reporter replaces its records every few minutes. */
 const IN_STREAM = { stream: FLEET_STREAM, isShortLived: true } as const;
 
-/** The views that `FleetState` uses. */
 export const FLEET_VIEWS = [devicesView, directoryView, bindingsView];
 
 const REPORT_FIELDS = ['reporter', 'kind', 'receivedAtMs', 'atMs', 'data'];
@@ -58,12 +57,10 @@ export class FleetState {
   }
 }
 
-/** The ID of the device that sent the report; undefined for other reporters. */
 export function deviceOf({ reporter }: Pick<Report, 'reporter'>): string | undefined {
   return reporter.startsWith(DEVICE_REPORTER) ? reporter.slice(DEVICE_REPORTER.length) : undefined;
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function applyFleetRecord(state: FleetState, record: StoredRecord): void {
   if (record.stream !== FLEET_STREAM) {
     applyRecord(state.devices, record);
@@ -93,7 +90,7 @@ function applyReport(state: FleetState, report: Report): void {
   const id = report.kind === DEVICE_KIND ? deviceOf(report) : undefined;
   if (id === undefined) return;
   state.deviceReports.set(id, report);
-  // Most reports repeat the last one, which only extends a cached result.
+  // Most reports repeat the previous facts, so the cached result stays valid.
   if (before === undefined || hasSameFacts(before, report)) return;
   const device = state.devices.byId.get(id);
   if (device !== undefined) state.devices.outdated.add(device.digest);
@@ -104,7 +101,6 @@ function hasSameFacts({ data: one }: Report, { data: other }: Report): boolean {
   return names.length === Object.keys(other).length && names.every((n) => one[n] === other[n]);
 }
 
-/** The record that replaces the reporter's last report of that kind. */
 export function reportRecord(report: Report, format: Format): Append {
   const { reporter, kind, receivedAtMs, atMs, data } = report;
   const body = encodeFields(format, 'report', { reporter, kind, receivedAtMs, atMs, data });
@@ -116,7 +112,6 @@ export function pointerRecord(pointer: StoredPointer | null, format: Format): Ap
   return { ...IN_STREAM, key: POINTER_RECORD, body: encodePointer(pointer, format) };
 }
 
-/** The record that replaces the pointer's fetch state. */
 export function fetchStateRecord(state: FetchState, format: Format): Append {
   const body = encodeFields(format, FETCH_STATE_RECORD, { state });
   return { ...IN_STREAM, key: FETCH_STATE_RECORD, body };

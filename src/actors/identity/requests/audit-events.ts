@@ -1,4 +1,3 @@
-/** Audit events for access requests. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const WHAT = {

@@ -1,5 +1,3 @@
-/** CLI output for access requests. */
-
 import type { CommandOutput } from '../../../command-line/command.js';
 import { type Column, factsText, tableText, timeColumn } from '../../../command-line/console.js';
 import { formatDuration } from '../../../command-line/option-values.js';

@@ -1,5 +1,3 @@
-/** `halo request list | create | show | approve | deny | end`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
@@ -101,7 +99,6 @@ function actionCommand(word: keyof typeof ACTIONS): CommandSpec {
   };
 }
 
-/** In help order. */
 export const REQUEST_COMMANDS: readonly CommandSpec[] = [
   LIST,
   CREATE,

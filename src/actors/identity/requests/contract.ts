@@ -1,5 +1,3 @@
-/** The access requests actor's calls, as plain data that crosses threads. */
-
 import type { Role, TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -85,7 +83,6 @@ export const requests = actor(
     /** Like `list`, and may be served from an outdated view. */
     page: read<ListRequests & AllowsStale, { items: readonly RequestView[]; staleMs?: number }>(),
     countPending: read<void, number>(),
-    /** The items in `requests.yaml`. */
     offers: read<void, readonly Pick<RequestView, 'kind' | 'item' | 'seconds'>[]>(),
     /** How many of that user's requests their last deprovisioning ended. */
     endedOf: read<string, number>(),

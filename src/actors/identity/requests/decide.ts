@@ -1,5 +1,3 @@
-/** Logic for creating, approving, denying and ending requests, applied to a batch's draft. */
-
 import type { Party } from '../../../audit-format/event.js';
 import { mayActAs, type Role } from '../../../credentials/roles.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
@@ -180,7 +178,7 @@ function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
   return result;
 }
 
-/** Ends what was approved on the strength of a grant, and what depends on that in turn. */
+/** Ends the grants whose approver relied on this grant, transitively. */
 function endDependents(draft: RequestsDraft, id: string): void {
   const ended = [id];
   for (const parent of ended) {

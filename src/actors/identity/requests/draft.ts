@@ -1,4 +1,3 @@
-/** A write batch's pending changes to access requests, layered over the view. */
 import type { Random } from '../../../runtime/random.js';
 import { Slots } from '../../../writes/slots.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -15,7 +14,6 @@ import { type RequestsState, unrecordedEnds, viewOf } from './state.js';
 /** How long an ended request stays listed. After that, only the audit log has it. */
 export const KEPT_MS = 30 * 86_400_000;
 
-/** Lookups see the batch's own changes. */
 export class RequestsDraft {
   private readonly changed = new Map<string, AccessRequest>();
   private readonly slots: Slots;
@@ -43,7 +41,6 @@ export class RequestsDraft {
     return this.changed.get(id) ?? this.state.byId.get(id);
   }
 
-  /** The user's pending request for that item, if any. */
   pending(user: string, kind: string, item: string): AccessRequest | undefined {
     const known = this.state.byUser.of(user).map(({ id }) => this.find(id));
     return [...known, ...this.changed.values()].find(
@@ -55,12 +52,10 @@ export class RequestsDraft {
     );
   }
 
-  /** Every name of the user's identity. */
   namesOf(user: string): readonly string[] {
     return this.state.links.namesOf(user);
   }
 
-  /** The active grants that match. */
   active(matches: (grant: AccessRequest) => boolean): readonly AccessRequest[] {
     const unchanged = [...this.state.given].filter(({ id }) => !this.changed.has(id));
     return [...unchanged, ...this.changed.values()].filter(

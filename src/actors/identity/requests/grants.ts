@@ -41,12 +41,10 @@ export function backingGrants(
   return found.every((grant) => grant !== undefined) ? [...new Set(found)] : undefined;
 }
 
-/** The earlier of `untilMs` and the end of any of the grants. */
 export function cappedBy(grants: readonly AccessRequest[], untilMs: number): number {
   return Math.min(untilMs, ...grants.map(({ endsAtMs = untilMs }) => endsAtMs));
 }
 
-/** One per view. */
 export class Grants {
   private readonly bySlot = new Map<number, AccessRequest>();
   private readonly byUser = new MultiMap<AccessRequest>();

@@ -1,4 +1,3 @@
-/** Error codes for access requests. */
 import { problems } from '../../../runtime/problem.js';
 
 export const requestProblems = problems({

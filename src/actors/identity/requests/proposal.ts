@@ -10,12 +10,10 @@ import type { RequestView } from './contract.js';
 import { type AccessRequest, ROLE_KIND } from './record.js';
 import type { Offer } from './settings.js';
 
-/** The access to make permanent. */
 export type AccessChange = Pick<AccessRequest, 'user' | 'kind' | 'item'>;
 
 export const accessProposals = new ProposalQueue<AccessChange>('access-request');
 
-/** The key of a request's intent. */
 export function proposalKeyOf(id: string): string {
   return `${id}.pull-request`;
 }

@@ -16,7 +16,6 @@ import type { RequestStatus } from './contract.js';
 /** One record per slot; see `RequestsDraft.takeSlot`. */
 export const REQUESTS_STREAM = 'requests';
 
-/** The kind of request that grants a Halos role. */
 export const ROLE_KIND = 'role';
 
 /** A request expires if it stays undecided for this long. */
@@ -54,7 +53,6 @@ export interface AccessRequest {
   readonly backers?: readonly Holder[] | undefined;
 }
 
-/** A user, and the generation under which they hold a grant. */
 export type Holder = readonly [user: string, generation: number];
 
 /** The user of a request, and everyone whose deprovisioning ends it too. */
@@ -131,7 +129,6 @@ export function requestRecord(request: AccessRequest, format: Format): Append {
   return { stream: REQUESTS_STREAM, key: `slot/${request.slot}`, body };
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function decodeRequest(body: string): AccessRequest {
   const envelope = decodeEnvelope(body);
   if (envelope.type !== 'request') {

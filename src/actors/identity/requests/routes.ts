@@ -1,5 +1,3 @@
-/** Routes for requesting, approving and ending just-in-time access. */
-
 import { array, optional } from 'superstruct';
 import { mayActAs, type Role } from '../../../credentials/roles.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';

@@ -1,4 +1,3 @@
-/** Access request schemas for HTTP and for messages between threads. */
 import { enums, optional } from 'superstruct';
 import { count, fields, name, time, userName, yesOrNo } from '../../../http/schema/schema.js';
 import { pullRequest } from '../../delivery/pull-requests/proposal.js';

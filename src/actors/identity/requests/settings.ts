@@ -19,7 +19,6 @@ const offer = object({
   /** Approval also proposes permanent access. */
   pullRequest: optional(flag),
 });
-/** An item that users can request. */
 export type Offer = Infer<typeof offer>;
 
 const file = object({ requests: array(offer), webhook: optional(webhook) });

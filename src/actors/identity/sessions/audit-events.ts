@@ -1,4 +1,3 @@
-/** Audit events for sessions. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const SESSION = 'session ID';

@@ -1,5 +1,3 @@
-/** Session cookies and the secrets in them. */
-
 import { isWellFormedSecret, type SecretKind } from '../../../credentials/secrets.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../../../http/callers/user-callers.js';
 
@@ -53,7 +51,6 @@ export function firstSecret(header: string, { begin, secretBegin }: SessionCooki
   return isWhole ? header.slice(at + begin.length, end) : '';
 }
 
-/** All non-empty values of the cookies with that name. */
 export function cookieValues(header: string, { begin }: SessionCookie): string[] {
   // Skip splitting a header of several KB: most requests have only one of the names.
   if (!header.includes(begin)) return [];
@@ -64,7 +61,6 @@ export function cookieValues(header: string, { begin }: SessionCookie): string[]
     .map((pair) => pair.slice(begin.length));
 }
 
-/** The distinct well-formed secrets in the cookies with that name. */
 export function secretsOf(header: string, cookie: SessionCookie): string[] {
   const secrets = cookieValues(header, cookie).filter((one) =>
     isWellFormedSecret(one, cookie.kind),

@@ -1,6 +1,5 @@
 /** Forward-auth query options: required groups, or a redirect to the sign-in page. */
 
-/** The parsed query of a forward-auth request. */
 export interface AuthQuery {
   /** The user must be in at least one group of each list. */
   readonly groups: ReadonlyArray<readonly string[]>;

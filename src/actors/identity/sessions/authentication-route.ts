@@ -10,7 +10,7 @@ import { fields, opaque } from '../../../http/schema/schema.js';
 import { sessionProblems } from './problems.js';
 import { allowedSession } from './schemas.js';
 
-/** The second is what Envoy's HTTP ext_authz makes of the first by appending the original path. */
+/** The second path serves Envoy's HTTP ext_authz, which appends the original request's path. */
 export const SESSION_AUTHENTICATION_PATHS = [
   '/api/v1/auth/session',
   '/api/v1/auth/session/*',

@@ -1,4 +1,3 @@
-/** A signed-in user as the caller of a route. */
 import type { UserCaller } from '../../../http/routes/route.js';
 import { unpackPerson } from './contract.js';
 

@@ -1,5 +1,3 @@
-/** `halo session list | revoke`. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, tableText, timeColumn } from '../../../command-line/console.js';
@@ -29,7 +27,6 @@ const COLUMNS: ReadonlyArray<Column<Session>> = [
   timeColumn('ENDS', ({ expiresAt }) => expiresAt),
 ];
 
-/** In help order. */
 export const SESSION_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

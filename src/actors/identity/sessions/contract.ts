@@ -1,5 +1,3 @@
-/** The sessions actor's calls, as plain data that crosses threads. */
-
 import {
   type ForgetCredentials,
   packAuthentication,
@@ -84,7 +82,6 @@ export interface RevokeSession extends ByAdmin {
   readonly ofUser?: string;
 }
 
-/** The number of sessions ended, and the audit record's ref if there were any. */
 export interface Revoked {
   readonly revoked: number;
   readonly ref?: string;
@@ -117,12 +114,10 @@ export interface SignedInPerson {
   readonly temporary?: TemporaryRoles;
 }
 
-/** Packs the result of `authenticate` into one string. */
 export function packPerson(person: SignedInPerson, holds: 'once' | 'lasting' = 'once'): string {
   return packAuthentication(JSON.stringify(person), holds);
 }
 
-/** The inverse of `packPerson`. */
 export function unpackPerson(text: string): SignedInPerson {
   return JSON.parse(unpackAuthentication(text)) as SignedInPerson;
 }
@@ -136,7 +131,6 @@ export interface NoteUse {
 export interface UserAccess {
   readonly groups: readonly string[];
   readonly roles: readonly Role[];
-  /** The number of active sessions. */
   readonly sessions: number;
 }
 

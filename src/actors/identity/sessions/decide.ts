@@ -1,5 +1,3 @@
-/** Logic for creating and ending sessions, applied to a batch's draft. */
-
 import { hash } from 'node:crypto';
 import type { Party } from '../../../audit-format/event.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';

@@ -1,5 +1,3 @@
-/** A write batch's pending session changes, layered over the view. */
-
 import type { Random } from '../../../runtime/random.js';
 import { Slots } from '../../../writes/slots.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -14,7 +12,6 @@ import { hasEnded, type Session, type SessionsState, sessionRecord } from './sta
  */
 export const KEPT_MS = 24 * 3600 * 1000;
 
-/** Lookups see the batch's own changes. */
 export class SessionsDraft {
   private readonly changed = new Map<string, Session>();
   private readonly slots: Slots;

@@ -50,7 +50,7 @@ export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcI
   bindings.merge(parts, user, { issuer, subject, isOpen: false, barred: '' });
 }
 
-/** Two SCIM users are two people, whatever a sign-in claims. */
+/** Bindings of two SCIM users are never merged, whatever a sign-in claims. */
 function canMerge(parts: readonly Binding[], user: string): boolean {
   const provisioned = parts.filter(({ scimId }) => scimId !== '');
   return provisioned.length < 2 && mergedNames(parts, user).length <= NAMES_MAX;

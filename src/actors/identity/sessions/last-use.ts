@@ -8,7 +8,6 @@ import { RowReader } from '../../../writes/row-reader.js';
 import type { NoteUse } from './contract.js';
 import type { KnownSession } from './state.js';
 
-/** How often recorded uses are written. */
 const WRITE_INTERVAL_MS = 5_000;
 /**
  * The minimum time between two recorded uses of a session. Together with the write interval and the

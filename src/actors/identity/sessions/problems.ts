@@ -1,4 +1,3 @@
-/** Error codes for missing and ended sessions. */
 import { problems } from '../../../runtime/problem.js';
 
 export const sessionProblems = problems({

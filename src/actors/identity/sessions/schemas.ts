@@ -1,5 +1,3 @@
-/** Session schemas for HTTP and for messages between threads. */
-
 import { array, boolean, enums, optional } from 'superstruct';
 import { ROLES } from '../../../credentials/roles.js';
 import { count, fields, name, time, userName } from '../../../http/schema/schema.js';
@@ -16,7 +14,6 @@ export const session = fields({
   expiresAt: time('When it expires, regardless of activity.'),
 });
 
-/** The forward-auth response body. */
 export const allowedSession = fields({
   session: fields({
     id: session.schema.id,

@@ -7,7 +7,6 @@ import { BoundedCache } from '../../../runtime/collections/bounded-cache.js';
 /** Far more than a company has groups. Eviction only costs some sharing. */
 const NAMES_MAX = 100_000;
 
-/** One per view. */
 export class SharedNames {
   private readonly names = new BoundedCache<string, string>(NAMES_MAX);
 

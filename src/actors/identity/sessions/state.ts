@@ -51,7 +51,6 @@ export interface Session {
   /** Digest of the secret for sibling hosts. */
   readonly neighbourDigest: string | undefined;
   readonly signedInAtMs: number;
-  /** The idle timeout. */
   readonly idleMs: number;
   readonly expiresAtMs: number;
   /** Set if the session was ended before it expired. */
@@ -96,7 +95,6 @@ export interface SessionChange {
   readonly before: KnownSession | undefined;
 }
 
-/** The sessions that the actors of a thread share. */
 export const sessionsView: SharedStreams<SessionRecords, SessionChange, StoredRecord> = {
   streams: [SESSIONS_STREAM],
   emptyState: () => new SessionRecords(),

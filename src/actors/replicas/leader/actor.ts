@@ -45,7 +45,6 @@ export interface LeaderEnvironment {
   readonly evidence: EvidenceRecorder;
 }
 
-/** The retry delay if the start of a term cannot be stored. */
 const RETRY_MS = 500;
 /** How long a step-down request is kept. A holder that is silent for longer has lost its lease. */
 const STEP_DOWN_TTL_MS = 600_000;

@@ -1,4 +1,3 @@
-/** Audit events for leases. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 export const leaderAuditEvents = {

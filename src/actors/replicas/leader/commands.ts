@@ -1,5 +1,3 @@
-/** `halo leader`: list leases, show leader history, or request a step-down. */
-
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';
@@ -28,7 +26,6 @@ const TERMS: readonly Column<Received<typeof begunTerm>>[] = [
   { heading: 'BEGAN', value: ({ beganAt }) => beganAt },
 ];
 
-/** In help order. */
 export const LEADER_COMMANDS: readonly CommandSpec[] = [
   {
     usage: 'list',

@@ -1,4 +1,3 @@
-/** The leader actor's calls, as plain data that crosses threads. */
 import type { Party } from '../../../audit-format/event.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -9,7 +8,6 @@ export type TermFacts = View<typeof begunTerm>;
 export type StepDownRequested = View<typeof endingTerm>;
 export type ReplicaStatus = View<typeof replicaStatus>;
 
-/** Asks the holder to release the lease. */
 export interface StepDown {
   readonly lease: string;
   readonly by: Party;

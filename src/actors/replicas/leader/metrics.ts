@@ -4,10 +4,8 @@ import type { MetricFamily } from '../../../http/metrics/families.js';
 import type { LeaseView } from '../../../runtime/leases/elector.js';
 import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
 
-/** One lease in `/v1/status`. */
 export interface LeaseStatus {
   readonly lease: string;
-  /** Whether this replica holds it. */
   readonly isLeader: boolean;
   /** The holder's ID, which starts with its replica ID; '' if unknown. */
   readonly holder: string;

@@ -1,4 +1,3 @@
-/** Error codes for leases. */
 import { problems } from '../../../runtime/problem.js';
 
 export const leaderProblems = problems({

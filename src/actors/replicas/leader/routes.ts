@@ -1,5 +1,3 @@
-/** Leader election routes: list leases, show leader history and request a step-down. */
-
 import { administrator, defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields } from '../../../http/schema/schema.js';
 import { leader } from './contract.js';

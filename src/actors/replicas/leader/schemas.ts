@@ -1,4 +1,3 @@
-/** Lease schemas for HTTP and for messages between threads. */
 import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, name, textLike, time } from '../../../http/schema/schema.js';
 
@@ -22,14 +21,12 @@ export const lease = fields({
 /** A term's end is not stored; it ended no later than the next one started. */
 export const begunTerm = fields({ ...term, beganAt: time('When the term started.') });
 
-/** The term whose holder was asked to step down. */
 export const endingTerm = fields({ lease: leaseName, ...term });
 
 export const leaseList = fields({ items: array(lease) });
 
 export const termList = fields({ items: array(begunTerm) });
 
-/** What a replica publishes about itself. */
 export const replicaStatus = fields({
   id: name('The replica ID.'),
   version: name('The server version.'),

@@ -41,7 +41,6 @@ export class AgingMap<Entry extends Aging> {
     this.entries.delete(key);
   }
 
-  /** Removes the expired entries. */
   removeEnded(nowMs: number): void {
     for (let oldest = this.oldest(); oldest !== undefined; oldest = this.oldest()) {
       if (oldest.endsAtMs > nowMs) return;
@@ -49,7 +48,6 @@ export class AgingMap<Entry extends Aging> {
     }
   }
 
-  /** Removes the entry that expires first. Returns false if the map is empty. */
   removeOldest(): boolean {
     const oldest = this.oldest();
     return oldest !== undefined && this.entries.delete(oldest.key);

@@ -1,4 +1,3 @@
-/** The limiter's calls, as plain objects that cross threads. */
 import type { FailedAttempt, FailureClass } from '../../../http/callers/failure-classes.js';
 import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
 

@@ -1,5 +1,3 @@
-/** Metric families for the rate limiter of failed attempts. */
-
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type LimiterFacts, limiter } from './contract.js';

@@ -14,7 +14,6 @@ interface Window extends Aging {
   failures: number;
 }
 
-/** The failure budget that a single replica enforces. */
 export class LocalBudget {
   private readonly windows = new AgingMap<Window>();
   private readonly blocks = new AgingMap<Aging>();
@@ -60,7 +59,6 @@ export class LocalBudget {
     this.blocks.add({ key, endsAtMs: nowMs + BLOCK_MS });
   }
 
-  /** Drops expired windows and blocks. */
   forgetEnded(nowMs: number): void {
     this.windows.removeEnded(nowMs);
     this.blocks.removeEnded(nowMs);

@@ -1,4 +1,3 @@
-/** Audit events for budgets. Usage is counted but not audited. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
 
 const BUDGET = 'budget name';

@@ -17,7 +17,6 @@ export function hasRoom({ fill }: OpenUnitOfWork, what: keyof typeof FILL_MAX): 
   return fill < FILL_MAX[what];
 }
 
-/** Throws `store_full`. */
 export function requireRoom(unit: OpenUnitOfWork, what: keyof typeof FILL_MAX): void {
   if (!hasRoom(unit, what)) throw refused(budgetProblems.store_full);
 }

@@ -1,4 +1,3 @@
-/** The budgets actor's calls, as plain data that crosses threads. */
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -73,7 +72,6 @@ export interface CreateHolds extends BudgetCaller {
 export const HOLD_PROBLEMS = ['budget_unknown', 'hold_mismatch', 'unit_mismatch'] as const;
 export type HoldProblem = (typeof HOLD_PROBLEMS)[number];
 
-/** The result of one hold in a batch. */
 export type BatchedHoldResult = { readonly id: string } & (
   | HoldResult
   | { readonly allowed: false; readonly problem: HoldProblem }

@@ -14,7 +14,6 @@ import { budgetProblems } from './problems.js';
 import type { Budget } from './settings.js';
 import { type BudgetUsage, UsageRow, usageKey } from './state.js';
 
-/** Budget definitions by name. */
 export type KnownBudgets = ReadonlyMap<string, Budget>;
 
 /** Normalizes a subject for its budget. Whitespace is always trimmed, as it is in URL paths. */
@@ -75,7 +74,6 @@ export class BudgetsDraft {
     this.holds = new HoldRows(unit, this.finished);
   }
 
-  /** Throws `token_unknown` if the caller claims to be a gateway that is not registered. */
   requireCaller(caller: BudgetCaller): void {
     validateCaller(this.gateways, caller, this.unit.nowMs);
   }

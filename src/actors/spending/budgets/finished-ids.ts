@@ -6,7 +6,10 @@ import { parseNumberedId } from '../../../runtime/numbered-id.js';
 import { type DocumentKey, documentName } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
-/** Replicas of the previous release know only the row. It outlives any request in flight. */
+/**
+ * How long a finished ID's row is kept, because replicas of the previous release do not read the
+ * bitmap. Longer than any request in flight.
+ */
 export const FINISHED_ROW_KEPT_MS = 3_600_000;
 /** Exceeds the maximum age of reported usage. */
 const KEPT_MS = 8 * 86_400_000;
@@ -29,7 +32,6 @@ interface Bitmap {
   isChanged: boolean;
 }
 
-/** The bitmaps of one write batch. */
 export class FinishedIds {
   private readonly bitmaps = new Map<string, Bitmap>();
 

@@ -37,7 +37,6 @@ function sumOf(amounts: Iterable<number>): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER));
 }
 
-/** The history increments of one write batch. */
 export class HistoryDraft {
   /** Amounts by day key, then by subject. */
   private readonly days = new Map<string, Map<string, number>>();

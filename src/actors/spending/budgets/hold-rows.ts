@@ -35,7 +35,6 @@ export function holderRows(gateway: string): DocumentKey[] {
   return gateway.includes(':') ? [{ kind: HOLDERS, id: gateway }] : [];
 }
 
-/** The budgets and subjects that a stored hold charged. */
 export function itemsOf(body: string): readonly BudgetSubject[] {
   const { items } = JSON.parse(body) as StoredHold;
   return items.map(({ budget, subject }) => ({ budget, subject }));
@@ -51,7 +50,6 @@ interface ReadRow extends HoldRow {
   readonly before: StoredHold | undefined;
 }
 
-/** The holds of one batch. */
 export class HoldRows {
   private readonly rows = new Map<string, ReadRow>();
 
@@ -65,7 +63,7 @@ export class HoldRows {
     const { unit } = this;
     for (const key of holderRows(gateway)) {
       const today = String(Math.floor(unit.nowMs / DAY_MS));
-      // A partial settlement keeps a hold for another period.
+      // Three retention periods, because a partial settlement extends a hold's retention.
       if (unit.document(key) !== today) unit.putDocument(key, today, unit.nowMs + 3 * KEPT_MS);
     }
   }

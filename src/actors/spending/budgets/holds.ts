@@ -25,7 +25,6 @@ import type { BudgetUsage } from './state.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 
-/** The amount that a hold requests for one budget and subject. */
 interface WantedItem extends BudgetSubject {
   amount: number;
   readonly use: BudgetUsage;
@@ -41,7 +40,7 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
     if (before.items.length === 0) {
       throw refused(budgetProblems.hold_mismatch, 'This hold ended before it was created.');
     }
-    // It paid for one call. Allowing it again would admit another call free of charge.
+    // A settled hold has paid for its call. Allowing it again would admit another for free.
     if (before.items.some(({ isSettled }) => isSettled)) {
       throw refused(budgetProblems.hold_mismatch, ENDED);
     }

@@ -1,5 +1,6 @@
 /**
- * A subject's limit overrides. A temporary one covers others, which apply again when it expires.
+ * A subject's limit overrides. A temporary one covers (hides) others, which apply again when it
+ * expires.
  */
 import type { LimitOverride } from './contract.js';
 
@@ -19,7 +20,7 @@ export function liveOverrides(stored: StoredLimit | undefined, nowMs: number): S
   return [outermost, ...covered].filter(({ untilMs }) => untilMs === null || untilMs > nowMs);
 }
 
-/** The form that the previous release also reads. */
+/** Omits an empty `covered`. The previous release can read the result. */
 export function storedOverrides([first, ...covered]: StoredLimit[]): StoredLimit | undefined {
   return first === undefined || covered.length === 0 ? first : { ...first, covered };
 }
@@ -34,8 +35,8 @@ export function activeOverride(all: StoredLimit[], budgetUnit: string): LimitOve
 }
 
 /**
- * A temporary override keeps the permanent one, and lower ones that outlast it. It replaces others,
- * so that a temporary raise can be shortened or reduced.
+ * Adds an override. A temporary one keeps the permanent override, and lower limits that outlast it,
+ * to revert to. It replaces all others, so that a temporary raise can be shortened or reduced.
  */
 export function withOverride(
   all: StoredLimit[],

@@ -38,7 +38,6 @@ export interface Period {
 
 /** A period's slots at one instant. Times are ms since the Unix epoch. */
 export interface Slots {
-  /** The current slot. */
   readonly now: string;
   /** The end of the current calendar period, or of a rolling one starting now. Null: never. */
   readonly periodEndsAtMs: number | null;
@@ -101,7 +100,6 @@ export function slotsAt(budget: Period, nowMs: number): Slots {
   return lengthMs === undefined ? calendarSlots(budget, nowMs) : rollingSlots(lengthMs, nowMs);
 }
 
-/** The length of a rolling period; undefined for others. */
 export function rollingMs({ period }: Pick<Period, 'period'>): number | undefined {
   return ROLLING_PERIODS[period as keyof typeof ROLLING_PERIODS];
 }

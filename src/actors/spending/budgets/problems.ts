@@ -1,4 +1,3 @@
-/** Error codes for budgets. */
 import { problems } from '../../../runtime/problem.js';
 
 export const budgetProblems = problems({

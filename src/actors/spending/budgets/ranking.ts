@@ -9,7 +9,7 @@ import { subjectState } from './subject-state.js';
 
 /** Documents per read. A budget with fewer subjects is ranked again for every call. */
 const PAGE = 500;
-/** A larger ranking is reused this long, and longer if it has very many subjects. */
+/** How long the ranking of at least `PAGE` subjects is cached. Very large ones are kept longer. */
 const REUSE_MIN_MS = 5_000;
 const REUSE_MS_PER_SUBJECT = 0.5;
 const TOP = 5;
@@ -47,7 +47,7 @@ export class Rankings {
     const before = this.kept.get(budget);
     if (before !== undefined && nowMs < before.untilMs) return before.ranking;
     const entry = { ranking: this.rank(budget, nowMs), untilMs: Number.POSITIVE_INFINITY };
-    // Callers share a scan in progress only where the last one was long.
+    // Share a scan in progress only for a budget that was large enough to be cached before.
     if (before !== undefined) this.kept.set(budget, entry);
     try {
       const { length } = (await entry.ranking).subjects;

@@ -138,7 +138,6 @@ export class BudgetReader {
     return { budget: budgetView(budget), zone: historyZone(budget), ...only, days };
   }
 
-  /** Throws `budget_unknown`. */
   private withUsage<Result>(
     request: BudgetSubject,
     { storeTimeMs, documents }: View,

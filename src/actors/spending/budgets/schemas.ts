@@ -25,13 +25,11 @@ export const UNITS = ['microusd', 'tokens', 'requests'] as const;
 /** Ten years. */
 export const RETAIN_DAYS_MAX = 3_650;
 
-/** The days in text such as `30d`; undefined for anything else. */
 export function parseDays(text: unknown): number | undefined {
   const days = typeof text === 'string' && /^[1-9]\d*d$/.test(text) ? Number.parseInt(text, 10) : 0;
   return days >= 1 && days <= RETAIN_DAYS_MAX ? days : undefined;
 }
 
-/** A budget as defined in `budgets.yaml`. */
 export const budget = fields({
   name: name('The budget name.'),
   unit: enums([...UNITS]),
@@ -167,7 +165,6 @@ export const withBudget = fields({ budget: optional(budget) });
 export const date = (description: string): ReturnType<typeof textLike> =>
   textLike(/^[2-9]\d{3}-\d\d-\d\d$/, 'a date such as 2026-01-31', description);
 
-/** The totals of one day. */
 export const budgetDay = fields({
   date: date('The day.'),
   used: integerOrNull(0, 'Reported usage; null if the budget has no record of that day.'),
@@ -178,7 +175,6 @@ export const budgetDay = fields({
   ),
 });
 
-/** The daily totals of one subject, or of all. */
 export const budgetHistory = fields({
   budget,
   zone: name('The time zone in which days begin.'),
@@ -188,7 +184,6 @@ export const budgetHistory = fields({
 
 const { subject, used, held, limit } = explainedSubject.schema;
 
-/** The current usage of all subjects of a budget. */
 export const budgetSpend = fields({
   budget,
   used,

@@ -62,7 +62,6 @@ const NO_WEEK = 'weekStart applies only to the period week';
 const BAD_ZONE = 'zone must be an IANA time zone such as Europe/Berlin, not an abbreviation';
 const NO_RETAIN = 'retain applies only to the period total; other counters expire automatically';
 
-/** Parses `budgets.yaml` into a map by budget name. */
 export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
   name: 'budgets.yaml',
   absent: new Map(),

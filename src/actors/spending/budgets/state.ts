@@ -112,7 +112,6 @@ export class UsageRow {
     return this.counts.length === 0 && this.overrides.length === 0;
   }
 
-  /** The active override, if any. */
   ownLimit(budget: Budget): LimitOverride | undefined {
     return this.overrides.length === 0 ? undefined : activeOverride(this.overrides, budget.unit);
   }
@@ -265,7 +264,6 @@ export class BudgetUsage {
     if (slot !== undefined) this.charge(slot, amount, 0);
   }
 
-  /** Charges a held amount to the current slot. */
   hold(amount: number): Charged {
     this.charge(this.slots.now, amount, amount);
     return this.now;

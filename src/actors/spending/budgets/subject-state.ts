@@ -1,4 +1,3 @@
-/** How close a subject is to its limit. */
 import type { BudgetView, RankedSubject } from './contract.js';
 
 /** A limit of 0 is a deliberate block, which is not reported. */

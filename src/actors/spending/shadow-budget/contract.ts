@@ -2,7 +2,6 @@
 import type { KeyPage } from '../../../http/routes/paging.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 
-/** Reasons for skipping a candidate. */
 export const NOT_TAKEN = [
   'not_sampled',
   'not_shadowable',
@@ -24,7 +23,6 @@ export interface Reserve {
   readonly calls: readonly WantedCall[];
 }
 
-/** The reservation result for one candidate in a job. */
 export interface JobPair {
   readonly candidate: string;
   /** Absent if `reason` is set. */

@@ -20,7 +20,6 @@ const POSITION_KIND = 'shadow-place';
 export const LAST_POSITION: DocumentKey = { kind: 'shadow-last-place', id: '' };
 const POSITION_DIGITS = 16;
 
-/** The scope's budget, which never resets. */
 export function budgetOf(scope: string, limit: number): Budget {
   const period = { period: 'total', zone: 'UTC', weekStart: 'monday' } as const;
   return { name: scope, unit: 'microusd', ...period, limit, subjects: 'any', alertAt: 1 };
@@ -50,12 +49,10 @@ export function jobKey(scope: string, job: string): DocumentKey {
   return { kind: `shadow-job/${encodeURIComponent(scope)}`, id: job };
 }
 
-/** A job's response, stored for retries. */
 export interface StoredJob {
   readonly pairs: readonly JobPair[];
 }
 
-/** Appends a pair at the next position. */
 export function putPair(
   unit: OpenUnitOfWork,
   id: string,

@@ -1,4 +1,3 @@
-/** `halo mandate keygen | sign | list | revoke`: against a server, or directly on storage. */
 import type { Party } from '../../../../audit-format/event.js';
 import { type CommandOutput, type CommandSpec, Offline } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
@@ -131,7 +130,7 @@ export function mandateCommands(withDecisions: WithDecisions): readonly CommandS
   return [KEYGEN, ...[signCommand, listCommand, revokeCommand].map((one) => one(withDecisions))];
 }
 
-/** Without it no key would be known, and every status would be `key_removed`. */
+/** Without the policy no signer key is known, so every mandate would show as `key_removed`. */
 function requirePolicy(policyDir: string | undefined): void {
   if (policyDir === undefined) throw new UsageError('--policy-dir is required without a server');
 }

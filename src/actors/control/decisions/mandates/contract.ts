@@ -1,4 +1,3 @@
-/** The decisions actor's calls for mandates. */
 import type { Party } from '../../../../audit-format/event.js';
 import type { KeyPage } from '../../../../http/routes/paging.js';
 import type { View } from '../../../../http/schema/view.js';

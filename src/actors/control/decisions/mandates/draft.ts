@@ -1,4 +1,3 @@
-/** The mandates of one batch: registration, revocation and redemption. */
 import type { Json, JsonObject } from '../../../../audit-format/canonical-json.js';
 import type { Party } from '../../../../audit-format/event.js';
 import type { View } from '../../../../http/schema/view.js';
@@ -26,7 +25,6 @@ import {
 /** How far `iat` may be from the storage clock, in either direction. */
 const REGISTER_WITHIN_MS = 5 * 60_000;
 
-/** A request that needs approval and names a mandate. */
 export interface Redemption {
   readonly id: string;
   readonly request: PolicyRequest;
@@ -36,7 +34,7 @@ export interface Redemption {
   readonly parties: readonly Party[];
   /** The users who may not approve it. */
   readonly requesters: () => readonly string[];
-  /** It repeats a redemption that is already counted. */
+  /** Whether this repeats a redemption that is already counted. */
   readonly isRetry: boolean;
 }
 
@@ -112,7 +110,7 @@ export class MandatesDraft {
     const { state } = this.at;
     const mandate = this.find(id);
     if (mandate === undefined) return 'mandate_unknown';
-    // First, so that other agents learn nothing about its status.
+    // Check the scope first, so that other agents learn nothing about the mandate's status.
     const isForUser = !mandate.user || state.links.namesOf(mandate.user).includes(user ?? '');
     if (!isSame(mandate.agent, request.principal) || !isForUser) return 'mandate_out_of_scope';
     const status = statusOf(mandate, this.at, isRetry);

@@ -1,5 +1,3 @@
-/** Signs and verifies a mandate's JWS. */
-
 import { hash, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
 import { canonicalJson, type JsonObject } from '../../../../audit-format/canonical-json.js';

@@ -1,4 +1,3 @@
-/** Error codes for mandates. */
 import { problems } from '../../../../runtime/problem.js';
 
 export const mandateProblems = problems({

@@ -1,4 +1,3 @@
-/** The decisions actor's reads for mandates. */
 import { KIND_CHECKPOINT } from '../../../../audit-format/format.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { refused } from '../../../../runtime/problem.js';
@@ -12,7 +11,6 @@ const DOCUMENTS_PER_READ = 500;
 /** Bounds the work for one page of a filtered list. */
 const DOCUMENTS_SCANNED_MAX = 5_000;
 
-/** Rejects with `mandate_unknown`. */
 export async function readMandate(store: Store, id: string, at: Standing): Promise<MandateView> {
   const [document] = await store.documents([mandateKey(id)]);
   if (document === undefined) throw refused(mandateProblems.mandate_unknown);

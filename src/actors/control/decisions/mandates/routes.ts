@@ -1,4 +1,3 @@
-/** Routes for registering, listing and revoking mandates. */
 import { array, optional } from 'superstruct';
 import { mayActAs } from '../../../../credentials/roles.js';
 import { BY_KEY, paging } from '../../../../http/routes/paging.js';

@@ -1,4 +1,3 @@
-/** Schemas of mandates: the signed claims and the API's responses. */
 import { array, optional } from 'superstruct';
 import {
   count,

@@ -14,7 +14,6 @@ export const MANDATE_KIND = 'mandate';
 /** How long a mandate stays listed after it expires. */
 export const MANDATE_KEPT_MS = 90 * 86_400_000;
 
-/** The stored form: terms and counters. */
 export interface Mandate extends MandateTerms {
   readonly ref: string;
   readonly registeredAtMs: number;
@@ -25,7 +24,6 @@ export interface Mandate extends MandateTerms {
   readonly revoked?: NonNullable<MandateView['revoked']>;
 }
 
-/** The inputs of a mandate's status. */
 export interface Standing {
   readonly state: DecisionsState;
   readonly policy: Policy | undefined;
@@ -64,7 +62,7 @@ export function statusOf(mandate: Mandate, at: Standing, ignoresUsage = false): 
   return mayApprove(mandate.signer, at.policy, at) ? 'active' : 'role_missing';
 }
 
-/** A deprovisioning or a kill since the mandate was signed, even if it was undone. */
+/** Detects a deprovisioning or a kill since the mandate was signed, even one that was undone. */
 export function blockOf(
   mandate: Omit<Mandate, 'ref'>,
   { state, nowMs }: Standing,
@@ -74,7 +72,7 @@ export function blockOf(
   if (state.pastKills.isEmpty) return undefined;
   const names = state.links.namesOf(signer).map((name) => ({ type: 'user', id: name }));
   const parties = [...names, agent, { type: 'mandate', id }];
-  // `iat` is rounded down to a second.
+  // `iat` is rounded down, so the mandate may have been signed up to a second later.
   const sinceMs = Math.min(issuedAtMs + 1_000, registeredAtMs);
   const wasKilled = state.pastKills.hasAnySince(sinceMs, parties);
   return wasKilled || killedParty(state.kills, parties, nowMs) ? 'killed' : undefined;

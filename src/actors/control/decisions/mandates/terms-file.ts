@@ -1,4 +1,3 @@
-/** Reads the terms file of `halo mandate sign`. */
 import { array, define, object, optional, refine } from 'superstruct';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import { parseDurationMs } from '../../../../command-line/option-values.js';

@@ -3,7 +3,6 @@ import type { KillEntry } from '../../kill-list/contract.js';
 import { entryOnTheWire } from '../../kill-list/wire-entry.js';
 import type { KillListDelta } from './kill-list-mirror.js';
 
-/** The only supported subprotocol. Clients must request it. */
 export const SUBPROTOCOL = 'halo.kill-list.v1';
 
 /** WebSocket close codes that the server sends (RFC 6455 §7.4). */
@@ -77,7 +76,6 @@ export function heartbeatFrame(version: number, asOfMs: number, ageMs: number): 
   return Buffer.from(JSON.stringify(frame), 'utf8');
 }
 
-/** Undefined if the frame is not a valid acknowledgment. */
 export function acknowledgedVersion(frame: ArrayBuffer, isBinary: boolean): number | undefined {
   if (isBinary || frame.byteLength > CLIENT_FRAME_BYTES_MAX) return undefined;
   let message: unknown;
@@ -98,7 +96,6 @@ export function parseSince(text: string): { epoch: string; version: number } | u
   return found ? { epoch: found[1] as string, version: Number(found[2]) } : undefined;
 }
 
-/** Whether a `Sec-WebSocket-Protocol` header asks for the subprotocol. */
 export function requestsSubprotocol(header: string): boolean {
   return header.split(',').some((name) => name.trim() === SUBPROTOCOL);
 }

@@ -2,7 +2,6 @@
 import type { GatewayConnections } from '../contract.js';
 import type { PushConnection } from './kill-stream.js';
 
-/** One HTTP thread's connections, by token digest. */
 export class GatewayIndex {
   private readonly byCredential = new Map<string, Set<PushConnection>>();
 
@@ -26,7 +25,6 @@ export class GatewayIndex {
     return [...this.byCredential.keys()];
   }
 
-  /** Each gateway's connection count and lowest acknowledged version. */
   report(): GatewayConnections[] {
     const found = new Map<string, { gateway: string; connections: number; ackVersion: number }>();
     for (const streams of this.byCredential.values()) {

@@ -18,11 +18,9 @@ declare module '../../../../http/routes/route.js' {
 export interface KillListResponse {
   /** `"<epoch>.<version>"`, quotes included; the same on every replica. */
   readonly entityTag: string;
-  /** The whole document in UTF-8. */
   body(): Buffer;
 }
 
-/** One per HTTP thread. */
 export class KillListDocument {
   private cached: { readonly entityTag: string; readonly entries: Buffer } | undefined;
 

@@ -25,7 +25,6 @@ export interface FeedListener {
 
 export type KillListPosition = NonNullable<KillListMirror['position']>;
 
-/** One per HTTP thread. */
 export class KillListFeed {
   readonly mirror = new KillListMirror();
   private confirmedAtMs: number;

@@ -18,7 +18,6 @@ import type {
  */
 export const CHANGES_KEPT_MAX = 1_024;
 
-/** The result of applying a broadcast or a full list. */
 export type MirrorOutcome =
   /** The list is at a newer version. */
   | 'changed'
@@ -39,7 +38,6 @@ export interface KillListDelta {
   readonly lift: readonly KillTarget[];
 }
 
-/** One change of one entry. */
 interface Step {
   /** The previous version. Steps derived from a diff of two full lists share it. */
   readonly from: number;
@@ -50,7 +48,6 @@ interface Step {
   readonly after: KillEntry | undefined;
 }
 
-/** One per HTTP thread. */
 export class KillListMirror {
   private entries = new Map<string, KillEntry>();
   private steps: Step[] = [];
@@ -71,7 +68,6 @@ export class KillListMirror {
     return this.known?.asOfMs ?? 0;
   }
 
-  /** The entries at `version`, unordered. */
   list(): KillEntry[] {
     return [...this.entries.values()];
   }
@@ -98,7 +94,6 @@ export class KillListMirror {
     return 'changed';
   }
 
-  /** Applies a full list. */
   replace(view: KillListView): MirrorOutcome {
     const { known } = this;
     const entries = new Map(view.entries.map((entry) => [targetKey(entry), entry]));

@@ -33,7 +33,6 @@ export class PushConnection {
   snapshot: (Snapshot & { next: number }) | undefined;
   /** Set if the client was already up to date on connecting: it gets an immediate heartbeat. */
   needsHeartbeat = false;
-  /** Its heartbeat slot. */
   slot = 0;
   /** Monotonic time at which the client last sent anything, a pong included. */
   lastReceivedAtMs = 0;

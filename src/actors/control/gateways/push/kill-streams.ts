@@ -51,7 +51,6 @@ export const PEER_SILENT_MAX_MS = 40_000;
  */
 export const RECONNECT_SPREAD_MS = 2_000;
 
-/** One per HTTP thread. */
 export class PushConnections {
   readonly gateways = new GatewayIndex();
   private readonly all = new Set<PushConnection>();
@@ -84,7 +83,6 @@ export class PushConnections {
     return stream?.socket;
   }
 
-  /** Registers an upgraded socket and schedules its first frames. */
   open(socket: WebSocket<StreamSocketData>): void {
     const { stream } = socket.getUserData();
     stream.socket = socket;
@@ -130,7 +128,6 @@ export class PushConnections {
     if (!stream.spendPing(nowMs)) this.end(stream, CLOSE.protocol, 'too many pings');
   }
 
-  /** Resumes a snapshot when the socket's buffer has drained. */
   drained(stream: PushConnection): void {
     if (stream.snapshot === undefined) return;
     stream.progressAtMs = this.clock.monotonicMs();
@@ -138,7 +135,6 @@ export class PushConnections {
     this.pump();
   }
 
-  /** Called when the mirror reaches a newer version. */
   changed(): void {
     this.deltas.clear();
     this.cachedSnapshot = undefined;
@@ -187,7 +183,6 @@ export class PushConnections {
     }
   }
 
-  /** Closes the connections that were opened with these tokens. */
   endCredentials(credentials: readonly string[]): void {
     for (const credential of credentials) {
       for (const stream of [...this.gateways.withCredential(credential)]) {
@@ -196,7 +191,6 @@ export class PushConnections {
     }
   }
 
-  /** Closes the connections that were opened with any other token. */
   endOthers(credentials: readonly string[]): void {
     const live = new Set(credentials);
     this.endCredentials(this.gateways.credentials().filter((known) => !live.has(known)));

@@ -1,4 +1,3 @@
-/** Metric families for kill list push across all HTTP threads. */
 import type { MetricFamily, Sample } from '../../../../http/metrics/families.js';
 import type { PushSnapshot } from './counts.js';
 

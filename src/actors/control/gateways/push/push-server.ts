@@ -25,7 +25,6 @@ import { WebSocketUpgrade } from './stream-upgrade.js';
 export const SILENT_MAX_MS = 10_000;
 /** A tick this late means that the process stalled, so queued broadcasts must be read first. */
 const TICK_LATE_MAX_MS = 1_000;
-/** How often acknowledgments are reported to the gateways actor. */
 const REPORT_PERIOD_MS = 1_000;
 /**
  * The library drops the connection above this message size. It exceeds the protocol's limit, so
@@ -108,14 +107,12 @@ export class PushServer {
     });
   }
 
-  /** Requests the list and starts the heartbeat timer. */
   start(): void {
     this.tickedAtMs = this.services.host.clock.monotonicMs();
     this.feed.start();
     this.tickTimer = repeat(this.services.host.clock, TICK_MS, () => this.tick());
   }
 
-  /** For gateways that poll. */
   killList(): Promise<KillListResponse> {
     return this.document.current();
   }
@@ -129,7 +126,6 @@ export class PushServer {
     else this.streams.endOthers(broadcast.credentials);
   }
 
-  /** Graceful shutdown: rejects new connections and closes the open ones. */
   async end(): Promise<void> {
     this.ending = true;
     await this.streams.endAll(CLOSE.restart);
@@ -144,7 +140,6 @@ export class PushServer {
     this.tickTimer = undefined;
   }
 
-  /** The number of open connections. */
   get size(): number {
     return this.streams.size;
   }

@@ -53,7 +53,6 @@ export interface UpgradeServices {
   readonly streamsMax?: number;
 }
 
-/** One per HTTP thread. */
 export class WebSocketUpgrade {
   private readonly upgrades: UpgradeBatch;
 
@@ -172,7 +171,6 @@ export class WebSocketUpgrade {
 /** Only for ASCII does the string length equal the header's length in bytes. */
 const ASCII = /^[\t -~]*$/;
 
-/** Whether the header lists `word`, possibly repeated, and nothing else. */
 function isOnly(words: readonly string[], word: string): boolean {
   return words.length > 0 && words.every((each) => each === word);
 }

@@ -27,7 +27,6 @@ export interface Handshake {
 /** Nothing is ever published to it. */
 const TOPIC = 'upgrade';
 
-/** One per HTTP thread. */
 export class UpgradeBatch {
   private waiting: (() => void)[] = [];
   /** Pending upgrades by token digest. */

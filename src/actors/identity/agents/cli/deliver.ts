@@ -22,7 +22,6 @@ export type Delivery = (
   output: Output,
 ) => Promise<CommandOutput | undefined>;
 
-/** Reads `--output` and `--watch`. Throws `UsageError`. */
 export function deliveryOf(given: GivenOptions<string>): Delivery {
   const path = given.text('output');
   if (given.on('watch') && path === undefined) throw new UsageError('--watch requires --output');

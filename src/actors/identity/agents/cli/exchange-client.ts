@@ -1,5 +1,3 @@
-/** The client side of token exchange, with optional holder proofs. */
-
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { Api, ApiError, textOf } from '../../../../command-line/api.js';
@@ -31,7 +29,6 @@ export interface ExchangeRequest {
   readonly scope: string | undefined;
 }
 
-/** Throws `ApiError`. */
 export async function readToken(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {
     // Error output often ends up in CI logs.
@@ -43,7 +40,6 @@ export async function readToken(path: string): Promise<string> {
   return token;
 }
 
-/** Throws `ApiError`. */
 export async function requestExchange(request: ExchangeRequest): Promise<unknown> {
   const { subjectFile, actorFile, holderKeyFile, audiences, scope } = request;
   const api = Api.anonymous(request.url);

@@ -27,7 +27,7 @@ export interface AllowedAgent extends Allowed, Pick<Claims, 'aud'> {
   readonly scope: readonly string[];
 }
 
-/** The token must have all of these, so that an added parameter can only restrict. */
+/** The audiences and scopes that the token must all have. Adding a parameter can only restrict. */
 export interface Required {
   readonly audiences: readonly string[];
   readonly scope: readonly string[];

@@ -1,4 +1,3 @@
-/** Authenticates an agent token as the caller of an API route. */
 import type { BearerAuthenticator } from '../../../../http/callers/authenticators.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import { type Problem, refused } from '../../../../runtime/problem.js';
@@ -6,7 +5,6 @@ import { isFor, userOf } from '../claims.js';
 import { agentProblems } from '../problems.js';
 import type { AgentTokens } from '../tokens/agent-tokens.js';
 
-/** The errors of every route that accepts agent tokens. */
 export const AGENT_CALLER_PROBLEMS: readonly Problem[] = [
   agentProblems.agent_token_invalid,
   agentProblems.agent_token_expired,

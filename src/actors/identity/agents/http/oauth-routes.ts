@@ -1,4 +1,3 @@
-/** The standard OAuth endpoints: token exchange, introspection, keys and metadata. */
 import { array, optional, string } from 'superstruct';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';

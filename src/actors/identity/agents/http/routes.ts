@@ -1,4 +1,3 @@
-/** Routes that issue personal agent tokens, and that list, explain and revoke. */
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '../../../../http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '../../../../http/routes/route.js';

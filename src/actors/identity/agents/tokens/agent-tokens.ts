@@ -53,7 +53,6 @@ export interface AgentServices {
   readonly log: Log;
 }
 
-/** One per HTTP thread. */
 export class AgentTokens {
   readonly keys: SigningKeys;
   private readonly workloads: WorkloadVerifier;

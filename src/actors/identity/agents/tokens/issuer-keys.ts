@@ -8,7 +8,7 @@ import { EXTERNAL_ALGORITHMS, parseJws, parseMembers } from './jws.js';
 const REFRESH_PAUSE_MS = 30_000;
 const MAX_AGE_DEFAULT_MS = 5 * 60_000;
 const MAX_AGE_MAX_MS = 24 * 3_600_000;
-/** While no keys were ever loaded. */
+/** The retry delay until keys have been loaded for the first time. */
 const RETRY_PAUSE_MS = 5_000;
 const OPTIONS = { algorithms: EXTERNAL_ALGORITHMS };
 

@@ -9,7 +9,6 @@ export const EXTERNAL_ALGORITHMS = [
 
 export type Members = Readonly<Record<string, unknown>>;
 
-/** An unverified token. */
 export interface Jws {
   readonly header: Members;
   readonly payload: Members;

@@ -20,7 +20,6 @@ import {
   timeMs,
 } from './jws.js';
 
-/** One per HTTP thread. */
 export class WorkloadVerifier {
   /** By `sourceName`: entries with the same key source share its cache. */
   private readonly issuers = new Map<string, IssuerKeys>();
@@ -60,7 +59,8 @@ export class WorkloadVerifier {
     }
     const verifyAll = (seeksKey: boolean) =>
       Promise.all(matching.map((one) => this.keysOf(one).verify(token, seeksKey)));
-    // Clusters can share an issuer name, and one's tokens must not use up another's refreshes.
+    // Try cached keys first: clusters can share an issuer name, and one cluster's tokens must
+    // not use up another's rate-limited key refreshes.
     const cached = matching.length > 1 ? await verifyAll(false) : [];
     const verdicts = cached.includes('valid') ? cached : await verifyAll(true);
     const [entry, another] = matching.filter((_, at) => verdicts[at] === 'valid');

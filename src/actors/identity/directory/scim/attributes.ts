@@ -4,7 +4,6 @@
  * else that a SCIM client sends is ignored, in particular passwords.
  */
 
-/** Schema URNs from RFC 7643. */
 export const CORE_USER = 'urn:ietf:params:scim:schemas:core:2.0:User';
 export const ENTERPRISE_USER = 'urn:ietf:params:scim:schemas:extension:enterprise:2.0:User';
 export const CORE_GROUP = 'urn:ietf:params:scim:schemas:core:2.0:Group';
@@ -102,7 +101,6 @@ export function attributeOf(all: readonly Attribute[], name: string): Attribute 
 /** Parsed stored attributes. Extension attributes are nested under their URN. */
 export type StoredAttributes = Record<string, unknown>;
 
-/** The lowercase email addresses in stored attributes. */
 export function addressesIn(attributes: string): readonly string[] {
   if (!attributes.includes('"emails"')) return [];
   const { emails } = JSON.parse(attributes) as { emails?: readonly { value?: string }[] };

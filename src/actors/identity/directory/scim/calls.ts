@@ -1,10 +1,8 @@
-/** The directory actor's SCIM calls, as plain data that crosses threads. */
 import type { Party } from '../../../../audit-format/event.js';
 import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
 import type { NewPerson, PersonChange } from './http/parse-user.js';
 
-/** The fields that users and groups share. */
 export interface EntryView {
   readonly id: string;
   readonly writtenName: string;
@@ -13,7 +11,6 @@ export interface EntryView {
   readonly changedAtMs: number;
 }
 
-/** A reference to a group or a member. */
 export interface NamedEntry {
   readonly id: string;
   readonly name: string;
@@ -91,6 +88,5 @@ export interface CreateGroup extends ByScimClient {
 export interface ChangeGroup extends ByScimClient {
   readonly id: string;
   readonly change: GroupChange;
-  /** Whether the response lists the members. */
   readonly withMembers: boolean;
 }

@@ -1,4 +1,3 @@
-/** Logic for groups that a SCIM client creates, changes and deletes. */
 import type { Party } from '../../../../audit-format/event.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { refused } from '../../../../runtime/problem.js';
@@ -85,7 +84,6 @@ function retireNames({ scim, unit }: CombinedDraft, before: KnownGroup, after?: 
   for (const name of formerNames(before, after, unit.nowMs)) scim.append('former-name', name);
 }
 
-/** An edit with its IDs resolved to users. */
 interface KnownEdit {
   readonly op: MembersEdit['op'];
   readonly people: readonly KnownPerson[];

@@ -1,5 +1,3 @@
-/** Logic for users that a SCIM client creates, changes and deletes. */
-
 import type { Party } from '../../../../audit-format/event.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { refused } from '../../../../runtime/problem.js';
@@ -109,7 +107,6 @@ function rename(
   else users.carryOverDeprovisioning(name, user, by, 'Deprovisioned under their previous name.');
 }
 
-/** Deprovisions the user and deletes their SCIM record. */
 export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, users, unit } = draft;
   const person = requirePerson(scim.people.get(id));

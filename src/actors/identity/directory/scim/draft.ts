@@ -1,4 +1,3 @@
-/** A write batch's pending changes to SCIM users and groups. */
 import { SERVER } from '../../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import { MembershipsDraft } from './memberships.js';

@@ -23,7 +23,6 @@ export interface Edit {
 
 type Member = Record<string, unknown>;
 
-/** Applies the edits in order, and returns the new JSON. */
 export function edited(attributes: string, edits: readonly Edit[]): string {
   if (edits.length === 0) return attributes;
   const kept = JSON.parse(attributes) as StoredAttributes;
@@ -112,7 +111,6 @@ function withOnePrimary(members: readonly Member[], changed: number): readonly M
   );
 }
 
-/** Strings are compared without regard to case. */
 export function isSame(one: unknown, other: unknown): boolean {
   if (typeof one !== 'string' || typeof other !== 'string') return one === other;
   return one.toLowerCase() === other.toLowerCase();

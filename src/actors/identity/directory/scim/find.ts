@@ -10,7 +10,6 @@ import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { Resources } from './resources.js';
 import { viewOfGroup, viewOfPerson } from './views.js';
 
-/** A condition, ready to be evaluated. */
 interface Matcher<One> {
   readonly matches: (one: One) => boolean;
   /** A superset of the matches, from an index. */

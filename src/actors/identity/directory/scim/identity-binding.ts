@@ -65,7 +65,10 @@ export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   }
 }
 
-/** Providers match by `userName`, and so revive the record of a leaver for a newcomer. */
+/**
+ * Whether a former user's record is being reactivated for a different user. That happens because
+ * SCIM clients match records by `userName`.
+ */
 function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation }: Claim): boolean {
   if (own.externalId === '' || own.externalId === after.externalId) return false;
   return isCreation || (isActive && before?.removedAtMs !== null && after.externalId !== null);
@@ -89,8 +92,8 @@ function validateNameClaim(
 }
 
 /**
- * The identity that a known `externalId` re-creates. Two users in good standing may share one:
- * Entra's default, `mailNickname`, is not unique across domains.
+ * The binding that a re-created user with this `externalId` continues. An active, unkilled user's
+ * binding is never taken: Entra's default ID, `mailNickname`, is not unique across domains.
  */
 function previousBinding(draft: CombinedDraft, externalId: string | null): Binding | undefined {
   const { bindings, scim, users, view, unit } = draft;

@@ -2,7 +2,6 @@
 
 const EMPTY: ReadonlySet<number> = new Set();
 
-/** One per view. */
 export class Memberships {
   private readonly byGroup = new Map<number, Set<number>>();
   private readonly byPerson = new Map<number, Set<number>>();
@@ -47,7 +46,6 @@ function remove(sets: Map<number, Set<number>>, of: number, one: number): void {
   if (known?.delete(one) && known.size === 0) sets.delete(of);
 }
 
-/** `Memberships` plus a batch's uncommitted changes. */
 export class MembershipsDraft {
   /** By group, the users that the batch added (true) or removed (false). */
   private readonly changed = new Map<number, Map<number, boolean>>();

@@ -14,11 +14,9 @@ import { StoreError } from '../../../../storage/store-error.js';
 /** Only the directory actor writes it. The sessions actor follows it for group memberships. */
 export const SCIM_STREAM = 'scim';
 
-/** The fields that users and groups share. */
 export interface Resource {
   /** The position in listings. Never reused. */
   readonly ordinal: number;
-  /** The SCIM `id`. */
   readonly id: string;
   /** The canonical name, which is unique. */
   readonly name: string;
@@ -63,7 +61,7 @@ export interface PersonDeletion extends Deletion {
 export interface FormerName {
   readonly name: string;
   readonly atMs: number;
-  /** It was an `externalId`, which no display name may stand for afterwards. */
+  /** Whether the name was an `externalId`. If so, no display name may match it later. */
   readonly isId?: boolean;
 }
 
@@ -135,7 +133,6 @@ export function scimRecord(record: ScimRecord, format: Format): Append {
   return { stream: SCIM_STREAM, key: keyOf(record), body };
 }
 
-/** Throws `StoreError` `incompatible` for an unknown record. */
 export function readScimRecord({ body }: StoredRecord): ScimRecord {
   const envelope = decodeEnvelope(body);
   if (!Object.hasOwn(FIELDS, envelope.type)) {

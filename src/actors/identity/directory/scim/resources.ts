@@ -4,7 +4,6 @@ import type { OverlaidMap } from '../../../../runtime/collections/overlaid-map.j
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import type { Resource } from './records.js';
 
-/** One per view. */
 export class Resources<One extends Resource> {
   readonly byId = new Map<string, One>();
   readonly byName = new Map<string, One>();
@@ -47,7 +46,6 @@ export class Resources<One extends Resource> {
   }
 }
 
-/** `Resources` plus a batch's uncommitted changes. */
 export class ResourcesDraft<One extends Resource> {
   private readonly byId: OverlaidMap<string, One>;
   private readonly byName: OverlaidMap<string, One>;

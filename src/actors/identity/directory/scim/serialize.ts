@@ -2,7 +2,6 @@
 import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import type { EntryView, Found, GroupView, PersonView } from './calls.js';
 
-/** The attribute selection for a response. */
 export interface AttributeSelection {
   /** Lowercase names. Undefined selects all. */
   readonly only: ReadonlySet<string> | undefined;

@@ -1,5 +1,3 @@
-/** The directory actor's state of SCIM users and groups. */
-
 import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { StoredRecord } from '../../../../storage/store.js';
 import { addressesIn } from './attributes.js';
@@ -7,10 +5,8 @@ import { Memberships } from './memberships.js';
 import { type KnownGroup, type KnownPerson, type MassRemoval, readScimRecord } from './records.js';
 import { Resources } from './resources.js';
 
-/** The window for detecting mass removals. */
 export const REMOVALS_WITHIN_MS = 10 * 60 * 1000;
 
-/** One per view. */
 export class ScimState {
   readonly people = new Resources<KnownPerson>();
   readonly groups = new Resources<KnownGroup>();

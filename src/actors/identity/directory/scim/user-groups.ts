@@ -28,7 +28,6 @@ export interface SignInGroups {
 /** The users whose groups a record changed. */
 export type GroupsChanged = { readonly user: string } | 'everybody' | 'nobody';
 
-/** One per view. */
 export class UserGroups {
   private readonly memberships = new Memberships();
   /** By ordinal. */
@@ -38,7 +37,7 @@ export class UserGroups {
   /** Groups by `externalId`. */
   private readonly ids = new MultiMap<KnownGroup>();
   private readonly formerIds = new Set<string>();
-  /** How many groups have the name. */
+  /** The number of groups with each name. */
   private readonly known = new Map<string, number>();
   /** When each former group name went out of use. */
   private readonly former = new Map<string, number>();
@@ -56,7 +55,6 @@ export class UserGroups {
     return [...this.inDirectory(user), ...claimed];
   }
 
-  /** Whether a SCIM group has this name or `externalId`. */
   has(name: string): boolean {
     return this.known.has(name);
   }

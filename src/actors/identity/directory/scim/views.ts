@@ -1,4 +1,3 @@
-/** Users and groups as SCIM clients see them. */
 import type { EntryView, GroupView, NamedEntry, PersonView } from './calls.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { ScimState } from './state.js';

@@ -1,4 +1,3 @@
-/** Audit events for the release pointer. */
 import type { AuditEventTable } from '../../../../writes/audit-event-kinds.js';
 
 export const pointerAuditEvents = {

@@ -83,7 +83,6 @@ function nameOf(origin: string, text: string): string {
   throw new UsageError(`${origin} must be ${channel.schema.expected}`);
 }
 
-/** In help order. */
 export const POINTER_COMMANDS: readonly CommandSpec[] = [
   keygenCommand('posture.yaml: release: {keys: [KEY]}'),
   SIGN_POINTER,

@@ -1,4 +1,3 @@
-/** The release pointer's calls of the fleet actor. */
 import type { View } from '../../../../http/schema/view.js';
 import { read, write } from '../../../../runtime/actors/contract.js';
 import type { UnderTerm } from '../../../../runtime/leases/lease.js';
@@ -14,7 +13,6 @@ export interface Pointer {
   readonly previous: readonly { readonly digest: string; readonly untilMs: number }[];
 }
 
-/** A verified pointer, and the public key that signed it. */
 export interface SignedPointer {
   readonly key: string;
   readonly pointer: Pointer;
@@ -35,7 +33,6 @@ export interface Trust {
   readonly keys: readonly string[];
 }
 
-/** The outcome of one fetch. */
 export interface Fetched extends UnderTerm, Trust {
   readonly outcome: SignedPointer | FetchFailure;
 }

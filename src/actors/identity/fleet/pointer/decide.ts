@@ -1,4 +1,3 @@
-/** Accepts, rejects and discards release pointers, on a batch's draft. */
 import { hash } from 'node:crypto';
 import { timeText } from '../../../../runtime/time/instant.js';
 import { SERVER } from '../../../../writes/audit-event-kinds.js';
@@ -8,7 +7,6 @@ import { type Fetched, type FetchFailure, type SignedPointer, UNREACHABLE } from
 import type { FetchState, StoredPointer } from './record.js';
 import { POINTER_LIFETIME_MAX_MS } from './schemas.js';
 
-/** The pointer's part of the state, overlaid with one batch's changes. */
 export class PointerDraft {
   private pointer: StoredPointer | undefined;
   private fetchState: FetchState;

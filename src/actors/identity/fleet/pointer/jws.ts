@@ -1,4 +1,3 @@
-/** Signs and verifies a release pointer's JWS. */
 import type { KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
 import { parseJsonBody } from '../../../../http/request/json-body.js';
@@ -9,7 +8,6 @@ import { POINTER_TYPE, type PointerClaims, pointerClaims } from './schemas.js';
 /** Both names mean Ed25519 here; RFC 9864 introduced the second. */
 const ALGORITHMS = ['EdDSA', 'Ed25519'];
 
-/** The compact JWS. */
 export function signPointer(claims: PointerClaims, key: KeyObject): Promise<string> {
   return new CompactSign(Buffer.from(JSON.stringify(claims)))
     .setProtectedHeader({ alg: 'EdDSA', typ: POINTER_TYPE })

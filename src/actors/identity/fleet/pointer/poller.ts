@@ -24,7 +24,6 @@ export interface PollerEnvironment extends RegistryEnvironment {
   readonly controller?: ControllerTiming | undefined;
 }
 
-/** One per term. */
 export class PointerPoller {
   private trust = { text: '', sinceMs: 0 };
   private logged: string | undefined;

@@ -12,7 +12,6 @@ import type { FetchFailure, Pointer } from './contract.js';
 export const POINTER_RECORD = 'pointer';
 export const FETCH_STATE_RECORD = 'pointer-fetch';
 
-/** A pointer whose signature was verified. */
 export interface StoredPointer extends Pointer {
   /** The public key that signed it, as `posture.yaml` lists it. */
   readonly key: string;

@@ -27,7 +27,6 @@ export const pointerClaims = type({
   previous: optional(array(type({ digest: name('An older digest.'), until: unixTime }))),
 });
 
-/** The payload of the JWS. */
 export type PointerClaims = typeof pointerClaims.TYPE;
 
 /** A `missing` pointer has only `channel` and perhaps `error`. */

@@ -6,7 +6,6 @@ import { readPrivateKey, writeSignedFile } from '../../../../command-line/signin
 import { signPointer } from './jws.js';
 import { POINTER_BYTES_MAX, type PointerClaims } from './schemas.js';
 
-/** Prints the JWS, or writes it to `files.output`. */
 export async function signPointerFile(
   claims: PointerClaims,
   files: { readonly key: string; readonly output: string | undefined },

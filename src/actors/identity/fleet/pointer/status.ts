@@ -1,4 +1,3 @@
-/** The release pointer's status, for operators. */
 import type { Snapshot } from '../posture.js';
 import type { PointerStatus } from './contract.js';
 import { validPointer } from './record.js';

@@ -1,5 +1,3 @@
-/** Reads the `--oidc-client-secret-file`. */
-
 import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { CodedError } from '../../../../runtime/failure.js';
 

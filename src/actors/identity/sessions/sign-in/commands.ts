@@ -1,5 +1,3 @@
-/** `halo login-link`. */
-
 import type { Api } from '../../../../command-line/api.js';
 import type { CommandSpec } from '../../../../command-line/command.js';
 import { readAs } from '../../../../command-line/read-response.js';

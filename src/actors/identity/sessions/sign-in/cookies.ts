@@ -1,5 +1,3 @@
-/** User cookies: their names, and how they are set and cleared. */
-
 import { COOKIE_NAMES } from '../authentication-cookies.js';
 
 /** Identifies a browser during a sign-in. */
@@ -11,7 +9,6 @@ export interface CookieScope {
   readonly domain: string | null;
 }
 
-/** The name of the session cookie. */
 export function sessionCookie({ isSecure }: Pick<CookieScope, 'isSecure'>): string {
   return isSecure ? COOKIE_NAMES.ofHost : COOKIE_NAMES.plain;
 }

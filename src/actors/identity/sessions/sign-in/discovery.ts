@@ -13,13 +13,11 @@ import type { ProviderOptions } from './options.js';
 import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
 import { causeOf, rejectionBy } from './provider-failure.js';
 
-/** A discovered provider, with the client libraries. */
 export interface DiscoveredProvider {
   readonly openid: typeof openid;
   readonly jose: typeof jose;
   readonly configuration: openid.Configuration;
   readonly metadata: openid.ServerMetadata;
-  /** Resolves a token's `kid` to a signing key. */
   readonly keys: ReturnType<typeof jose.createRemoteJWKSet>;
   readonly foundAtMs: number;
 }
@@ -32,7 +30,6 @@ const RETRY_MAX_MS = 15_000;
 const METADATA_TTL_MS = 3_600_000;
 /** The minimum time between key fetches that tokens with an unknown `kid` can trigger. */
 const KEYS_COOLDOWN_MS = 5_000;
-/** The tolerated clock skew with the provider. */
 export const CLOCK_SKEW_SECONDS = 60;
 
 /** One per provider and HTTP thread. */
@@ -46,7 +43,6 @@ export class Discovery {
 
   constructor(
     private readonly options: Pick<ProviderOptions, 'issuer' | 'clientId'>,
-    /** Creates the client authentication method. */
     private readonly authentication: (library: typeof openid) => openid.ClientAuth,
     private readonly clock: Clock,
     private readonly log: Log,

@@ -1,4 +1,3 @@
-/** The sign-in settings that are passed to HTTP threads. */
 import type { Keyring } from '../../../../audit-format/keyring.js';
 import { readClientSecret } from './client-secret.js';
 import type { SignInOptions } from './options.js';

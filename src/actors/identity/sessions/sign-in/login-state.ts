@@ -22,7 +22,6 @@ const BROWSER_SECONDS = 900;
 /** Enough to distinguish tabs that are opened concurrently. */
 const TAB_BYTES = 3;
 
-/** A sign-in in progress. */
 export interface LoginState {
   readonly nonce: string;
   readonly verifier: string;
@@ -32,7 +31,6 @@ export interface LoginState {
   readonly expiresAtMs: number;
 }
 
-/** A decrypted state from a callback. */
 export type OpenedState = LoginState & { readonly isExpired: boolean };
 
 type Cookies = ReadonlyMap<string, string>;

@@ -16,7 +16,6 @@ export interface ProviderOptions {
   readonly clientSecretFile: string;
   /** Separated by spaces. */
   readonly scopes: string;
-  /** The claim that names the user. */
   readonly userClaim: string;
   /** Whether to accept email addresses that the provider does not mark as verified. */
   readonly trustsEmail: boolean;
@@ -28,13 +27,11 @@ export interface SignInOptions {
   readonly publicUrl: string | null;
   /** Hosts in this domain share the sign-in. Null disables sharing. */
   readonly cookieDomain: string | null;
-  /** The idle timeout. */
   readonly idleMs: number;
   /** The maximum lifetime, regardless of activity. */
   readonly maxMs: number;
   /** Null: no SSO, so only dev-mode login links work. */
   readonly provider: ProviderOptions | null;
-  /** Whether administrators may create login links. */
   readonly allowsLinks: boolean;
 }
 
@@ -124,7 +121,6 @@ const PROVIDER_ONLY = [
   'oidc-groups-claim',
 ] as const;
 
-/** Throws `UsageError`. */
 export function readSignInOptions(
   given: Given,
   { dev, listen }: { readonly dev: boolean; readonly listen: ListenAddress },
@@ -245,7 +241,6 @@ function readCookieDomain(given: Given, publicUrl: URL | undefined): string | nu
   );
 }
 
-/** Whether the host is the domain or one of its subdomains. */
 export function isWithinDomain(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`);
 }

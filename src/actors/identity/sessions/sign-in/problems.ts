@@ -1,4 +1,3 @@
-/** Error codes for signing in and out. */
 import { problems } from '../../../../runtime/problem.js';
 
 export const signInProblems = problems({

@@ -14,14 +14,12 @@ import type { ProviderOptions } from './options.js';
 import { ProviderCalls, unavailable } from './provider-calls.js';
 import { causeOf, failedAtProvider, httpStatusOf, oauthError } from './provider-failure.js';
 
-/** The parameters of a successful callback. */
 export interface ProviderResponse {
   readonly code: string;
   /** The issuer of the response (RFC 9207). */
   readonly iss?: string | undefined;
 }
 
-/** A verified sign-in. */
 export interface VerifiedSignIn {
   readonly issuer: string;
   readonly subject: string;

@@ -1,5 +1,3 @@
-/** Routes for browser sign-in and sign-out, and for the provider's back-channel logout. */
-
 import { optional } from 'superstruct';
 import { HttpProblem } from '../../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../../http/problems/problems.js';

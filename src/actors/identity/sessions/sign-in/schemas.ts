@@ -1,4 +1,3 @@
-/** Response schemas of the sign-in routes. */
 import { fields, opaque, time } from '../../../../http/schema/schema.js';
 
 export const loginLink = fields({

@@ -15,7 +15,6 @@ const TAG_BYTES = 16;
 
 /** Encrypts with the first key and decrypts with any, so that keys can be rotated. */
 export class Seal {
-  /** Throws if `keys` is empty. */
   constructor(
     private readonly keys: readonly Uint8Array[],
     private readonly random: Random,

@@ -43,7 +43,6 @@ export interface SignInParts {
   readonly log: Log;
 }
 
-/** The query of the OIDC callback. */
 export interface Callback {
   readonly code?: string | undefined;
   readonly iss?: string | undefined;
@@ -63,7 +62,6 @@ const ID_TOKEN = 'id-token';
 /** The `account` value of `/auth/login` that makes the provider prompt for an account. */
 export const OTHER_ACCOUNT = 'other';
 
-/** One per HTTP thread. */
 export class SignIn {
   readonly scope: CookieScope;
   readonly seal: Seal;
@@ -131,7 +129,6 @@ export class SignIn {
     }
   }
 
-  /** The browser's signed-in user, if any. */
   async currentUser(cookies: Cookies, ask: Ask): Promise<SignedInPerson | undefined> {
     const secret = cookies.get(sessionCookie(this.scope));
     if (secret === undefined || secret === '') return undefined;
@@ -162,7 +159,6 @@ export class SignIn {
     return url === undefined ? undefined : new URL(url).origin;
   }
 
-  /** Ends the sessions that a back-channel logout token identifies. */
   async endedByProvider(token: string, ask: Ask): Promise<void> {
     await ask(sessions).signOutByProvider(await this.requireProvider().signedOut(token));
   }

@@ -1,4 +1,3 @@
-/** `halo budget holds | release | purge`. */
 import type { Api } from '../../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
@@ -15,7 +14,6 @@ type Item = Hold['items'][number];
 const PATH = '/api/v1/holds';
 const PAGE_MAX = 500;
 
-/** `--reason` of the budget commands. */
 export const REASON = {
   name: 'reason',
   value: 'TEXT',
@@ -123,5 +121,4 @@ async function purge(api: Api, budget: string, body: object): Promise<CommandOut
   return { value, text: factsText(facts) };
 }
 
-/** In help order. */
 export const CLEANUP_COMMANDS: readonly CommandSpec[] = [HOLDS, RELEASE, PURGE];

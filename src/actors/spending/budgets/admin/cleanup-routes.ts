@@ -1,4 +1,3 @@
-/** Routes with which administrators find and release holds, and purge counters. */
 import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '../../../../http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '../../../../http/routes/route.js';

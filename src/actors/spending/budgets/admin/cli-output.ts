@@ -1,5 +1,3 @@
-/** CLI output for budgets. */
-
 import { type Api, ApiError } from '../../../../command-line/api.js';
 import type { CommandOutput } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
@@ -47,7 +45,6 @@ interface Target {
   readonly unit: string | undefined;
 }
 
-/** Microdollars are shown as dollars. */
 export function amountText(amount: number, unit: string | undefined): string {
   return unit === 'microusd' ? dollarsText(amount) : String(amount);
 }
@@ -70,7 +67,6 @@ export async function listBudgets(api: Api): Promise<CommandOutput> {
   return { value, text };
 }
 
-/** Lists usage per subject, ordered by name. */
 export async function listSubjects(api: Api, budget: string): Promise<CommandOutput> {
   const query = { limit: SUBJECTS_MAX };
   const value = await fetchItems(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
@@ -90,7 +86,6 @@ export async function explainBudget(
   return subjectOutput(await api.get(`${budgetPath(budget)}?${explain.toString()}`));
 }
 
-/** Sets an override and prints the subject's resulting status. */
 export async function setLimit(
   api: Api,
   { budget, subject, unit }: Target & { readonly subject: string },

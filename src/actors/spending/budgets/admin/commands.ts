@@ -1,5 +1,3 @@
-/** The `halo budget` commands. */
-
 import type { Api } from '../../../../command-line/api.js';
 import type { CommandSpec, Output, ServerCommand } from '../../../../command-line/command.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
@@ -96,7 +94,6 @@ const ADJUST: CommandSpec = {
   },
 };
 
-/** In help order. */
 export const BUDGET_COMMANDS: readonly CommandSpec[] = [
   LIST,
   EXPLAIN,
@@ -121,7 +118,6 @@ function forSubject(budget: string, subject: string, work: ServerCommand): Serve
   };
 }
 
-/** Parses an amount argument. Throws `UsageError`. */
 function typedAmount(text: string, isSigned: boolean): TypedAmount {
   const dollars = parseDollars(text);
   const value = dollars ?? (/^-?\d{1,15}$/.test(text) ? Number(text) : undefined);

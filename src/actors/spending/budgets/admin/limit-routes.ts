@@ -1,5 +1,3 @@
-/** Budget administration routes: usage per subject, reasons for rejections, and limit overrides. */
-
 import { array, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '../../../../http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '../../../../http/routes/paging.js';
@@ -42,7 +40,6 @@ const explainedShape = Object.fromEntries(
 );
 const byName = fields({ name: budget.schema.name });
 const bySubject = fields({ ...byName.schema, subject: explainedSubject.schema.subject });
-/** Recorded in the audit log. */
 const reason = name('Human-readable reason.');
 
 const listBudgets = defineRoute({

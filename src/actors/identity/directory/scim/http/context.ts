@@ -1,4 +1,3 @@
-/** Shared by the SCIM routes: the base path and the caller. */
 import type { Party } from '../../../../../audit-format/event.js';
 import type { Call, RouteCaller } from '../../../../../http/routes/route.js';
 import type { Base } from '../serialize.js';
@@ -20,7 +19,6 @@ export const PERSON_BYTES_MAX = 256 * 1024;
 /** Accepts only a host and port, so that the header cannot inject anything into URLs. */
 const HOST = /^[\w.:[\]-]+$/;
 
-/** The base of the URLs in responses. */
 export function baseOf(
   call: Pick<Call<unknown, unknown, unknown>, 'header'>,
   { publicUrl }: { readonly publicUrl: string | undefined },

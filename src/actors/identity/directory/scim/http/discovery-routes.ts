@@ -1,4 +1,3 @@
-/** `/scim/v2/Schemas`, `/ResourceTypes` and `/ServiceProviderConfig`. */
 import { defineRoute, type Route } from '../../../../../http/routes/route.js';
 import { fields, opaque } from '../../../../../http/schema/schema.js';
 import { refused } from '../../../../../runtime/problem.js';

@@ -87,7 +87,6 @@ function schema(
   };
 }
 
-/** `/Schemas`: every stored attribute of users and groups. */
 export function schemas(base: Base): readonly ScimDocument[] {
   const person = [...OWN_ATTRIBUTES, ...PERSON_ATTRIBUTES, GROUPS];
   return [

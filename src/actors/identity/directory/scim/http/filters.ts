@@ -25,7 +25,6 @@ const STRING = /"(?:[^"\\]|\\.)*"/gs;
 /** Entra writes `emails[type eq "work"].value eq "…"` for two conditions on one address. */
 const TRAILING_CONDITION = /\]\.([\w-]+\s+(?:pr\b|\w+\s+[^\s()[\]]+))/gi;
 
-/** Throws `directory_filter_invalid`. */
 export function conditionsOf(filter: string): readonly Condition[] {
   if (filter.length > LENGTH_MAX)
     throw filterInvalid(`The filter is longer than ${LENGTH_MAX} characters.`);

@@ -1,4 +1,3 @@
-/** `/scim/v2/Groups`. */
 import { defineRoute, type Route } from '../../../../../http/routes/route.js';
 import { fields, jsonObject } from '../../../../../http/schema/schema.js';
 import { uuidV7 } from '../../../../../runtime/random.js';

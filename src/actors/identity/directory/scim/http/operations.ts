@@ -20,7 +20,6 @@ export interface Operation {
 /** A schema URN, which stands for all its attributes. */
 const SCHEMA = /^urn:.*:(user|group)$/i;
 
-/** Looks up a property case-insensitively. */
 export function memberOf(object: Received, name: string): unknown {
   if (Object.hasOwn(object, name)) return object[name];
   const found = Object.keys(object).find((key) => key.toLowerCase() === name.toLowerCase());

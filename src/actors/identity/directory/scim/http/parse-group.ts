@@ -1,4 +1,3 @@
-/** Parses groups from SCIM clients into directory actor calls. */
 import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
 import { CORE_GROUP } from '../attributes.js';
@@ -11,11 +10,9 @@ import { type Received, valueInvalid } from './values.js';
 /** One change of a group's members. `retain` removes all but the listed ones, and adds none. */
 export interface MembersEdit {
   readonly op: 'add' | 'remove' | 'replace' | 'retain';
-  /** User IDs. */
   readonly ids: readonly string[];
 }
 
-/** A full or partial update of a group. */
 export interface GroupChange {
   readonly displayName?: string;
   /** Null removes it. */
@@ -40,7 +37,6 @@ export function parseGroup(body: Received): NewGroup {
   };
 }
 
-/** Parses a PATCH body. */
 export function parseGroupPatch(body: Received): GroupChange {
   const change: { -readonly [Name in keyof GroupChange]: GroupChange[Name] } = {};
   const members: MembersEdit[] = [];
@@ -106,7 +102,6 @@ function idsIn(value: unknown): readonly string[] {
   return [...new Set(ids)];
 }
 
-/** Undefined for a malformed entry. */
 export function idOf(member: unknown): string | undefined {
   const id = isRecord(member) ? memberOf(member, 'value') : member;
   return typeof id === 'string' ? id : undefined;

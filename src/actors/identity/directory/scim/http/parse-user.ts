@@ -1,5 +1,3 @@
-/** Parses users from SCIM clients into directory actor calls. */
-
 import { NAME_LENGTH_MAX } from '../../../../../http/schema/schema.js';
 import { isRecord } from '../../../../../runtime/is-record.js';
 import { refused } from '../../../../../runtime/problem.js';
@@ -19,7 +17,6 @@ import { memberOf, type Operation, operationsOf, requireValue, simpleValue } fro
 import { isSchema, nameIn, pathInvalid } from './paths.js';
 import { flag, onlyOne, type Received, storedValue, text, valueInvalid } from './values.js';
 
-/** A full or partial update of a user. */
 export interface PersonChange {
   readonly userName?: string;
   readonly active?: boolean;
@@ -43,7 +40,6 @@ export function writtenName(name: string, value: unknown): string {
   throw valueInvalid(name, `text of 1 to ${NAME_LENGTH_MAX} characters`);
 }
 
-/** The SCIM client's own ID for the resource, or null. */
 export function externalIdOf(value: unknown): string | null {
   return value === undefined || value === null || value === ''
     ? null
@@ -84,7 +80,6 @@ const WITHOUT_EXTENSION = ENTERPRISE_ATTRIBUTES.map(
   ({ name, isMany = false }): Edit => ({ op: 'remove', isEnterprise: true, name, isMany }),
 );
 
-/** Parses a PATCH body. */
 export function parseUserPatch(body: Received): PersonChange {
   const change: { -readonly [Name in keyof PersonChange]: PersonChange[Name] } = {};
   const edits: Edit[] = [];

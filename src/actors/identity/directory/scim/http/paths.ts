@@ -25,7 +25,6 @@ export function isPath(text: string): boolean {
   return text.length <= LENGTH_MAX && PATH.test(text.trim());
 }
 
-/** Throws `directory_path_invalid` or `directory_filter_invalid`. */
 export function pathOf(text: string): Path {
   const found = isPath(text) ? PATH.exec(text.trim()) : null;
   if (found === null) throw pathInvalid();

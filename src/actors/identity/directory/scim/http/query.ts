@@ -9,7 +9,6 @@ import { valueInvalid } from './values.js';
 
 const TEXT_MAX = 8_192;
 
-/** Selects the attributes of a response. */
 export const wantedQuery = {
   attributes: optional(opaque(TEXT_MAX, 'Comma-separated attributes to return.')),
   excludedAttributes: optional(opaque(TEXT_MAX, 'Comma-separated attributes to omit.')),
@@ -39,7 +38,6 @@ export function parseAttributeSelection({
   };
 }
 
-/** A reference to an attribute or to one of its sub-attributes. */
 interface AttributeRef {
   /** Lowercase. For an extension attribute, the URN under which responses nest it. */
   readonly name: string;
@@ -67,7 +65,6 @@ export function wantsMembers({ only, without }: AttributeSelection): boolean {
   return !without.has('members') && (only === undefined || only.has('members'));
 }
 
-/** The default page size. */
 const PAGE_DEFAULT = 100;
 /** A larger `count` is capped, and `itemsPerPage` reports the actual size. */
 export const PAGE_MAX = 1_000;

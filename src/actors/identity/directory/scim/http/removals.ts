@@ -84,7 +84,7 @@ function readableMembers(operation: Operation): MembersEdit | undefined {
   return ids.length === 0 ? undefined : membersEdit({ ...operation, value: ids });
 }
 
-/** What `read` returns for each operation of a request, without the operations that are invalid. */
+/** Applies `read` to each operation of a request, and skips the invalid ones. */
 function readable<Found>(
   method: Method,
   body: Received,

@@ -1,5 +1,3 @@
-/** `/scim/v2/Users`. */
-
 import { defineRoute, type Route } from '../../../../../http/routes/route.js';
 import { fields, jsonObject, opaque } from '../../../../../http/schema/schema.js';
 import type { Ask } from '../../../../../runtime/actors/contract.js';

@@ -6,7 +6,6 @@ import { refused } from '../../../../../runtime/problem.js';
 import { type Attribute, attributeOf } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 
-/** A JSON object from a SCIM client. */
 export type Received = Readonly<Record<string, unknown>>;
 
 /** Far more than any real list of addresses or phone numbers. */
@@ -52,7 +51,6 @@ function keptParts({ name, parts = [] }: Attribute, value: Received): unknown {
   return Object.keys(kept).length === 0 ? undefined : kept;
 }
 
-/** Unwraps a single-element list. */
 export function onlyOne(value: unknown): unknown {
   const one: unknown = Array.isArray(value) && value.length === 1 ? value[0] : value;
   return one;
@@ -67,7 +65,6 @@ export function flag(name: string, value: unknown): boolean {
   throw valueInvalid(name, 'true or false');
 }
 
-/** Converts numbers and booleans to strings. */
 export function text(name: string, value: unknown): string {
   const one = bare(value);
   if (typeof one === 'string' && one.isWellFormed()) return one;
