@@ -82,12 +82,10 @@ export function linkEvent(head: ChainHead, eventText: string, options: LinkOptio
   };
 }
 
-/** A record's signature covers its hash. */
 export function signedBytes(record: { readonly hash: string }): Uint8Array {
   return Buffer.from(record.hash, 'hex');
 }
 
-/** Completes a record with its 64-byte signature. */
 export function sealRecord(record: LinkedRecord, signature: Uint8Array): ChainRecord {
   const { seq, ref, kind, prevHash, hash, text } = record;
   const sig = Buffer.from(signature).toString('hex');
@@ -102,7 +100,6 @@ export function sealRecord(record: LinkedRecord, signature: Uint8Array): ChainRe
   };
 }
 
-/** Signs and completes a record in this thread. Throws `signing_key_missing` for another key. */
 export function signRecord(record: LinkedRecord, key: SigningKey): ChainRecord {
   if (key.id !== record.keyId) {
     const message = `the record was linked for key ${record.keyId}, not ${key.id}`;

@@ -20,7 +20,6 @@ import {
 } from './format.js';
 import type { Masking } from './masking.js';
 
-/** Who performed an action: a type of party, and its ID or name. */
 export interface Party {
   readonly type: string;
   readonly id: string;

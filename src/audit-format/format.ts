@@ -16,7 +16,6 @@ export const OUTBOX_PREFIX = 'evidence-outbox-v1\n';
 /** Prepended to a masked value before its HMAC is computed. */
 export const MASK_PREFIX = 'evidence-mask-v1\n';
 
-/** The `prev_hash` of record 0. */
 export const GENESIS_PREV_HASH = '0'.repeat(64);
 
 /** Reserved for the audit log's own records. */

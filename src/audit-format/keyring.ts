@@ -14,7 +14,6 @@ import {
 import { CodedError } from '../runtime/failure.js';
 import { withoutComments } from '../runtime/text/secret-lines.js';
 
-/** An Ed25519 key. */
 export interface SigningKey {
   /** A prefix of the public key's hash, which identifies the key in records and MACs. */
   readonly id: string;
@@ -30,7 +29,6 @@ export interface SigningKey {
   derive(label: string): Uint8Array;
 }
 
-/** All keys of one file. */
 export interface Keyring {
   /** The file's first key, unless another was chosen with `select`. */
   readonly current: SigningKey;

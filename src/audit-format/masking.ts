@@ -20,9 +20,9 @@ export type MaskingMode = 'remove' | 'recognise';
 /** Masks a field's whole value, of any type except null. */
 export interface FieldRule {
   /**
-   * A name at any depth (`password`), the end of a name (`*password`), or a path from `data`
-   * (`/context/user/email`, a `*` for any one name or index). Of names only letters and digits are
-   * compared, without case, and without a number at the end.
+   * A name at any depth (`password`), a name suffix (`*password`), or a path from `data`
+   * (`/context/user/email`, where `*` matches any one name or index). Names are compared by their
+   * letters and digits only, ignoring case and any trailing number.
    */
   readonly field: string;
   readonly treatment: MaskingMode;
@@ -176,7 +176,6 @@ function invalid(why: string, cause?: unknown): CodedError {
   });
 }
 
-/** Field rules, grouped by how they match. */
 interface Fields {
   readonly names: ReadonlyMap<string, FieldRule>;
   readonly endings: ReadonlyArray<readonly [ending: string, rule: FieldRule]>;
@@ -219,7 +218,7 @@ function unnumbered(name: string): string {
   return plainName(name).replace(/\d+$/, '');
 }
 
-/** As in `tokens: { prompt: 12 }`; another name could be a secret itself. */
+/** Ordinary keys, as in `tokens: { prompt: 12 }`. Any other key could itself be a secret. */
 const NAME_OF_VALUE = /^[a-z][A-Za-z_]{0,31}$/;
 
 /** Whether the value, or everything in it, has a type that the rule exempts. */

@@ -13,7 +13,6 @@ export interface MigrateOptions {
   readonly json: boolean;
 }
 
-/** Defines the help text, the flags and the environment variables. */
 export const MIGRATE_OPTIONS = [
   {
     name: 'database-url-file',
@@ -50,7 +49,6 @@ export type MigrateOptionName = (typeof MIGRATE_OPTIONS)[number]['name'];
 
 const ACTIONS = ['plan', 'check', 'finish', 'new-epoch'] as const;
 
-/** Throws `UsageError`. */
 export function readMigrateOptions(given: GivenOptions<MigrateOptionName>): MigrateOptions {
   const chosen = ACTIONS.filter((action) => given.on(action));
   if (chosen.length > 1) {

@@ -1,6 +1,3 @@
-/**
- * `halo-server migrate`: runs the PostgreSQL backend's migration functions and prints the results.
- */
 import { SupersededKills } from '../actors/control/kill-list/superseded.js';
 import type { Console } from '../command-line/console.js';
 import { EXIT_DONE, exitCodeOf } from '../command-line/exit-codes.js';
@@ -29,7 +26,6 @@ interface ActionResult {
 
 type Access = Parameters<typeof migrate>[0];
 
-/** Prints the result, and resolves with the exit code. */
 export async function runMigrate(options: MigrateOptions, console: Console): Promise<number> {
   try {
     const onWaiting = (message: string) => console.err(`halo-server: ${message}\n`);

@@ -71,7 +71,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     return result;
   }
 
-  /** The same ID holds and redeems nothing twice. */
+  /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
   private async attempts(text: string): Promise<Attempt> {
     const { clock } = this;
     const { addresses } = this.calls;

@@ -110,7 +110,6 @@ export function openBudgets(options: BudgetsOptions): Budgets {
   return new BudgetClient(options, systemClock, systemRandom);
 }
 
-/** Takes an injected clock and random source, for tests. */
 export class BudgetClient implements Budgets {
   protected readonly calls: ServerCalls;
   protected readonly ids: NumberedIds;

@@ -69,7 +69,6 @@ interface Connection {
   pings: number;
 }
 
-/** Why a connection failed or closed. */
 interface Disconnect {
   readonly code: number;
   readonly reason: string;
@@ -220,7 +219,7 @@ export class Follower {
       return;
     }
     if (outcome === 'part') return;
-    // The server catches up before it responds, so its first frame is no older than the request.
+    // The server does a catch-up read first, so its first frame is no older than the request.
     if (connection.pings === 0) this.answered(connection);
     // The acknowledgment means that the listener has acted on the change.
     const event = this.eventOf(frame, outcome);

@@ -7,7 +7,6 @@ const READ_MAX_MS = 10_000;
 const SHARED_MS = 1_000;
 
 export class GatewayToken {
-  /** The token that was read last. */
   last: string | undefined;
   private readonly waiting = new Set<(result: string | Error) => void>();
   private startedAtMs = Number.NEGATIVE_INFINITY;

@@ -32,7 +32,6 @@ export class HoldRequests {
     return this.calls.addresses;
   }
 
-  /** Batches the hold with the others of this event-loop iteration. */
   sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
     return new Promise((answered) => {
       this.waiting.push({ hold, withinMs, answered });

@@ -52,7 +52,6 @@ export function openReleases(options: ReleasesOptions): Releases {
   return new ReleasesClient(options, systemClock, systemRandom);
 }
 
-/** Takes an injected clock and random source, for tests. */
 export class ReleasesClient implements Releases {
   private readonly calls: ServerCalls;
   private readonly reports: OutcomeReports;

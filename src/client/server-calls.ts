@@ -26,7 +26,6 @@ export interface CallOptions {
   readonly isValidBody: (body: ServerResult['body']) => boolean;
   /** A 404 counts as no response, so that the next call goes to another, maybe newer, server. */
   readonly needsRoute?: boolean;
-  /** Ends the call early. */
   readonly signal?: AbortSignal;
 }
 
@@ -50,7 +49,6 @@ export class ServerCalls {
   readonly transport: ServerTransport;
   readonly token: GatewayToken;
 
-  /** Throws a `TypeError` for an invalid URL. */
   constructor(
     access: ServerAccess,
     private readonly clock: Clock,

@@ -59,7 +59,6 @@ export class ServerTransport {
   private readonly targets: (RequestOptions | undefined)[] = [];
   private at = 0;
 
-  /** Throws a `TypeError` for an invalid URL. */
   constructor(
     private readonly access: Pick<ServerAccess, 'url' | 'agent'>,
     private readonly clock: Clock,

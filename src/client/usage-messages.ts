@@ -1,4 +1,3 @@
-/** Serializes usage records and parses the server's responses to them. */
 import type { ServerResult } from './server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 

@@ -64,7 +64,6 @@ export interface UsageQueueOptions {
   readonly calls: ServerCalls;
   readonly clock: Clock;
   readonly random: Random;
-  /** Limit on the total size of buffered records. */
   readonly bytesMax: number;
   readonly spool: UsageSpool | undefined;
   readonly onEvent: (event: UsageEvent) => void;

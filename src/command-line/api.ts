@@ -1,5 +1,3 @@
-/** The CLI's HTTP client and its errors. */
-
 import { isRecord } from '../runtime/is-record.js';
 import { systemRandom, uuidV7 } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
@@ -54,7 +52,6 @@ export class Api {
     readonly tokenOption: string,
   ) {}
 
-  /** Throws `ApiError` if the token cannot be read. */
   static async open(options: ApiOptions): Promise<Api> {
     const { url, tokenFile, tokenVariable, unusedProxy = '' } = options;
     const { tokenOption = '--token-file' } = options;
@@ -73,7 +70,6 @@ export class Api {
     return new Api(url.replace(/\/+$/, ''), token, tokenFile, unusedProxy, tokenOption);
   }
 
-  /** A client for routes that need no credential. */
   static anonymous(url: string): Api {
     return new Api(url.replace(/\/+$/, ''), '', '', '', '');
   }
@@ -84,13 +80,11 @@ export class Api {
     return Api.open({ url, tokenFile, unusedProxy, tokenOption });
   }
 
-  /** Calls an OAuth endpoint. Throws `ApiError`. */
   postForm(path: string, form: URLSearchParams): Promise<unknown> {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     return this.call('POST', path, { body: form.toString(), headers });
   }
 
-  /** Returns the parsed response. Throws `ApiError`. */
   get(path: string): Promise<unknown> {
     return this.call('GET', path, {});
   }
@@ -173,7 +167,6 @@ export class Api {
   }
 }
 
-/** Returns the parsed body, or throws the error response as an `ApiError`. */
 function parseResponse(response: Response, text: string, from: Api): unknown {
   const value = parseJson(text);
   if (response.ok) {

@@ -1,5 +1,3 @@
-/** The declarative definition of a `halo` command. */
-
 import type { Api } from './api.js';
 import type { Console } from './console.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
@@ -29,7 +27,6 @@ export interface Output {
   write(text: string): Promise<void>;
   /** Prompts the user. Absent if the session is not interactive. */
   readonly confirm?: Console['confirm'];
-  /** Whether progress may be shown. */
   readonly isTerminal: boolean;
 }
 

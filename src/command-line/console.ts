@@ -1,4 +1,3 @@
-/** Command output: its destination and its human-readable layout. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
@@ -81,14 +80,12 @@ export function applyConsole(command: Command, console: Console): Command {
     .showHelpAfterError('(run with --help for usage)');
 }
 
-/** Redacts the user and password of every URL. */
 export function withoutCredentials(text: string): string {
   return text.replaceAll(/:\/\/[^\s/]*@/g, '://…@');
 }
 
 const GAP = '  ';
 
-/** Each column is as wide as its widest value. */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
   const lines = [
     columns.map((column) => column.heading),
@@ -98,7 +95,6 @@ export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readon
   return lines.map((line) => `${alignLine(line, widths)}\n`).join('');
 }
 
-/** A two-column list of names and values. */
 export function factsText(facts: ReadonlyArray<readonly [name: string, value: string]>): string {
   const widest = Math.max(...facts.map(([name]) => width(name)));
   return facts

@@ -46,7 +46,7 @@ export interface OneShotLocation {
   readonly policyDir: string | undefined;
 }
 
-/** Undefined if the command should call a server. Throws `UsageError` for two locations. */
+/** Undefined if the command should call a server. */
 export function dataLocation(given: GivenOptions<string>): DataLocation | undefined {
   const [dataDir, urlFile] = [givenPath(given, 'data-dir'), givenPath(given, 'database-url-file')];
   if (urlFile === undefined) return dataDir === undefined ? undefined : { dataDir };
@@ -54,7 +54,7 @@ export function dataLocation(given: GivenOptions<string>): DataLocation | undefi
   return { urlFile, insecureTls: given.on('database-insecure-tls') };
 }
 
-/** Undefined if the command should call a server. Throws `UsageError` for conflicting options. */
+/** Undefined if the command should call a server. */
 export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | undefined {
   const where = dataLocation(given);
   const keyFile = givenPath(given, 'signing-key-file');

@@ -9,21 +9,18 @@ import { UsageError } from './exit-codes.js';
 export interface OptionSpec<Name extends string> {
   /** As on the command line, without the dashes. */
   readonly name: Name;
-  /** The single-letter alias. */
   readonly letter?: string;
   /** The value's placeholder in the help, such as `HOST:PORT`. */
   readonly value?: string;
   readonly help: string;
   /** May be repeated. The values are joined with newlines. */
   readonly repeats?: boolean;
-  /** The heading under which the help lists the option. */
   readonly group?: string;
 }
 
 /** Option values from the command line, falling back to the environment. */
 export interface GivenOptions<Name extends string> {
   text(name: Name): string | undefined;
-  /** Whether a switch is on. */
   on(name: Name): boolean;
   /** How the user named it, for messages: `--listen` or `HALO_LISTEN`. */
   origin(name: Name): string;

@@ -1,5 +1,3 @@
-/** Reads the API's paginated lists. */
-
 import { isRecord } from '../runtime/is-record.js';
 import { type Api, textOf } from './api.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
@@ -16,7 +14,6 @@ export const LIMIT: OptionSpec<'limit'> = {
   help: `Maximum number of results (default ${LIMIT_DEFAULT})`,
 };
 
-/** Throws `UsageError`. */
 export function limitOf(given: GivenOptions<string>): number {
   return parseWholeNumber('--limit', given.text('limit') ?? LIMIT_DEFAULT, LIMIT_BOUNDS);
 }
@@ -51,7 +48,6 @@ export async function fetchItems<Schema extends ResponseSchema>(
   return { items, more: cursor !== undefined };
 }
 
-/** The footer of a truncated list. */
 export function moreText(more: boolean, limit: number): string {
   return more ? `More results are available: use --limit ${limit * 10}\n` : '';
 }

@@ -87,7 +87,6 @@ export function whyUnreadable(error: unknown): string {
   return words === undefined ? code : `${code}: ${words}`;
 }
 
-/** Whether the file is world-readable. */
 export async function othersCanRead(path: string): Promise<boolean> {
   return ((await stat(path)).mode & 0o004) !== 0;
 }

@@ -1,4 +1,3 @@
-/** A progress indicator that redraws one terminal line. */
 import { systemClock } from '../runtime/time/clock.js';
 import type { Console } from './console.js';
 

@@ -35,7 +35,6 @@ export function readAs<Schema extends ResponseSchema>(
   return value as Received<Schema>;
 }
 
-/** The error for a response that does not fit its schema at `pointer`. */
 export function unexpectedResponse(pointer: string): ApiError {
   const where = pointer === '' ? '' : ` at ${pointer}`;
   return new ApiError(`unexpected response format${where}: is the server a compatible version?`);

@@ -1,4 +1,3 @@
-/** Runs one command line of a program to completion. */
 import { type Command, CommanderError } from 'commander';
 import { type Console, withoutCredentials } from './console.js';
 import { EXIT_DONE, EXIT_USAGE, exitCodeOf } from './exit-codes.js';

@@ -13,7 +13,6 @@ import { UsageError } from './exit-codes.js';
 import { parsePath } from './option-values.js';
 import { readOrMakePrivateFile, readText, whyUnreadable } from './private-file.js';
 
-/** Throws `UsageError`. */
 export async function readPrivateKey(path: string): Promise<KeyObject> {
   const pem = await readText(path).catch((error: unknown) => {
     throw new UsageError(`cannot read ${path} (${whyUnreadable(error)})`);

@@ -7,7 +7,6 @@ import { type Api, ApiError } from './api.js';
 import type { Output, ServerCommand } from './command.js';
 import { printable } from './console.js';
 
-/** The warning, without the program's name. */
 export function unknownUserText(user: string): string {
   return `unknown user ${user}: no such user has signed in, enrolled a device or been provisioned`;
 }
@@ -27,7 +26,6 @@ export function warnOfUnknownUser(output: Pick<Output, 'err'>, user: string): vo
   output.err(`halo: warning: ${printable(unknownUserText(user))}\n`);
 }
 
-/** Runs the command, then warns if `user` is given and unknown. */
 export function forKnownUser(user: string | undefined, work: ServerCommand): ServerCommand {
   return async (api, output) => {
     const result = await work(api, output);

@@ -1,4 +1,3 @@
-/** Reads the files that contain webhook signing secrets. */
 import { CodedError } from '../runtime/failure.js';
 import { onlySecret } from '../runtime/text/secret-lines.js';
 import { hasCode, readText, whyUnreadable } from './private-file.js';

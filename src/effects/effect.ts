@@ -23,7 +23,6 @@ export class EffectRegistry {
     this.effects = new Map(effects.map((effect) => [effect.kind, effect]));
   }
 
-  /** Throws `CodedError` `effect_unknown`. */
   named(kind: string): Effect {
     const effect = this.effects.get(kind);
     if (effect !== undefined) return effect;

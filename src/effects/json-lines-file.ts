@@ -36,7 +36,6 @@ export class JsonLinesFile {
 
   constructor(
     private readonly path: string,
-    /** Extracts the deduplication key from a stored line, if it has one. */
     private readonly keyOf: (text: string) => string | undefined,
   ) {}
 

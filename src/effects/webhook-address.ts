@@ -1,5 +1,3 @@
-/** Validates the webhook URLs in a configuration. */
-
 const ADDRESS_LENGTH_MAX = 4_096;
 
 /** `allowPrivate` also permits plain HTTP, for private networks. */

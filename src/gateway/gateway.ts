@@ -26,7 +26,9 @@ import { GatewayMetrics } from './metrics.js';
 import { ModelRoutes } from './models/model-routes.js';
 import { ShadowQueue } from './models/shadow-queue.js';
 
-/** After the grace: for the error events of cut calls, and then for delivering their usage. */
+/**
+ * After the grace period: time to send error events to aborted calls, then to deliver their usage.
+ */
 const CUT_MS = 500;
 const FLUSH_MS = 2_000;
 /** How long `stop` can take beyond its grace. */
@@ -42,11 +44,11 @@ export interface GatewayParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** For the hosts of tunnels. Default: the operating system's. */
+  /** Resolves tunnel hosts. Default: the operating system's resolver. */
   readonly resolve?: Resolver | undefined;
 }
 
-/** Connects to Halos from construction until `stop`. The constructor throws `CodedError`. */
+/** Stays connected to Halos from construction until `stop`. */
 export class Gateway {
   readonly admission: Admission;
   readonly budgets: Admissions;
@@ -99,7 +101,7 @@ export class Gateway {
     this.shadow = shadow;
   }
 
-  /** Resolves with the URL. Throws `CodedError`. */
+  /** Resolves with the URL. */
   listen(address: ListenAddress): Promise<string> {
     return this.listener.listen(address);
   }

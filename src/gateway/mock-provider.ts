@@ -8,7 +8,6 @@ import { delay, systemClock } from '../runtime/time/clock.js';
 const SENTENCE = 'This reply comes from a mock provider and costs no real money.'.split(' ');
 const BYTES_PER_TOKEN = 4;
 
-/** Runs until it is closed. */
 export interface MockProvider {
   /** Includes `/v1`. */
   readonly url: string;

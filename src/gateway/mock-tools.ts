@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { sendJson } from './http/respond.js';
 
-/** Runs until it is closed. */
 export async function openMockTools(): Promise<{ url: string; close: () => void }> {
   const server = createServer((request, response) => {
     respond(request, response).catch(() => response.destroy());

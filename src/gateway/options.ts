@@ -1,5 +1,3 @@
-/** Parses the options of `halo-gateway serve` into a complete value or a `UsageError`. Pure. */
-
 import { UsageError } from '../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import {
@@ -32,7 +30,6 @@ const GRACE_DEFAULT = '25s';
 const GRACE_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
 const [GATEWAY, NETWORK, RUNTIME] = ['Gateway:', 'Network:', 'Runtime:'];
 
-/** Shared by `serve`, `check` and `init`. */
 export const CONFIG_OPTION = {
   name: 'config-file',
   value: 'FILE',
@@ -102,7 +99,6 @@ export const GATEWAY_OPTIONS = [
 
 type Given = GivenOptions<(typeof GATEWAY_OPTIONS)[number]['name']>;
 
-/** Throws `UsageError`. */
 export function readGatewayOptions(given: Given): GatewayOptions {
   const listen = parseListenAddress(given.origin('listen'), given.text('listen') ?? LISTEN_DEFAULT);
   const metrics =

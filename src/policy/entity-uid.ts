@@ -7,7 +7,6 @@ export function entityKey({ type, id }: EntityUid): string {
   return `${type}::${JSON.stringify(id)}`;
 }
 
-/** All entity literals in `value`, at any depth. */
 export function* entitiesIn(value: unknown): Generator<EntityUid> {
   if (typeof value !== 'object' || value === null) return;
   const { type, id } = value as Partial<EntityUid>;

@@ -40,12 +40,10 @@ const priceFile = object({ prices: record(name, entry) });
 
 /** One model's prices, as written in the file. */
 export type PriceEntry = Infer<typeof entry>;
-/** The prices of one service tier. */
 export type TierEntry = Omit<PriceEntry, 'tiers' | 'tools'>;
-/** The price of each kind of token. */
 export type RatesEntry = Omit<TierEntry, 'longContext'>;
 
-/** Entries by name. Throws an `Error` that names the file, line and cause. */
+/** Throws an `Error` that names the file, line and cause. */
 export async function readPriceFile(path: string): Promise<ReadonlyMap<string, PriceEntry>> {
   const text = await readText(path).catch((error: unknown) => {
     throw new Error(`${path} cannot be read (${whyUnreadable(error)})`);

@@ -1,4 +1,4 @@
-/** A model's prices, and the cost of a call in microusd: actual, and at most. */
+/** A model's prices, and a call's actual and maximum cost in microusd. */
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 import { type Dialect, inputTokens, type Usage } from './usage.js';
 
@@ -52,7 +52,6 @@ export class Price {
     this.isFree = [...all, ...this.tools.values()].every((rate) => rate === 0);
   }
 
-  /** Whether a request for this service tier has a price. */
   hasTier(tier: string | undefined): boolean {
     return tier === undefined || STANDARD_TIERS.has(tier) || this.tiers.has(tier);
   }

@@ -47,7 +47,9 @@ export function publishedPrice(provider: string, model: string): PublishedPrice 
   };
 }
 
-/** Several context steps become one, from the first threshold at the last step's prices. */
+/**
+ * Merges several long-context price steps into one, with the lowest threshold and the last prices.
+ */
 function tierOf(prices: ModelPrice): TierEntry {
   const starts = Object.values(prices).flatMap((price) =>
     typeof price === 'object' ? price.tiers.map(({ start }) => start) : [],

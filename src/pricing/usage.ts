@@ -30,12 +30,10 @@ const FINAL_RESPONSE_EVENT = /^response\.(completed|incomplete|failed)$/;
 /** Output items of the Responses API that the provider runs and bills per call. */
 const PROVIDER_TOOL_CALL = /^(web_search|file_search|code_interpreter|image_generation|mcp)_call$/;
 
-/** All input tokens, cached or not. */
 export function inputTokens({ input, cacheRead, cacheWrite, cacheWrite1h }: Usage): number {
   return input + cacheRead + cacheWrite + cacheWrite1h;
 }
 
-/** The usage in a complete response body, or undefined if it reports none. */
 export function readUsage(dialect: Dialect, body: unknown): Usage | undefined {
   const reader = new UsageReader(dialect);
   reader.take(body);

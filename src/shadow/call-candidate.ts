@@ -37,7 +37,6 @@ export interface CallResult {
   /** Present with a failure too, if the response was filtered or empty. */
   readonly completion?: Completion;
   readonly failure?: FailureReason;
-  /** The HTTP status of an error response. */
   readonly status?: number;
   readonly providerError?: ProviderError;
   readonly retryAfterMs?: number | undefined;

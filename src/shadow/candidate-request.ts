@@ -11,7 +11,7 @@ export type Json = Readonly<Record<string, unknown>>;
 
 /** A call that may be made once its cost is reserved. */
 export interface CandidateRequest {
-  /** Outside the JavaScript heap, because it waits for as long as the call lasts. */
+  /** A buffer, to keep it off the JavaScript heap for the duration of the call. */
   readonly body: Buffer;
   readonly bounds: CallBounds;
 }

@@ -8,7 +8,6 @@ import { type Candidate, currentKey } from './config.js';
 /** Bounds the effect of one absurd usage report on later reservations. */
 const EXCESS_TOKENS_MAX = 200_000;
 
-/** One per candidate and worker. */
 export class CandidateState {
   readonly price: Price;
   private pausedUntilMs = Number.NEGATIVE_INFINITY;

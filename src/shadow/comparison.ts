@@ -12,7 +12,6 @@ export interface Measured {
   readonly characters: number | null;
 }
 
-/** One candidate compared with production. */
 export interface Compared {
   readonly candidate: string;
   /** Null for pairs that earlier releases stored. */
@@ -105,7 +104,6 @@ function mean(values: readonly number[]): number | null {
 const THOUSAND_CALLS = 1_000;
 const MICROUSD = 1_000_000;
 
-/** One column for the candidate and one for production. */
 function both(heading: string, show: (side: Measured) => string): Column<Compared>[] {
   return [
     { heading, value: ({ answers }) => show(answers) },
@@ -128,7 +126,6 @@ const COLUMNS: readonly Column<Compared>[] = [
   { heading: 'MODEL', value: ({ model }) => model ?? '-' },
 ];
 
-/** One row per candidate and model, followed by the reasons for failures. */
 export function comparisonText(compared: readonly Compared[]): string {
   if (compared.length === 0) return 'No pairs yet.\n';
   const failures = compared.flatMap(({ candidate, failed, failedCost, lastCause }) => {

@@ -52,7 +52,10 @@ const address = define<string>('a URL', (one) => {
   );
 });
 
-/** Rejects amounts that must be dollars. Read as microusd, such prices would disable the limit. */
+/**
+ * Rejects amounts so small that they were meant as dollars. Read as microusd, such prices would
+ * disable the limit.
+ */
 const microusd = (max: number): Struct<number, null> =>
   define<number>('an amount', (one) => {
     const isAmount = Number.isSafeInteger(one) && Number(one) <= max;
@@ -68,7 +71,7 @@ const headerName = define<string>('a header name', (one) => {
   );
 });
 
-/** Without them, the prices come from `pricesFile`. */
+/** If absent, the prices come from `pricesFile`. */
 const prices = {
   inputPrice: optional(microusd(PRICE_MAX)),
   outputPrice: optional(microusd(PRICE_MAX)),
@@ -80,7 +83,7 @@ const candidate = object({
   /** The base URL, to which `/chat/completions` is appended. */
   url: address,
   model: name,
-  /** The API key's file. If absent, no key is sent. */
+  /** If absent, no API key is sent. */
   keyFile: optional(name),
   keyHeader: defaulted(headerName, 'authorization'),
   sample: defaulted(fraction, 1),
@@ -128,7 +131,7 @@ export interface ShadowConfig {
 /** Reports a nonfatal problem with a file. The message never contains a key. */
 export type Warn = (file: string, message: string) => void;
 
-/** Also reads the referenced key files. Throws `CodedError` `shadow_config_invalid`. */
+/** Also reads the referenced key files. */
 export async function readShadowConfig(path: string, warn: Warn): Promise<ShadowConfig> {
   const text = await readText(path).catch((error: unknown) => {
     throw invalid(path, `it cannot be read (${whyUnreadable(error)})`);

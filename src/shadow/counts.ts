@@ -26,7 +26,6 @@ export class ShadowCounts {
     add(this.decisions, candidate, reason ?? 'taken', 1);
   }
 
-  /** Counts a finished call and its cost. */
   called(candidate: string, { failure }: CallResult, charged: number): void {
     add(this.calls, candidate, failure ?? 'answered', 1);
     add(this.spent, candidate, '', charged);

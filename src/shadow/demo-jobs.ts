@@ -3,7 +3,6 @@
 import type { MockModel } from './mock-provider.js';
 import type { Job } from './pair.js';
 
-/** The candidate models of the mock provider. */
 export const DEMO_MODELS: readonly MockModel[] = [
   { name: 'stand-in-small', latencyMs: 120, words: 24 },
   { name: 'stand-in-tiny', latencyMs: 40, words: 9 },

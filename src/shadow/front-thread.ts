@@ -1,4 +1,3 @@
-/** Entry point of a worker's HTTP thread. */
 import { serveShadowFront } from './serve-front.js';
 import { Worker } from './worker.js';
 

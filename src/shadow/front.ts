@@ -67,7 +67,6 @@ export class ShadowFront {
     this.register();
   }
 
-  /** Rejects if the port cannot be bound. */
   listen(): Promise<void> {
     const { host, port } = this.options;
     return new Promise((resolve, reject) => {

@@ -10,7 +10,6 @@ import { type Clock, delay } from '../runtime/time/clock.js';
 export interface MockModel {
   readonly name: string;
   readonly latencyMs: number;
-  /** The response length. */
   readonly words: number;
 }
 
@@ -26,7 +25,6 @@ const RESPONSE_TEXT =
 /** A rough average for English text. */
 const CHARACTERS_PER_TOKEN = 4;
 
-/** Listens on a free loopback port. */
 export async function openMockProvider(
   models: readonly MockModel[],
   clock: Clock,

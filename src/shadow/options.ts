@@ -1,5 +1,3 @@
-/** Parses the options of `halo-shadow serve` into a complete value or a `UsageError`. Pure. */
-
 import { UsageError } from '../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../command-line/option-table.js';
 import {
@@ -45,7 +43,6 @@ const SHADOW_TRAFFIC = 'Shadow traffic:';
 const LISTENING = 'Network:';
 const RUNNING = 'Runtime:';
 
-/** Shared with the commands that read the budget. */
 export const SCOPE_OPTION = {
   name: 'budget-scope',
   value: 'NAME',
@@ -59,7 +56,6 @@ export const CONFIG_OPTION = {
   help: 'YAML or JSON file with the candidates, their prices and the limit (required)',
 } as const satisfies OptionSpec<string>;
 
-/** Defines the help text, the flags and the environment variables. */
 export const SHADOW_OPTIONS = [
   CONFIG_OPTION,
   {
@@ -132,7 +128,6 @@ export const SHADOW_OPTIONS = [
 
 type Given = GivenOptions<(typeof SHADOW_OPTIONS)[number]['name']>;
 
-/** Throws `UsageError`. */
 export function readShadowOptions(given: Given): ShadowOptions {
   const listen = parseListenAddress(
     given.origin('listen'),
@@ -166,14 +161,12 @@ export function readShadowOptions(given: Given): ShadowOptions {
   };
 }
 
-/** Throws `UsageError` if the option is missing. */
 export function readConfigFile(given: GivenOptions<'config-file'>): string {
   const path = readPath(given, 'config-file');
   if (path !== undefined) return path;
   throw new UsageError('specify --config-file FILE, which defines the candidates and the limit');
 }
 
-/** Throws `UsageError` for an invalid name. */
 export function readScope(given: GivenOptions<'budget-scope'>): string {
   const scope = given.text('budget-scope') ?? DEFAULT_SCOPE;
   if (/^[\x21-\x7e]{1,100}$/.test(scope)) return scope;

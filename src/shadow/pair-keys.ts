@@ -53,7 +53,6 @@ export async function readPairKeys(path: string): Promise<PairKey[]> {
   }
 }
 
-/** Without a key, the text is stored unencrypted. */
 export function seal(key: PairKey | undefined, id: string, text: string, random: Random): Sealed {
   if (key === undefined) return { v: 1, plain: text };
   const nonce = random.bytes(NONCE_BYTES);

@@ -63,7 +63,6 @@ export function chargeOf(
   return completion?.usage === undefined ? reserved : price.cost(completion.usage);
 }
 
-/** Builds the stored form of a pair. */
 export function keptPair(
   call: FinishedCall,
   productionPrice: Price | undefined,

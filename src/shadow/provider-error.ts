@@ -24,7 +24,6 @@ export function errorInBody(body: string, key: string | null): ProviderError {
   }
 }
 
-/** Reads an error object, or a plain message. */
 export function providerError(error: unknown, key: string | null): ProviderError {
   const masked = (text: string): string => (key === null ? text : text.replaceAll(key, '[key]'));
   const fields = isRecord(error) ? error : { message: error };

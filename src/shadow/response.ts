@@ -35,11 +35,9 @@ export type FailureReason =
   | 'killed'
   | 'stopped';
 
-/** Thrown for a response that cannot be read. */
 export class CallFailure extends Error {
   constructor(
     readonly reason: FailureReason,
-    /** The provider's error object, if it sent one. */
     readonly providerError?: unknown,
   ) {
     super(reason);
@@ -76,7 +74,6 @@ function textOf(content: unknown): string {
   return texts.filter((text) => typeof text === 'string').join('');
 }
 
-/** Parses a non-streamed response. Throws `CallFailure`. */
 export function readPlain(body: string): Completion {
   const value = parsed(body);
   const choice = firstChoice(value);
@@ -107,7 +104,6 @@ export class StreamedResponse {
     },
   });
 
-  /** Throws `CallFailure`. */
   feed(text: string): void {
     this.parser.feed(text);
   }

@@ -59,7 +59,6 @@ export interface ShadowFrontControl extends FrontThreadControl {
 /** Enough for the response to `close` to reach the supervisor. */
 const EXIT_DELAY_MS = 10;
 
-/** Runs the HTTP thread, with the worker that `make` returns. */
 export async function serveShadowFront(make: (options: WorkerOptions) => Worker): Promise<void> {
   const { name, data } = threadStart<ShadowFrontData>();
   const log = openLog(name, data.logLevel);

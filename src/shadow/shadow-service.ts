@@ -42,7 +42,6 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
   constructor(
     options: ShadowOptions,
     log: Log,
-    /** The HTTP thread's entry point. */
     private readonly frontEntry = programFile('shadow/front-thread.js'),
   ) {
     super(options, log);

@@ -13,14 +13,12 @@ const SUMMARIES_PER_PAGE = 1_000;
 /** Pair texts per read. Each can be megabytes. */
 const TEXTS_PER_READ = 16;
 
-/** Reads the page of pairs that follows the position `after`. */
 export type ListPairs = (after: string, limit: number) => Promise<readonly ListedPair[]>;
 
 export function pairsIn(store: Store): ListPairs {
   return (after, limit) => listPairs(store, after, limit);
 }
 
-/** The position from which to continue after a pair. Throws `CodedError` `pair_unknown`. */
 export async function positionAfter(store: Store, pair: string): Promise<string> {
   const place = (await pairsOf(store, [pair])).get(pair)?.place;
   if (place !== undefined) return place;
@@ -29,7 +27,6 @@ export async function positionAfter(store: Store, pair: string): Promise<string>
 
 export interface PairFilter {
   readonly candidate?: string;
-  /** Only pairs after this position. */
   readonly after?: string;
 }
 

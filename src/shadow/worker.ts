@@ -87,7 +87,6 @@ export class Worker {
     options.killed.onChange(() => this.abortKilled());
   }
 
-  /** Calls that are not yet settled. */
   get inFlight(): number {
     return this.calls.size;
   }
@@ -98,7 +97,8 @@ export class Worker {
   async take(job: Job): Promise<readonly JobPair[]> {
     const planned = this.states.map((state) => this.planCall(job, state));
     const calls = planned.map(({ call }) => call);
-    // These follow from the job alone, so a repeated job gets the same response without a record.
+    // These skip reasons depend only on the job, so a resubmission gets the same response and
+    // nothing needs to be stored.
     const skipped = calls.filter((call) => 'reason' in call && REPEATABLE.has(call.reason));
     if (skipped.length === calls.length) return this.counted(skipped as readonly JobPair[]);
     const held = Buffer.from(JSON.stringify(job));
@@ -110,7 +110,7 @@ export class Worker {
     try {
       const pairs = await this.reserve({ job: job.id, calls });
       for (const { state, call, request } of planned) {
-        // A repeated job has the pairs of its first submission.
+        // A resubmitted job returns the pairs of its first submission, which are not called again.
         if (!('pair' in call && request && pairs.some(({ pair }) => pair === call.pair))) continue;
         const aborting = new AbortController();
         this.begin({ pair: call.pair, job: held, state, request, reserved: call.amount, aborting });
@@ -177,7 +177,6 @@ export class Worker {
     };
   }
 
-  /** Makes a call whose cost is reserved. */
   protected begin(call: Call): void {
     this.calls.set(call.pair, call);
     this.queuedBytes += sizeOf(call);

@@ -44,7 +44,6 @@ export interface InputEnd {
   readonly head?: { readonly seq: number; readonly hash: string };
 }
 
-/** The table columns that are stored alongside a record. */
 export interface RecordColumns {
   readonly seq: number;
   readonly ref: string;

@@ -1,4 +1,3 @@
-/** The names of the verifier's checks, and its result type. */
 import { DEPTH_MAX } from '../audit-format/format.js';
 import { canonicalForm, type JsonValue } from './canonical-form.js';
 import type { UnmetCheckpoint } from './pinned-checkpoint.js';

@@ -21,7 +21,6 @@ export interface QueuedRow {
 
 /** Expects the outbox rows sorted by writer and number. */
 export class OutboxVerifier {
-  /** The number of rows seen. */
   pending = 0;
   private fault: Omit<Finding, 'seq'> | undefined;
   private last: QueuedRow | undefined;

@@ -2,7 +2,6 @@
 import type { JsonMembers } from './canonical-form.js';
 import { firstBadSignature } from './signatures.js';
 
-/** A published checkpoint record. */
 export interface PinnedCheckpoint {
   readonly seq: number;
   readonly hash: string;
@@ -28,7 +27,6 @@ export class CheckpointWitness {
 
   constructor(private readonly pin: PinnedCheckpoint) {}
 
-  /** Called for each key that the log introduces. */
   addKey(id: string, publicKey: string): void {
     if (id === this.pin.keyId) this.publicKey = publicKey;
   }

@@ -31,7 +31,6 @@ export interface ReadRecord {
   readonly computedHash: string;
 }
 
-/** Why a line is not a valid record. */
 export interface LineFault {
   readonly status: Exclude<Status, 'verified'>;
   readonly check: Check;

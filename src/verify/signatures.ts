@@ -34,7 +34,6 @@ export function isSignature(publicKey: string, message: string, signature: strin
   return verify(null, Buffer.from(message), publicKeyObject(publicKey), bytes);
 }
 
-/** The ID by which records refer to a key. */
 export function keyIdOf(publicKey: string, characters: number): string {
   return hash('sha256', Buffer.from(publicKey, 'hex'), 'hex').slice(0, characters);
 }

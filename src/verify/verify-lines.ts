@@ -27,12 +27,10 @@ export interface LineChunk {
 
 export interface VerifyOptions {
   readonly pins: Pins;
-  /** See `InputEnd`. */
   readonly endsAtHead: boolean;
   readonly head?: InputEnd['head'];
   /** Returns the index of the batch's first invalid signature, or −1. Called concurrently. */
   readonly checkSignatures: (batch: SignatureBatch) => Promise<number>;
-  /** The maximum number of batches in flight. */
   readonly batchesMax: number;
   /** Called after each chunk. */
   readonly onProgress?: (progress: {
@@ -44,7 +42,6 @@ export interface VerifyOptions {
 /** About 50 ms of work: enough to amortize the handoff, yet short enough for smooth progress. */
 export const BATCH_CLAIMS = 512;
 
-/** Rejects if reading or signature checking fails. */
 export async function verifyLines(
   chunks: AsyncIterable<LineChunk>,
   options: VerifyOptions,

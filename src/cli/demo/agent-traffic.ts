@@ -18,7 +18,6 @@ export const YOUR_AGENT = 'my-agent';
 export const CLUSTER = 'https://kubernetes.default.svc.cluster.local';
 export const CLUSTER_KEYS = 'cluster-keys.json';
 
-/** The subject of an agent's workload token. */
 export function serviceAccountOf(agent: string): string {
   return `system:serviceaccount:agents:${agent}`;
 }

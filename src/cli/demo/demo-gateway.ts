@@ -52,7 +52,6 @@ export async function startDemoGateway(
   return { token, kills: gateway.admission.kills, url: `${url}/v1` };
 }
 
-/** Sends a chat completion request, as an agent would. */
 export function callModel(
   { url }: DemoGateway,
   credential: string,

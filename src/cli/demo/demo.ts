@@ -1,4 +1,6 @@
-/** What a sample uses to create data and traffic: the public API, timers and shared results. */
+/**
+ * The context in which samples create data and traffic: the public API, timers and shared results.
+ */
 import type { KillList } from '../../client/gateway.js';
 import { repeat, systemClock } from '../../runtime/time/clock.js';
 
@@ -12,7 +14,6 @@ export interface Sample {
   seed(demo: Demo): Promise<void>;
 }
 
-/** A running `halo-gateway`. */
 export interface DemoGateway {
   /** The base URL for OpenAI clients. */
   readonly url: string;

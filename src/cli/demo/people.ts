@@ -1,4 +1,3 @@
-/** Sample users, with their groups, devices and access requests. */
 import type { Demo, Sample } from './demo.js';
 
 const NAMES = `maya.chen omar.haddad priya.nair lucas.silva emma.larsen noah.okafor sofia.rossi

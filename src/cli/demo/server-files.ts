@@ -1,4 +1,3 @@
-/** The files and options of a throwaway server. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemRandom } from '../../runtime/random.js';
@@ -48,7 +47,6 @@ export function prepareServer(
   return { ...options, dev: false, demo: true };
 }
 
-/** The token in one of the files above. */
 export function tokenIn(file: string | null): string {
   return (
     readFileSync(file ?? '', 'utf8')

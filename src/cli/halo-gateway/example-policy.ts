@@ -39,7 +39,6 @@ when { context.arguments has force && context.arguments.force };
 permit (principal, action == Action::"egress", resource == Host::"github.com:443");
 `;
 
-/** File names and their text. */
 export function examplePolicy(models: readonly string[]): [name: string, text: string][] {
   const permits = models.map(
     (name, index) => `@id("call-model-${index + 1}")

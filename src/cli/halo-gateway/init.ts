@@ -27,7 +27,6 @@ type ProviderName = keyof typeof PROVIDERS;
 
 interface StarterModel {
   readonly name: string;
-  /** Undefined if no price is published for it. */
   readonly published: PublishedPrice | undefined;
 }
 

@@ -1,4 +1,3 @@
-/** The `halo-gateway` commands, their options and exit codes. */
 import { Command } from 'commander';
 import { applyConsole, type Console } from '../../command-line/console.js';
 import {
@@ -23,7 +22,6 @@ Secrets are read only from files.
 Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 
-/** Runs one command line; returns the exit code. Never throws. */
 export function runHaloGateway(args: readonly string[], console: Console): Promise<number> {
   return runProgram(buildProgram, args, console);
 }

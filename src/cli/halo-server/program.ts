@@ -1,5 +1,3 @@
-/** The commands of `halo-server`, their options and exit codes. */
-
 import { Command } from 'commander';
 import { applyConsole, type Console } from '../../command-line/console.js';
 import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
@@ -20,14 +18,13 @@ is in use).
 
 /** uWebSockets.js reads this variable without validation: `16k` becomes 16, and empty becomes 0. */
 const HEADER_BYTES = 'UWS_HTTP_MAX_HEADERS_SIZE';
-/** From enough for a credential and proxy headers, to more than any proxy sends. */
+/** The minimum fits a credential and proxy headers; the maximum exceeds what any proxy sends. */
 const HEADER_BYTES_BOUNDS = { min: 1_024, max: 1_048_576 };
 
 function checkHeaderBytes(text: string | undefined): void {
   if (text !== undefined) parseWholeNumber(HEADER_BYTES, text, HEADER_BYTES_BOUNDS);
 }
 
-/** Runs one command line; returns the exit code. Never throws. */
 export function runHaloServer(args: readonly string[], console: Console): Promise<number> {
   return runProgram(buildProgram, args, console);
 }

@@ -1,4 +1,3 @@
-/** The `halo-shadow` commands that report on pairs and the budget. */
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { BudgetReader } from '../../actors/spending/budgets/reading.js';

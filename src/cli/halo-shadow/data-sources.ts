@@ -27,7 +27,6 @@ export const WORKER_OPTIONS = [
   ...DATA_OPTIONS,
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** Opens storage for the duration of `work`. Throws `UsageError` if none is specified. */
 export async function withStore<Result>(
   given: GivenOptions<string>,
   work: (store: Store) => Promise<Result>,
@@ -43,7 +42,7 @@ export async function withStore<Result>(
   }
 }
 
-/** Returns undefined if storage is specified instead. Throws `ApiError` or `UsageError`. */
+/** Returns undefined if the options select storage instead of a worker. */
 export async function queryWorker(given: GivenOptions<string>, path: string): Promise<unknown> {
   if (dataLocation(given) !== undefined) return undefined;
   const tokenFile = givenPath(given, 'job-token-file');

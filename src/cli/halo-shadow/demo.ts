@@ -25,7 +25,6 @@ const WITHIN_MS = 50_000;
 const POLL_MS = 50;
 const SHOWN_CHARACTERS = 100;
 
-/** Writes results to `out`, and progress to `err`. */
 export async function runDemo(isJson: boolean, console: Console): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'halo-shadow-demo-'));
   const provider = await openMockProvider(DEMO_MODELS, systemClock);
@@ -98,7 +97,6 @@ async function ready(service: ShadowService): Promise<{ readonly url: string }> 
   return Promise.race([service.ready, late, failed]);
 }
 
-/** Waits until all calls are settled. */
 async function settled(api: Api): Promise<void> {
   const untilMs = systemClock.monotonicMs() + WITHIN_MS;
   while (systemClock.monotonicMs() < untilMs) {

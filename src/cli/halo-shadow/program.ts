@@ -1,4 +1,3 @@
-/** The `halo-shadow` commands, their options and exit codes. */
 import { Command } from 'commander';
 import { applyConsole, type Console } from '../../command-line/console.js';
 import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
@@ -14,7 +13,6 @@ Secrets are read only from files.
 Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected (data directory in use).
 `;
 
-/** Runs one command line; returns the exit code. Never throws. */
 export function runHaloShadow(args: readonly string[], console: Console): Promise<number> {
   return runProgram(buildProgram, args, console);
 }

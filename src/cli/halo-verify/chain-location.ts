@@ -1,4 +1,3 @@
-/** The location of the audit log to verify. */
 import { join } from 'node:path';
 
 export type ChainLocation =
@@ -8,10 +7,8 @@ export type ChainLocation =
   | { readonly kind: 'data-dir'; readonly dataDir: string }
   | { readonly kind: 'database'; readonly url: string; readonly insecureTls: boolean };
 
-/** The subdirectory of a data directory that holds the segments. */
 const SEGMENTS = 'chain';
 
-/** The file, or the directory of segments. */
 export function chainPath(location: Exclude<ChainLocation, { kind: 'database' }>): string {
   return location.kind === 'path' ? location.path : join(location.dataDir, SEGMENTS);
 }

@@ -1,7 +1,6 @@
 /** Explains possible causes, other than tampering, when an audit log does not match a pin. */
 import type { VerificationResult } from '../../verify/findings.js';
 
-/** Empty if all pins match. */
 export function notesOn({ finding, unmetCheckpoint }: VerificationResult): readonly string[] {
   if (finding?.check === 'pinned_key') {
     return [

@@ -55,7 +55,7 @@ function publicKeyOf(origin: string, text: string): string {
   return Buffer.from(x, 'base64url').toString('hex');
 }
 
-/** Reads a published checkpoint: its record, as one line. Throws `UsageError`. */
+/** The file contains a published checkpoint record, as one line. */
 export async function readPinnedCheckpoint(
   origin: string,
   path: string,

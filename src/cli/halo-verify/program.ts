@@ -63,7 +63,6 @@ export interface TerminalEnvironment {
   readonly isTerminal: boolean;
 }
 
-/** Runs one command line; returns the exit code. Never throws. */
 export async function runHaloVerify(
   args: readonly string[],
   console: Console,
@@ -214,7 +213,6 @@ const VERDICTS: Readonly<Record<Status, string>> = {
   unreadable: 'NOT VERIFIED: the format version is newer than this program supports',
 };
 
-/** `formatProblem`: a problem with the file as a whole. */
 function textOf(result: VerificationResult, formatProblem: FileFormatProblem | undefined): string {
   const { status, isPinned, records, chain, head, pending, unchecked, restores } = result;
   const verdict =

@@ -24,7 +24,6 @@ import type { PublishedCheckpoints } from '../../storage/published-checkpoints.j
 import { adminParty } from '../../writes/audit-event-kinds.js';
 import { commandEvidence } from './one-shot.js';
 
-/** Opens the audit log for the duration of `work`. Rejects with a `CodedError`. */
 export const withChain: WithChain = async (where, key, output, work) => {
   const evidence = key && (await commandEvidence(key.signingKeyFile, key.checkpointFile));
   try {

@@ -109,7 +109,7 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   }
 };
 
-/** Stream settings follow the active policy by one polling period; `hasSettings` waits for them. */
+/** Settings arrive one polling period after the policy is active; `hasSettings` resolves then. */
 function watchPolicy(policyDir: string | undefined) {
   const settings = new AcceptedSettings();
   const hasSettings = new Promise<void>((resolve) => settings.onChange(resolve));
@@ -141,7 +141,6 @@ export interface CommandEvidence extends ThreadEvidence {
   readonly signingKeyPem: string;
 }
 
-/** Throws `CodedError` `signing_key_missing` or `signing_key_invalid`. */
 export async function commandEvidence(
   signingKeyFile: string,
   checkpointFile: string,

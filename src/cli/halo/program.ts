@@ -1,5 +1,3 @@
-/** The `halo` commands, their options and exit codes. */
-
 import { Command, CommanderError } from 'commander';
 import { auditCommands, type WithChain } from '../../actors/audit/chain/commands.js';
 import { decisionCommands, type WithDecisions } from '../../actors/control/decisions/commands.js';
@@ -70,7 +68,6 @@ const EPILOGUE = `
 HALO_TOKEN_FILE and HALO_JSON. Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 
-/** Runs one command line; returns the exit code. Never throws. */
 export async function runHalo(args: readonly string[], console: Console): Promise<number> {
   try {
     const end = { exitCode: EXIT_DONE };
@@ -248,7 +245,6 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
   });
 }
 
-/** Throws `UsageError` if a command without arguments is given any. */
 function rejectExtraArguments(group: Command, { args: [word], parent }: Command): void {
   if (word === undefined) return;
   const names = group.commands.map((command) => command.name());
@@ -259,7 +255,7 @@ function rejectExtraArguments(group: Command, { args: [word], parent }: Command)
   );
 }
 
-/** Throws `UsageError` for an empty argument, such as `"$ID"` with the variable unset. */
+/** An empty argument is usually `"$ID"` with the variable unset. */
 function rejectEmptyArguments({ registeredArguments, args }: Command): void {
   const empty = registeredArguments.find(
     (one, index) => one.required && args[index]?.trim() === '',
@@ -302,7 +298,6 @@ function outputTo(console: Console, isJson: boolean): Output {
   };
 }
 
-/** `COMMON_OPTIONS` with this command's help for --token-file. */
 function globalOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
   if (tokenHelp === undefined) return COMMON_OPTIONS;
   return COMMON_OPTIONS.map((option) =>

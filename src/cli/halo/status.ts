@@ -1,5 +1,3 @@
-/** `halo status`. */
-
 import { type DeliveryStatus, deliveriesOf } from '../../actors/delivery/outbox/status.js';
 import type { Api } from '../../command-line/api.js';
 import type { CommandOutput } from '../../command-line/command.js';
@@ -98,7 +96,6 @@ function isAllZero(fact: unknown): boolean {
   return isRecord(fact) && Object.values(fact).every((count) => count === 0);
 }
 
-/** Formats an object as `name value` pairs. */
 function oneLine(value: unknown): string {
   if (value === null || value === undefined) return '-';
   if (Array.isArray(value)) return value.map(oneLine).join(', ');

@@ -1,4 +1,3 @@
-/** The four commands of `halod` and their options. */
 import { X509Certificate } from 'node:crypto';
 import { homedir, hostname } from 'node:os';
 import { join, resolve } from 'node:path';

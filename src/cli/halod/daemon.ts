@@ -32,7 +32,6 @@ export class Daemon {
     while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
   }
 
-  /** Reports once, and rotates if that is due. */
   async runOnce(): Promise<Attempt> {
     const failure = await this.attempt('report', () => this.report());
     if (failure !== undefined && !this.stop?.aborted) this.record({ error: failure.message });

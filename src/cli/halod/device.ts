@@ -67,8 +67,8 @@ export class Device {
       await this.client.call({ path: `${this.path}/rotate`, credential, body });
     } catch (error) {
       if (isRejected(error, 'validation_failed')) {
-        // Letting an older server generate the credential would risk a lockout, so wait. Unless
-        // the current credential has expired: then a newer replica has already rotated it.
+        // Letting an older server generate the credential would risk a lockout, so wait for the
+        // upgrade. If the current credential has expired, a newer replica has already rotated it.
         if (await this.isKnown(credential)) throw new Error('the server must be upgraded first');
       } else if (!isUnknown(error)) throw error;
     }

@@ -62,7 +62,7 @@ export async function enroll(
   }
   const { id, user } = issued;
   const identity = { url, ca, id, user, tokenDigest, credential, rotatedAtMs: host.clock.wallMs() };
-  // The first use of a credential ends retries of the token, so it must be on disk before that.
+  // Saved first: once the credential is used, the enrollment token can no longer be retried.
   state.saveIdentity(identity);
   const device = new Device(identity, client, state, host);
   if (await isConfirmed(device)) return device;

@@ -9,7 +9,6 @@ export interface Host {
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly input: () => NodeJS.ReadableStream & { readonly isTTY?: boolean };
-  /** A signal that aborts when the daemon must stop. */
   readonly stopSignal: () => AbortSignal;
 }
 

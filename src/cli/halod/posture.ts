@@ -21,7 +21,6 @@ export function postureIn({ posture, release, reasons }: Partial<Posture>): Post
   return { posture, release: release ?? 'unknown', reasons };
 }
 
-/** One line for the log. */
 export function postureSummary({ posture, reasons }: Posture): string {
   const texts = reasons.flatMap(({ detail, hint }) => (hint ? [detail, hint] : [detail]));
   return [`posture ${posture}.`, ...texts].join(' ');

@@ -1,4 +1,3 @@
-/** The command line of `halod` and its exit codes. */
 import { Command, CommanderError } from 'commander';
 import { applyConsole, type Console, printable } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, UsageError } from '../../command-line/exit-codes.js';
@@ -13,7 +12,6 @@ Options can also be set in the environment, such as HALO_STATE_DIR for --state-d
 HTTPS_PROXY and NO_PROXY select a proxy.
 Exit codes: 0 success, 1 failure, 2 usage error or not enrolled, 3 device revoked.`;
 
-/** Runs one command line and returns the exit code. Never throws. */
 export async function runHalod(
   args: readonly string[],
   console: Console,

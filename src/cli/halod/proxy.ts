@@ -18,7 +18,7 @@ export function hostOf(url: URL): string {
   return url.hostname.replace(/^\[(.*)\]$/, '$1');
 }
 
-/** The proxy for a server, if any. Loopback is always reached directly. */
+/** Loopback is always reached directly. */
 export function proxyFor(url: URL, environment: Console['environment']): URL | undefined {
   const name = PROXY_VARIABLES.find((one) => environment[one]);
   if (name === undefined || isLoopback(url.hostname)) return undefined;

@@ -35,7 +35,7 @@ export class CallError extends Error {
     super(printable(message));
   }
 
-  /** The server only rate-limits failed attempts after it has rejected their credential. */
+  /** `too_many_failures` counts too: the server returns it only after rejecting the credential. */
   get isUnknownCredential(): boolean {
     return this.code === 'device_unknown' || this.code === 'too_many_failures';
   }
@@ -47,7 +47,6 @@ export class CallError extends Error {
   }
 }
 
-/** Whether the server rejected a call with one of these error codes. */
 export function isRejected(error: unknown, ...codes: readonly string[]): error is CallError {
   return error instanceof CallError && codes.includes(error.code);
 }
@@ -75,11 +74,10 @@ export interface ServerAccess {
   readonly url: string;
   readonly ca?: string | undefined;
   readonly environment: Console['environment'];
-  /** Cancels running calls. */
   readonly stop?: AbortSignal | undefined;
 }
 
-/** A client for one server. It follows no redirects. */
+/** Follows no redirects. */
 export class ServerClient {
   private readonly url: string;
 

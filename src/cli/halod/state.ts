@@ -32,7 +32,7 @@ export interface Identity {
 
 /** The outcome of the latest report. Losing it is harmless. */
 export interface Contact {
-  /** The device that it describes. */
+  /** The device ID. */
   readonly id: string;
   readonly reportedAtMs?: number | undefined;
   readonly posture?: Posture | undefined;
@@ -47,7 +47,6 @@ const FACTS = 'facts.d';
 const OWN_NAME = /^(device\.json|status\.json|device-key\.pem|facts\.d$|lock-.*\.sock$)/;
 const IS_WINDOWS = process.platform === 'win32';
 
-/** Reads and writes the files of one device. */
 export class StateDirectory {
   readonly factsPath: string;
 

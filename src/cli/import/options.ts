@@ -9,7 +9,6 @@ export interface ImportOptions {
   readonly dataDir: string;
   readonly urlFile: string;
   readonly insecureTls: boolean;
-  /** Whether the data may include an audit log. */
   readonly hasChain: boolean;
   readonly signingKeyFile: string;
   readonly checkpointFile: string;
@@ -18,7 +17,6 @@ export interface ImportOptions {
   readonly json: boolean;
 }
 
-/** Defines the help text, the flags and the environment variables. */
 export const IMPORT_OPTIONS = [
   {
     name: 'from-data-dir',
@@ -41,7 +39,6 @@ export const IMPORT_OPTIONS = [
   { name: 'json', help: 'Print JSON output' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-/** Additional options for data with an audit log. */
 export const CHAIN_OPTIONS = [
   {
     name: 'signing-key-file',
@@ -59,7 +56,6 @@ type Given = GivenOptions<
   (typeof IMPORT_OPTIONS)[number]['name'] | (typeof CHAIN_OPTIONS)[number]['name']
 >;
 
-/** Throws `UsageError`. */
 export function readImportOptions(given: Given, hasChain: boolean): ImportOptions {
   const dataDir = readPath(given, 'from-data-dir');
   const urlFile = readPath(given, 'database-url-file');

@@ -41,7 +41,6 @@ interface CarriedFile {
   readonly option: string;
 }
 
-/** Prints the result, and resolves with the exit code. */
 export async function runImport(
   options: ImportOptions,
   program: string,

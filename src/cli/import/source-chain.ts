@@ -16,9 +16,6 @@ import type { LineChunk } from '../../verify/verify-lines.js';
 import { type Progress, withWorkers } from '../halo-verify/verify-chain.js';
 import type { ImportOptions } from './options.js';
 
-/**
- * Throws `CodedError` `signing_key_missing`, `chain_archived`, `chain_invalid` or `chain_rewound`.
- */
 export async function requireWholeChain(
   source: StoppedStore,
   options: Pick<ImportOptions, 'signingKeyFile' | 'checkpointFile'>,

@@ -19,7 +19,6 @@ export interface ForgeSettings {
   readonly tokenFile: string;
 }
 
-/** A pull request in any state. */
 export interface PullRequest {
   readonly number: number;
   readonly url: string;

@@ -29,12 +29,13 @@ export interface PullRequestText {
 /** Only another attempt for the same intent, or a reviewer, writes to the branch. */
 const WRITE_ATTEMPTS = 3;
 
-/** The branch of an intent. */
 export function branchOf(key: string): string {
   return `halos-${key}`;
 }
 
-/** Undefined if the base branch already has the change. Throws `ObsoleteChange` and as `Forge`. */
+/**
+ * Undefined if the base branch already has the change. Throws `ObsoleteChange` or `Forge`'s errors.
+ */
 export async function propose(
   forge: Forge,
   { key, title, body }: PullRequestText,

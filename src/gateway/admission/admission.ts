@@ -1,6 +1,6 @@
 /**
- * Admission, independent of any route. `open` accepts a caller far enough to read its body, and
- * `admit` has Halos decide on the call. What is admitted ends on a kill, a revocation, a timeout or
+ * Admission, independent of any route. `open` checks a caller before its body is read, and `admit`
+ * has Halos decide on the call. An admitted call ends on a kill, a revocation, a timeout or
  * shutdown.
  */
 import type { Admissions } from '../../client/admission-client.js';
@@ -28,7 +28,6 @@ import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
 import { rejectionOf, rejectsCredential } from './rejections.js';
 
-/** Why no call is admitted yet. */
 export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
 /** For this long after its last admission, a credential can send a body without being checked. */
 const ACCEPTED_MS = 10 * 60_000;
@@ -38,7 +37,6 @@ const RECHECK_RETRY_MS = 500;
 
 export interface AdmissionOptions {
   readonly urls: readonly string[];
-  /** Reads the gateway token from its file. */
   readonly token: () => Promise<string>;
   readonly client: Admissions;
   readonly config: Pick<GatewayConfig, 'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture'>;
@@ -47,7 +45,7 @@ export interface AdmissionOptions {
   readonly log: Log;
 }
 
-/** What a call needs in addition to a valid credential. */
+/** The checks that a call must pass in addition to authentication. */
 export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list'>;
 
 /** `unheld`: the budgets to charge for a call that passed during an outage. */
@@ -123,7 +121,7 @@ export class Admission {
     return grant;
   }
 
-  /** Those of the items on which the policy never allows the caller that action. */
+  /** Returns the items on which the policy always denies the action to the caller. */
   async alwaysDenied<Item>(
     pass: Pass,
     action: string,
@@ -248,7 +246,7 @@ export class Admission {
     await Promise.all([earlier, ...checks]);
   }
 
-  /** False without a response. Neither an outage nor the token's expiry ends the passes. */
+  /** Returns false if no server responded. Neither an outage nor token expiry ends the passes. */
   private async recheck(passes: PassGroup): Promise<boolean> {
     const { client, config, clock } = this.options;
     const [{ presented, key }] = passes;

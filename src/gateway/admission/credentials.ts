@@ -1,4 +1,4 @@
-/** Credentials that Halos has accepted, with what it last said about their callers. */
+/** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
 import { hash } from 'node:crypto';
 import type { Identified } from '../../client/admission-types.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -18,7 +18,7 @@ export interface Presented {
   readonly clientAddress: string;
 }
 
-/** Throws `Rejection`. Also keeps a provider key that was sent by mistake from Halos. */
+/** Rejects locally, so that a provider key that was sent by mistake never reaches Halos. */
 export function requireWellFormed({ credential }: Presented, requireAgent: boolean): void {
   if (credential === '') {
     const message = 'Send a Halos device credential or agent token as the API key.';
@@ -44,7 +44,7 @@ export class AcceptedCredentials {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Undefined unless it was accepted that recently, and its token has not expired. */
+  /** Undefined unless the credential was accepted within `withinMs` and has not expired. */
   find(key: string, withinMs: number): Identified | undefined {
     const { identified, atMs = -Infinity } = this.entries.get(key) ?? {};
     if (this.clock.monotonicMs() - atMs >= withinMs) return undefined;
@@ -57,7 +57,7 @@ export class AcceptedCredentials {
     entries.delete(key);
     entries.set(key, { identified, atMs: this.clock.monotonicMs() });
     if (entries.size <= ACCEPTED_MAX) return;
-    // A tenth at once: finding the first key of a map is slow after many deletions.
+    // Evicts a tenth at a time: finding a map's first key is slow after many deletions.
     for (const oldest of entries.keys()) {
       if (entries.size <= ACCEPTED_MAX * 0.9) break;
       entries.delete(oldest);

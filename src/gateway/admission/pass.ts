@@ -1,4 +1,6 @@
-/** An admitted call, stream or tunnel, watched until its owner releases it. */
+/**
+ * A pass tracks one admitted call or tunnel for kills and timeouts, until its owner releases it.
+ */
 import type { Identified } from '../../client/admission-types.js';
 import type { Caller, KillList, KillTarget } from '../../client/gateway.js';
 import { Rejection } from '../errors.js';
@@ -10,12 +12,12 @@ export class Pass {
   onEnd: ((reason: Rejection) => void) | undefined;
   /** Set this whenever data moves; a pass that stays silent for too long is ended. */
   hasMoved = false;
-  /** Replaces the usual limit on silence. */
+  /** Overrides the default idle timeout. */
   silenceMs: number | undefined;
   /** Monotonic times, which `Admission` maintains. */
   movedAtMs: number;
   checkedAtMs: number;
-  /** Of what is called. The caller's own are in `identified`. */
+  /** The kill targets being called, such as a model. The caller's own are in `identified`. */
   private readonly targets: KillTarget[] = [];
   private endedBy: Rejection | undefined;
 
@@ -35,7 +37,7 @@ export class Pass {
     return this.identified.caller;
   }
 
-  /** Takes a newer result for the caller, and ends the pass if it names a killed target. */
+  /** Updates the caller's identity, and ends the pass if it now includes a killed target. */
   identify(identified: Identified): void {
     this.identified = identified;
     this.endIfKilled(identified.watch);

@@ -19,7 +19,9 @@ const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
   body_invalid_json: 'request_invalid',
   validation_failed: 'request_invalid',
 };
-/** Only invalid credentials are rate-limited, and clients would retry a 429. */
+/**
+ * Includes `too_many_failures`: it implies an invalid credential, and clients would retry a 429.
+ */
 const CREDENTIAL_ERRORS = /^(device_|agent_token_|audience_mismatch$|too_many_failures$)/;
 
 /** Whether the credential itself was rejected, so that it must not pass during an outage. */
@@ -97,7 +99,7 @@ function exhausted({ refusedBy = [], items = [] }: NotAdmitted, nowMs: number): 
       `up to ${text(amount)}.${canFit ? ` Usage next expires at ${resetAt}.` : ''}`
     );
   });
-  // A rolling minute counts usage for up to two seconds more.
+  // A rolling one-minute window can count usage for up to two extra seconds.
   if (waitMs > RETRY_WITHIN_MS + 2_000)
     return new Rejection('insufficient_quota', causes.join(' '));
   const seconds = Math.max(1, Math.ceil(Math.min(waitMs, RETRY_WITHIN_MS) / 1000));

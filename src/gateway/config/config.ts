@@ -1,4 +1,3 @@
-/** Loads the configuration file with the keys and prices that it names. */
 import { dirname, resolve } from 'node:path';
 import { isLoopback } from '../../command-line/option-values.js';
 import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
@@ -27,7 +26,6 @@ export interface Provider extends UpstreamSettings {
   readonly outputLimit: string;
 }
 
-/** A model that clients may request. */
 export interface Model extends Omit<ConfigFile['models'][number], 'provider'> {
   readonly provider: Provider;
   /** Undefined if the price file lacks it; its calls are then rejected. */
@@ -72,7 +70,7 @@ export interface GatewayConfig {
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
   /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
   readonly keyFiles: readonly KeyFile[];
-  /** Sentences about what works, but probably not as intended. */
+  /** Messages about settings that are valid but probably unintended. */
   readonly warnings: readonly string[];
 }
 

@@ -15,7 +15,6 @@ export interface HostAddress {
   readonly family: number;
 }
 
-/** Returns every address of a host name. */
 export type Resolver = (host: string) => Promise<readonly HostAddress[]>;
 
 /** The only IPv6 range that is allocated for global unicast. */

@@ -77,7 +77,7 @@ export class EgressProxy {
     return this.attempts.size;
   }
 
-  /** Resolves with the URL. Throws `CodedError`. */
+  /** Resolves with the URL. */
   listen(address: ListenAddress): Promise<string> {
     return listenOn(this.server, address, 'serve egress', this.options.log);
   }
@@ -125,7 +125,7 @@ export class EgressProxy {
     log.info({ host, outcome, durationMs, ...bytes, ...caller }, 'Tunnel closed.');
   }
 
-  /** Throws until the tunnel is established. After that, it returns why it was cut. */
+  /** Throws if the tunnel cannot be established. Otherwise returns why it was cut, if it was. */
   private async tunnel(attempt: Attempt): Promise<Rejection | undefined> {
     const { admission, egress } = this.options;
     const { request, client } = attempt;

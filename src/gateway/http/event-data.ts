@@ -1,4 +1,3 @@
-/** Parses the JSON in server-sent events. */
 import { createParser } from 'eventsource-parser';
 import { isRecord } from '../../runtime/is-record.js';
 
@@ -16,7 +15,6 @@ export function eventData(events: string): Json[] {
   return found;
 }
 
-/** Undefined if the text is not JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -5,7 +5,7 @@
 
 const [LF, CR] = [10, 13];
 
-/** One per stream. The cost is linear in the stream's length. */
+/** The cost is linear in the response's length. */
 export class EventSplitter {
   /** The start of an event that is not complete yet. */
   rest = '';

@@ -1,4 +1,4 @@
-/** Which headers pass through the gateway, and what a client presents in them. */
+/** Filters the headers that pass through the gateway, and extracts the client's credential. */
 import type { IncomingMessage } from 'node:http';
 import type { Presented } from '../admission/credentials.js';
 import type { KeyMask } from './key-mask.js';

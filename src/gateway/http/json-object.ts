@@ -11,7 +11,7 @@ const DEPTH_MAX = 200;
 const KEYS_MAX = 1_000;
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
 const [OPEN_OBJECT, CLOSE_OBJECT, OPEN_ARRAY, CLOSE_ARRAY] = [0x7b, 0x7d, 0x5b, 0x5d];
-/** Of UTF-8, read as Latin-1. */
+/** The UTF-8 byte-order mark, read as Latin-1. */
 const BOM = '\xef\xbb\xbf';
 const NOT_PLAIN = /[^ -[\]-~]/;
 
@@ -22,7 +22,6 @@ interface Field {
   end: number;
 }
 
-/** The constructor throws `Rejection`. */
 export class JsonObject {
   /** Parsed as Latin-1, which is faster than UTF-8. Use `decoded` for text beyond ASCII. */
   private readonly parsed: Readonly<Record<string, unknown>>;
@@ -128,7 +127,7 @@ export class JsonObject {
     const key = NOT_PLAIN.test(written)
       ? (JSON.parse(`"${Buffer.from(written, 'latin1').toString()}"`) as string)
       : written;
-    // Through uppercase, so that the long s folds to s, as it does in Go.
+    // Uppercased first, so that the long s (U+017F) folds to s, as it does in Go.
     const folded = key.toUpperCase().toLowerCase();
     if (this.fields.has(folded)) throw invalid(`The key ${quoted(key)} appears twice.`);
     if (this.fields.size >= KEYS_MAX) throw invalid(`The body has more than ${KEYS_MAX} keys.`);

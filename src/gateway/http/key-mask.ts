@@ -17,7 +17,6 @@ export class KeyMask {
     this.forms = [...new Set([key, json, json.replaceAll('/', '\\/'), encodeURIComponent(key)])];
   }
 
-  /** Returns the same string if it does not contain the key. */
   text(text: string): string {
     let masked = text;
     for (const form of this.forms) {

@@ -1,5 +1,3 @@
-/** Opens one of the gateway's listeners. */
-
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 import type { ListenAddress } from '../../command-line/option-values.js';

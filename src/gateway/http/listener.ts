@@ -47,7 +47,7 @@ export class Listener {
     this.server.on('request', serve).on('checkContinue', serve);
   }
 
-  /** Resolves with the URL. Throws `CodedError`. */
+  /** Resolves with the URL. */
   listen(address: ListenAddress): Promise<string> {
     return listenOn(this.server, address, 'listen', this.options.log);
   }

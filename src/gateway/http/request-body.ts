@@ -9,9 +9,8 @@ export interface Allocation {
   bytes: number;
 }
 
-/** One per gateway. */
 export class Buffers {
-  /** Of all calls. */
+  /** The total for all calls. */
   bytes = 0;
 
   constructor(private readonly limits: Limits) {}
@@ -47,7 +46,7 @@ export class Buffers {
       if (expect !== undefined) response.writeContinue();
       const chunks: Buffer[] = [];
       let bytes = 0;
-      // The rest is read and discarded, because most clients read no response until they have sent.
+      // The rest is read and discarded: most clients finish sending before they read a response.
       const fail = (reason: Rejection): void => {
         request.off('data', onData);
         chunks.length = 0;
@@ -70,7 +69,6 @@ export class Buffers {
   }
 }
 
-/** Copies only if there are several. */
 export function joined(chunks: readonly Buffer[]): Buffer {
   return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
 }

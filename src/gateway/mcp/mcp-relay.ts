@@ -74,7 +74,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     if (!isEventStream) return true;
     this.splitter = new EventSplitter();
     response.on('drain', resume).writeHead(status, this.headers);
-    // Corked, so that an event in the same read leaves in the same write.
+    // Corked, so that the headers and an event from the same read are sent in one write.
     response.cork();
     response.flushHeaders();
     process.nextTick(() => response.uncork());

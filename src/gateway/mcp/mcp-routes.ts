@@ -68,7 +68,6 @@ interface Call {
   message?: Message;
 }
 
-/** One per gateway. */
 export class McpRoutes {
   private readonly all: readonly Route[];
   /** The passes of responses that only deliver notifications. */
@@ -110,7 +109,8 @@ export class McpRoutes {
   }
 
   /**
-   * For shutdown: these streams never finish, so they would use up the grace. Clients reconnect.
+   * For shutdown: these responses never finish and would use up the grace period. Clients
+   * reconnect.
    */
   endListening(reason: Rejection): void {
     this.listeningEndedBy = reason;
@@ -182,7 +182,7 @@ export class McpRoutes {
     if (rejection !== undefined) throw rejection;
   }
 
-  /** Undefined for the many calls whose responses pass unread. */
+  /** Undefined for most calls, whose responses are forwarded without being parsed. */
   private interceptorOf(
     { route, message }: Call,
     pass: Pass,

@@ -29,7 +29,7 @@ export interface Message {
   readonly id: RequestId;
   /** Undefined for a response to a request of the server. */
   readonly method: string | undefined;
-  /** What `Mcp-Name` mirrors. */
+  /** The value that the `Mcp-Name` header must match. */
   readonly name: unknown;
   readonly tool: ToolCall | undefined;
 }
@@ -88,7 +88,6 @@ export function checkHeaders(headers: IncomingHttpHeaders, message: Message | un
   }
 }
 
-/** A JSON-RPC error, with the gateway's code in `data`. */
 export function errorMessage(id: RequestId, { code, message }: Rejection): object {
   const error = { code: RPC_CODES[code] ?? RPC_CODE_OTHER, message, data: { code } };
   return { jsonrpc: '2.0', id, error };

@@ -15,7 +15,7 @@ export interface Charge {
   readonly isEstimated: boolean;
 }
 
-/** Of a call that the provider did not bill. */
+/** For a call that the provider did not bill. */
 export const NO_CHARGE: Charge = { ...chargeOf(0, 0, 0, false), requests: 0 };
 
 /** The most that the request can cost. */

@@ -10,7 +10,9 @@ export interface Endpoint {
   readonly outputLimits: readonly string[];
 }
 
-/** Every other route could read or change what other callers have stored under the provider key. */
+/**
+ * An allowlist: other routes could read or change what other callers stored under the provider key.
+ */
 export const ENDPOINTS: readonly Endpoint[] = [
   {
     name: 'chat',

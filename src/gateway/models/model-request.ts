@@ -30,7 +30,6 @@ export interface ModelRequest {
   readonly bounds: CallBounds;
 }
 
-/** The configured model that the request names. Throws `Rejection`. */
 export function modelOf(
   body: JsonObject,
   { dialect }: Endpoint,
@@ -44,7 +43,6 @@ export function modelOf(
   throw new Rejection('model_not_found', `The model ${quoted(name)} ${why} at this gateway.`);
 }
 
-/** Throws `Rejection`. */
 export function prepareRequest(body: JsonObject, endpoint: Endpoint, model: Model): ModelRequest {
   const { price } = model;
   if (price === undefined) throw unpriced(`The model ${quoted(model.name)}`);
@@ -73,7 +71,7 @@ export function prepareRequest(body: JsonObject, endpoint: Endpoint, model: Mode
   return { endpoint, model, price, body: body.edited(), isStream, hidesUsage, choices, bounds };
 }
 
-/** Returns whether the client had not asked for usage. */
+/** Enables the usage event. Returns true if the client had not requested it itself. */
 function requestUsage(body: JsonObject): boolean {
   const given = body.decoded('stream_options') ?? {};
   if (!isRecord(given)) throw invalid('"stream_options" must be an object.');

@@ -55,7 +55,6 @@ class Call implements Allocation {
   ) {}
 }
 
-/** One per gateway. */
 export class ModelRoutes {
   private readonly upstreams: ReadonlyMap<string, Upstream>;
 

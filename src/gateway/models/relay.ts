@@ -23,7 +23,6 @@ const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
-/** What all relays of a gateway share. */
 export interface RelayHost {
   readonly buffers: Buffers;
   readonly limits: Limits;
@@ -44,7 +43,7 @@ export interface RelayOptions {
 }
 
 export interface RelayResult {
-  /** The provider's; 0 if it did not respond. */
+  /** The provider's HTTP status; 0 if it did not respond. */
   readonly status: number;
   /** Why the gateway ended the call. If no response has begun, the caller must send it. */
   readonly rejection: Rejection | undefined;
@@ -68,7 +67,7 @@ export class Relay implements Dispatcher.DispatchHandlers {
   private splitter: EventSplitter | undefined;
   private chunks: Buffer[] = [];
   private bytes = 0;
-  /** A stream was requested, and the response has another content type. Its start decides. */
+  /** Streaming was requested, but the content type is not SSE. The body's first bytes decide. */
   private mayBeStream = false;
   private isFlushDue = false;
   private isCharged = false;
@@ -162,7 +161,7 @@ export class Relay implements Dispatcher.DispatchHandlers {
     this.flushSoon();
   }
 
-  /** Events that arrive in one read leave in one write, without waiting for anything else. */
+  /** Coalesces the events of one read into one write, without adding a delay. */
   private flushSoon(): void {
     if (this.isFlushDue) return;
     this.isFlushDue = true;

@@ -31,7 +31,7 @@ const PLAIN_GENERATED =
 const DONE = /(?:^|[\r\n])data: ?\[DONE\]/;
 const LAST_EVENT = /^(?:message_stop|response\.(?:completed|incomplete|failed))$/;
 
-/** One per call. All text is Latin-1, one character per byte. */
+/** All text is Latin-1, one character per byte. */
 export class ResponseReader {
   readonly usage: UsageReader;
   /** Bytes of generated text, as they are written in JSON. */

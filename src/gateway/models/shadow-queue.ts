@@ -40,7 +40,6 @@ export class ShadowQueue {
     this.path = `${pathname.replace(/\/+$/, '')}/api/v1/shadow-jobs`;
   }
 
-  /** Undefined for a call that is not sampled. */
   sample(request: Pick<ModelRequest, 'endpoint' | 'body' | 'isStream'>): Sample | undefined {
     if (request.endpoint.name !== 'chat' || this.random.fraction() >= this.settings.sample) return;
     let text = '';

@@ -60,7 +60,6 @@ class Folding {
     return number;
   }
 
-  /** Undefined if the expression is not constant. */
   private constant(operator: string, parts: Readonly<Record<string, number>>): number | undefined {
     const { left = 0, right = 0, arg = 0, pattern = 0 } = parts;
     const { if: condition = 0, then: yes = 0, else: no = 0 } = parts;

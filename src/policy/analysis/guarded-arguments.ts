@@ -13,8 +13,8 @@ export interface Guard {
 }
 
 /**
- * Everything that a forbid or an approval policy reads. Another permit only grants less without an
- * argument, unless it reads it under a negation.
+ * Returns every path that a forbid or an approval policy reads. For other permits a missing
+ * argument only grants less, so only reads under a negation count.
  */
 export function guardsOf(policy: PolicyJson): Guard[] {
   const restricts = policy.effect === 'forbid' || needsApproval(policy);

@@ -32,7 +32,6 @@ export class SchemaTypes {
     }
   }
 
-  /** Resolves an alias. Any other type is returned unchanged. */
   resolve(type: SchemaType): SchemaType {
     const found = this.common.get(type.type ?? '');
     return found === undefined ? type : this.resolve(found);
@@ -51,7 +50,6 @@ export class SchemaTypes {
     };
   }
 
-  /** Whether `type` resolves to the named built-in type. */
   is(type: SchemaType | undefined, name: string): boolean {
     return type !== undefined && this.resolve(type).type?.replace(BUILT_IN, '') === name;
   }

@@ -1,4 +1,3 @@
-/** The Cedar policy engine, internal to this folder. */
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import { moduleCopy } from '../../runtime/module-copy.js';
 import { inlineNoWasmCalls } from '../../runtime/wasm-calls.js';

@@ -25,7 +25,6 @@ export interface EngineEnvironment {
 /** For CLI commands, which print the result and need no log. */
 export const NO_ENVIRONMENT: EngineEnvironment = { clock: systemClock, log: silentLog };
 
-/** The query crashed the engine. */
 export class EngineCrash extends Error {
   override readonly name = 'EngineCrash';
 }

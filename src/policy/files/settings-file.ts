@@ -19,7 +19,6 @@ export interface SettingsFile<Settings> {
   readonly read: (yaml: YamlReader, earlier: SettingsByFile) => Settings | undefined;
 }
 
-/** Parsed settings by file name. */
 export type SettingsByFile = Readonly<Record<string, unknown>>;
 
 /** Adds errors to `issues`. The result is invalid if there are any. */

@@ -1,4 +1,3 @@
-/** `teams.yaml`: who belongs to which team. */
 import { array, defaulted, define, object } from 'superstruct';
 import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';
@@ -7,7 +6,9 @@ import { name } from './yaml-values.js';
 const TEAMS_MAX = 1_000;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
 
-/** What a pasted list, a wildcard or a word processor leaves in a member. */
+/**
+ * Signs of a mistake in a member's name: list separators, wildcards or word processor characters.
+ */
 const UNLIKELY = {
   groups: /^$|^\s|\s$|[*\u00a0“”\p{Cf}]/u,
   users: /^$|[\s,;<*“”\p{Cf}]/u,

@@ -24,7 +24,6 @@ export interface YamlLocation {
   readonly column: number;
 }
 
-/** A handler for the value of each known key. */
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
 const DURATION = /^(\d{1,9})(s|m|h|d)$/;

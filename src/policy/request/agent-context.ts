@@ -32,7 +32,7 @@ export function declaresAgent(types: SchemaTypes, context: SchemaType): boolean 
   return declared.sort().join(' ') === DECLARATION;
 }
 
-/** Whether a context declares `agent` with only members of `AgentContext`, so probably means it. */
+/** Whether `agent` has only `AgentContext` members, so that the author probably meant that type. */
 export function resemblesAgent(types: SchemaTypes, context: SchemaType): boolean {
   const agent = types.resolve(context).attributes?.['agent'] ?? {};
   const names = Object.keys(types.resolve(agent).attributes ?? {});

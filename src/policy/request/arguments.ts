@@ -59,7 +59,7 @@ class ArgumentReader {
   private value(sent: Json, type: SchemaType, path: readonly string[]): Json | undefined {
     const value = type.type === 'decimal' && typeof sent === 'number' ? decimalText(sent) : sent;
     const form = formOf(type);
-    // As an object, an extension value would be a call of any of the engine's functions.
+    // Cedar reads an object as an extension function call, so the caller could invoke any function.
     const isCall =
       typeof value === 'object' && !['Record', 'Set', 'Entity'].includes(type.type ?? '');
     if (isCall || form?.isOf(value) !== true) return this.misfit(path, form?.as ?? 'a known type');

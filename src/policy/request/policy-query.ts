@@ -1,5 +1,3 @@
-/** A request in the form that is passed to the policy engine. */
-
 import type { JsonObject } from '../../audit-format/canonical-json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';

@@ -62,7 +62,7 @@ export class RequestEntities {
     return [...entitiesIn(values)].filter(({ type }) => isUserType(type));
   }
 
-  /** Those teams and that user, as entities of the types that the member can be in. */
+  /** The teams and the user as entities, of each type that the member can be in. */
   private groupsOf(member: EntityUid, teams: readonly string[], user?: string): EntityUid[] {
     return [...(this.ready.actions.ancestorTypes.get(member.type) ?? [])].flatMap((type) => {
       if (isTeamType(type)) return teams.map((id) => ({ type, id }));
@@ -146,7 +146,6 @@ export class RequestEntities {
     return entities;
   }
 
-  /** Direct and indirect ancestors. */
   private ancestorsOf({ groups }: PolicyQuery, key: string): readonly EntityUid[] {
     const declared = (one: string): readonly EntityUid[] => this.declared.get(one)?.ancestors ?? [];
     const added = groups?.[key]?.flatMap((group) => [group, ...declared(entityKey(group))]);

@@ -87,7 +87,6 @@ export class RequestFaults {
     }
   }
 
-  /** The first attribute error, or undefined if these checks find none. */
   of({ action, resource, attrs, context }: QueryAttributes): string | undefined {
     const contextType = this.contexts.get(entityKey(action));
     const shape = this.shapes.get(resource.type);

@@ -30,7 +30,7 @@ export function hostGroups(id: string): string[] {
   return [...new Set(names)].flatMap((one) => [one + port, one]).filter((one) => one !== id);
 }
 
-/** The spelling in which a host or a group of hosts can match; undefined if none can. */
+/** The canonical spelling of a host or a wildcard pattern; undefined if it can never match. */
 export function canonicalHostPattern(text: string): string | undefined {
   const withPort = canonicalHost(text);
   const pattern = withPort ?? canonicalHost(text, 1)?.slice(0, -':1'.length);

@@ -102,7 +102,6 @@ export function checkPolicy(
   return { digest: policyDigest(files), issues: inOrder, ready };
 }
 
-/** The result for files that could not be read. */
 export function uncheckedPolicy(message: string): CheckedPolicy {
   return { digest: '', issues: [fileIssue('.', message)], ready: undefined };
 }
