@@ -247,7 +247,7 @@ for (const [backend, start] of [
       }
       const large = { context: { env: 'x'.repeat(261_900) } };
       t.match((await decide(one, gateway, input(large))).json, { code: 'evidence_too_large' });
-      const larger = { context: { env: 'x'.repeat(300_000) } };
+      const larger = { context: { env: 'x'.repeat(1_400_000) } };
       t.match((await decide(one, gateway, input(larger))).json, { code: 'body_too_large' });
       t.equal((await decide(one, gateway, { ...input(), other: 1 })).status, 422);
       t.equal((await decide(one, 'halo_gateway_x', input())).status, 401);

@@ -208,8 +208,8 @@ t.test('arguments: limits, the inbox and the repeated call', async (t) => {
   const codeOf = async (all: unknown) => (await decide(one, { arguments: all })).json.code;
   const nested = (depth: number): object => (depth === 1 ? {} : { a: nested(depth - 1) });
   const sized = (bytes: number) => ({ a: 'x'.repeat(bytes - '{"a":""}'.length) });
-  t.equal(await codeOf(sized(131_072)), undefined);
-  t.equal(await codeOf(sized(131_073)), 'evidence_too_large');
+  t.equal(await codeOf(sized(1_048_576)), undefined);
+  t.equal(await codeOf(sized(1_048_577)), 'evidence_too_large');
   t.equal(await codeOf(nested(30)), undefined);
   t.equal(await codeOf(nested(31)), 'evidence_invalid');
   t.equal(await codeOf({ ids: [2 ** 53] }), 'evidence_invalid');
