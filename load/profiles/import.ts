@@ -23,7 +23,7 @@ import { makeDevice } from '../servers/halo-store.js';
 
 /** Devices per commit, each with an audit record: about 50 ms of signing. */
 const DEVICES_PER_COMMIT = 1_000;
-/** Relative to verification plus COPY. Allows for parsing, and for using statements, not COPY. */
+/** Maximum ratio of import time to verification plus COPY. The import also parses and inserts. */
 const OF_BASELINE_MAX = 2;
 /** As with verification, memory must not grow with the data. */
 const RSS_MAX_MB = 400;

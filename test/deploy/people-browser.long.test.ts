@@ -100,7 +100,7 @@ if (!hasChromium() || !hasNginx()) {
     await context.close();
   });
 
-  t.test('the button on the home page signs out everywhere', async (t) => {
+  t.test('signing out on the home page also signs out of the application', async (t) => {
     const context = await chromium.fresh();
     const page = await signedIn(context);
     const held = await sessionsOf(halo.servers[0]);

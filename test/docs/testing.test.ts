@@ -42,7 +42,7 @@ t.test('each audit log guarantee names existing tests, and CI runs one of them',
   }
 });
 
-t.test('CI checks the simulation invariants and the fault invariants', async (t) => {
+t.test('the short simulation and fault injection runs exist as system tests', async (t) => {
   for (const name of ['simulation/short-run', 'faults/short-run'])
     t.ok(existsSync(`test/${name}.system.test.ts`), name);
 });

@@ -38,7 +38,7 @@ t.test('only regular files are read, and others with policy names are rejected',
   t.equal((await readPolicyDirectory(policy)).length, 3);
 });
 
-t.test('files are decoded as their editor saved them, or reported as invalid', async (t) => {
+t.test('CR line endings are normalized, and invalid UTF-8 is reported', async (t) => {
   const policy = join(directory(t), 'policy');
   const forbid = 'forbid (principal, action, resource == Tool::"wipe");';
   writeFileSync(join(policy, 'agents.cedar'), `// nobody wipes\r${forbid}\r`);
@@ -91,7 +91,7 @@ t.test('a misnamed policy file is reported with the right name', async (t) => {
   t.strictSame(Object.fromEntries(faults), intendedNames);
 });
 
-t.test('a directory may contain only settings files, and then allows nothing', async (t) => {
+t.test('a directory with only settings files is valid and denies requests', async (t) => {
   const text = 'budgets:\n  - {name: spend, unit: tokens, period: 1d, limit: 3}\n';
   const files = await readPolicyDirectory(t.testdir({ 'budgets.yaml': text }));
   const { policy, issues } = acceptPolicy(files, SETTINGS_FILES);

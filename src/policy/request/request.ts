@@ -16,9 +16,9 @@ export interface PolicyRequest {
 
 /** A tool argument that policies cannot see, because it does not have its declared type. */
 export interface Misfit {
-  /** Below `context.arguments`. */
+  /** The path of the argument, relative to `context.arguments`. */
   readonly path: readonly string[];
-  /** Completes "must be". */
+  /** The declared type, worded to follow "must be" in an error message. */
   readonly expected: string;
 }
 

@@ -82,7 +82,7 @@ export class ApprovalsDraft {
     const { caller } = input;
     const isSame = this.recorder.isHmac(labelOf(input), canonical(input), approval.requestHmac);
     const isCaller = approval.caller.type === caller.type && approval.caller.id === caller.id;
-    // A tool call's HMAC covers its caller.
+    // A tool call's HMAC already covers its caller, except that all gateways count as one.
     if (!isSame || !(isCaller || input.arguments)) return 'approval_of_another_request';
     if (approval.status !== 'approved') return `approval_${approval.status}`;
     const { by = '', backedBy } = approval;

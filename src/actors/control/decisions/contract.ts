@@ -26,7 +26,7 @@ export interface Decide {
   readonly gatewayToken?: string;
   /** Users by device ID, supplied by `decision-flow.ts`; null for a device that is not enrolled. */
   readonly usersOf?: Readonly<Record<string, string | null>>;
-  /** The posture that an earlier attempt turned out to need: see `posture.ts`. */
+  /** Supplied on a retry, after `MissingInputs` asked for this posture: see `posture.ts`. */
   readonly posture?: { readonly subject: string; readonly value: Posture };
   /** The ref of an approved decision to be redeemed. */
   readonly approval?: string;
@@ -38,7 +38,7 @@ export interface Decide {
   readonly round?: string;
   /** If set, no approval or mandate is consumed until the caller has placed its budget holds. */
   readonly awaitsHold?: boolean;
-  /** Documents that an earlier attempt turned out to need: see `decision-flow.ts`. */
+  /** Documents to lock on a retry, as `MissingInputs` requested: see `decision-flow.ts`. */
   readonly locks?: readonly DocumentKey[];
   readonly idempotency?: Idempotency;
 }
@@ -88,7 +88,7 @@ export interface Decided {
   readonly ref: string;
   /** Whether the audit event is not chained yet. */
   readonly pending: boolean;
-  /** For a tool call: the ref of the approval that it waits for, redeemed or is denied by. */
+  /** For a tool call: the ref of its approval, whether pending, redeemed, denied or withdrawn. */
   readonly approval?: string;
   readonly mandate?: string;
   /** Set for a later round of a tool call that was already allowed. */

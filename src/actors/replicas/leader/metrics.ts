@@ -14,7 +14,7 @@ export interface LeaseStatus {
   readonly remainingMs: number;
 }
 
-/** `leader` is the main lease; `leases` are all. `nowMs` is on the monotonic clock. */
+/** Returns every lease, and the controller lease as `leader`. `nowMs` is on the monotonic clock. */
 export function leaderStatus(
   views: readonly LeaseView[],
   nowMs: number,

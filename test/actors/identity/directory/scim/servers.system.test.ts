@@ -44,7 +44,7 @@ t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   );
 });
 
-t.test('a group of 20,000 members is accepted, and one can be removed', async (t) => {
+t.test('a group with 20,000 member entries is accepted, and a member removed', async (t) => {
   const [one, two] = services;
   const ids: string[] = [];
   const create = async (): Promise<void> => {
