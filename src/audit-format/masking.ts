@@ -22,7 +22,7 @@ export interface FieldRule {
   /**
    * A name at any depth (`password`), a name suffix (`*password`), or a path from `data`
    * (`/context/user/email`, where `*` matches any one name or index). Names are compared by their
-   * letters and digits only, ignoring case and any trailing number.
+   * letters and digits only, ignoring case and, except in paths, any trailing number.
    */
   readonly field: string;
   readonly treatment: MaskingMode;
@@ -81,7 +81,7 @@ const PATTERNS_MAX = 64;
 const PATTERN_CHARACTERS_MAX = 4096;
 /** 128 bits identify a value and keep the record short. */
 const MAC_DIGITS = 32;
-/** Cache size for names and short strings, which events mostly repeat. Callers can invent more. */
+/** Cache size for names and short strings. Most repeat, but callers can send any number of them. */
 const KNOWN_TEXTS_MAX = 1024;
 /** Longer strings rarely repeat and are not cached. */
 const KNOWN_CHARACTERS_MAX = 64;

@@ -1,6 +1,6 @@
 /**
  * Job processing: selects the candidates, reserves their maximum cost, responds, and then calls
- * them. Its only state is the calls in flight.
+ * them. Its state is in memory: the calls in flight, counters, and each candidate's status.
  */
 
 import { hash } from 'node:crypto';

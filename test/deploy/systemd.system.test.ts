@@ -125,7 +125,7 @@ t.test('the units load exactly the credentials that they use', async (t) => {
       ([, name]) => name,
     );
     t.equal(used.length, count);
-    // Configuration files name their keys and prices themselves.
+    // These two credentials are referenced by configuration files, not by the command line.
     t.same(
       loaded.filter((name) => name !== 'provider.key' && name !== 'prices.yaml').sort(),
       used.sort(),

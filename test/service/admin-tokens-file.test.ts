@@ -133,7 +133,7 @@ t.test('a missing file is created with a new token that only its owner can read'
   t.same(again.seen, seen);
 });
 
-t.test('processes that create the file concurrently agree on one token', async (t) => {
+t.test('watchers that create the file concurrently agree on one token', async (t) => {
   const path = join(t.testdir({}), 'admin-token');
   const watches = await Promise.all(Array.from({ length: 8 }, () => startWatch(path)));
   t.equal(new Set(watches.map(({ seen }) => JSON.stringify(seen))).size, 1);

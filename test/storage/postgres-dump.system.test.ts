@@ -1,4 +1,4 @@
-/** The manual's dump and restore commands, run as written around an upgrade. */
+/** The dump and restore commands of `docs/operations/backup.md`, run around an upgrade. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';

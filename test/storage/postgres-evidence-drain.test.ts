@@ -1,4 +1,7 @@
-/** A drain is atomic under any failure, and the next drain continues from there. */
+/**
+ * A drain moves events from the outbox to the audit log. It is atomic under any failure, and the
+ * next drain appends what is left.
+ */
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { type EvidenceDatabase, linkerWith, openEvidence } from '../fixtures/audit/database.js';

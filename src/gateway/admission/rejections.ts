@@ -11,7 +11,7 @@ const HEADER_LENGTH_MAX = 1_000;
 /** SDKs wait at most this long for a retry. */
 const RETRY_WITHIN_MS = 60_000;
 
-/** For arguments and headers that are too large, or have no single exact meaning. */
+/** For arguments and headers that are too large, malformed or ambiguous. */
 const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
   evidence_too_large: 'body_too_large',
   body_too_large: 'body_too_large',

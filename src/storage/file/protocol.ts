@@ -74,7 +74,8 @@ export interface Written {
   readonly storeTimeMs: number;
 }
 /**
- * An `add` found a live row. Nothing was written, the locks are released, and the client retries.
+ * A KV `add` found an unexpired row with its key. Nothing was written, the locks are released, and
+ * the client retries.
  */
 export interface Restart {
   readonly restart: true;

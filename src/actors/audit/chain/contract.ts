@@ -63,7 +63,7 @@ export interface AuditFacts {
   readonly stopped: string;
 }
 
-/** Each statement call returns the record that it appended. */
+/** `checkpoint`, `rotateKey` and `acceptRestore` return the record that they appended. */
 export const auditChainer = actor(
   'audit-chainer',
   { place: 4 },

@@ -88,7 +88,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   private readonly lastSeen: LastSeenTracker;
   private readonly tokens: TokenRows;
   private finder: DeviceFinder | undefined;
-  /** A random ID for this incarnation's view. */
+  /** A random ID for the actor's state, which changes when the actor restarts. */
   private readonly view: string;
 
   constructor(private readonly environment: DevicesEnvironment) {

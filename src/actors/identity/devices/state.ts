@@ -1,7 +1,8 @@
 /**
  * The devices actor's state: stored records and their pure transitions. Each record holds the full
  * state of its key, so replaying only the newest record per key yields the same view. Revocations
- * and voids have their own keys and are permanent: no later device record can undo them.
+ * and voids (which invalidate a user's enrollment tokens) have their own keys and are permanent: no
+ * later device record can undo them.
  */
 
 import { OutdatedCredentials } from '../../../credentials/auth-cache.js';
@@ -39,8 +40,8 @@ export interface Device {
   /** Set while the enrollment can be retried. The first authentication clears it. */
   readonly unconfirmed: boolean;
   /**
-   * The user's generation when the token was issued. Undefined if a release that predates
-   * generations wrote the device (`generations.ts`).
+   * The user's generation when the enrollment token was issued. Undefined if a release that
+   * predates generations wrote the device (`generations.ts`).
    */
   readonly generation: number | undefined;
   /** The signed-in user who created its enrollment token, or last rotated its credential. */
@@ -51,7 +52,7 @@ export interface Device {
 export interface KnownDevice extends Device {
   /** The cached result of `authenticate`. */
   packed: string | undefined;
-  /** When a use was last queued for writing, in Unix seconds; 0 before the first. */
+  /** When its last-seen time was last queued for writing, in Unix seconds; 0 before the first. */
   notedAtSeconds: number;
 }
 
@@ -60,11 +61,11 @@ export interface Revocation {
   readonly atMs: number;
   readonly reason: string;
   readonly by: string;
-  /** The user generation that ended the device. Undefined for an explicit revocation. */
+  /** The user's generation, if a deprovisioning caused it. Undefined for an explicit revocation. */
   readonly generation: number | undefined;
 }
 
-/** Voids the user's earlier tokens. `upToMs` increases with each void. */
+/** Invalidates the user's earlier enrollment tokens. `upToMs` increases with each void. */
 export interface TokenVoid {
   readonly user: string;
   readonly upToMs: number;
@@ -147,7 +148,7 @@ export class DevicesState extends DeviceRecords {
   }
 }
 
-/** Applies a kill-list record, or a device record if the state shares no view. */
+/** Applies a kill-list record, or a device record that does not arrive through `devicesView`. */
 export function applyRecord(state: DevicesState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
     const change = applyKillRecord(state.kills, stored);
@@ -343,7 +344,7 @@ function decodeRecord(body: string): DecodedRecord {
 }
 
 function deviceOf(fields: readonly unknown[]): KnownDevice {
-  // By index, as in `envelope.ts`; the order is that of `DEVICE_FIELDS`.
+  // The indexes follow the order of `DEVICE_FIELDS`.
   const ordinal = fields[0] as number;
   const id = fields[1] as string;
   const digest = fields[6] as string;

@@ -32,9 +32,9 @@ export interface OutboxSeal {
 }
 
 /**
- * Row IDs follow the order of the events unless their sequence is altered. `writer_count` is NULL,
- * which fails the insert, unless the writer's previous event is in the outbox or was the last one
- * appended.
+ * Row IDs follow the order of the events, unless the table's ID sequence is altered. If the writer
+ * has a previous event that is neither in the outbox nor the last one it had appended to the log,
+ * `writer_count` is NULL, which fails the insert.
  */
 export const ENQUEUE_ROWS = `
     INSERT INTO halo_evidence_outbox (ref, record, writer, writer_count, mac_key_id, mac)

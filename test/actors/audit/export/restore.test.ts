@@ -1,4 +1,4 @@
-/** Forwarding a chain that was restored, truncated, archived or damaged. */
+/** Exporting an audit log that was restored, truncated, archived or damaged. */
 import t from 'tap';
 import { nextRecords } from '../../../../src/actors/audit/export/reading.js';
 import {
@@ -25,7 +25,7 @@ async function lacking(world: ExportWorld, receiver: Receiver): Promise<string[]
   return (await world.records()).map(({ text }) => text).filter((text) => !got.has(text));
 }
 
-t.test('a chain that lost its newest records is redelivered from a mark', async (t) => {
+t.test('export resumes from an earlier cursor if the newest records are lost', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const one = world.replica('one', [receiver.sink('siem')]);
@@ -75,7 +75,7 @@ t.test('a chain with the same numbers but other records is detected by hash', as
   await one.stop();
 });
 
-t.test('forwarding resumes without gaps after a restore that includes the cursors', async (t) => {
+t.test('export resumes without gaps after a restore that includes the cursors', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(9);
@@ -163,7 +163,7 @@ t.test('a missing or altered record is not skipped', async (t) => {
   t.strictSame(upToForged.kind === 'records' && upToForged.records.map(({ seq }) => seq), [4]);
 });
 
-t.test('marks are few, and their spacing grows with age', (t) => {
+t.test('few earlier cursors are kept, and their spacing grows with age', (t) => {
   let cursor = CURSOR_AT_BEGINNING;
   for (let seq = 99; seq < 1_000_000; seq += 100) {
     cursor = advanced(cursor, { seq, hash: `h${seq}` }, { epoch: 'e', atMs: 1 });

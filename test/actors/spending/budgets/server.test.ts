@@ -31,7 +31,7 @@ async function newGateway(server: HaloServer) {
   return { id, call };
 }
 
-/** Runs while `h/1` holds 8 of 10. */
+/** Tests a batch of holds. Expects that hold `h/1` already reserves 8 of the budget's 10 tokens. */
 async function holdsTogether(
   t: Test,
   { call }: Awaited<ReturnType<typeof newGateway>>,
@@ -60,7 +60,7 @@ function holdsLogged({ output }: HaloServer): string[] {
   return [...output.matchAll(lines)].map(([, status = '']) => status);
 }
 
-t.test('a gateway holds, settles and checks, and users inspect and adjust', async (t) => {
+t.test('a gateway uses budgets over HTTP, and an admin manages them by CLI', async (t) => {
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];
   const server = await HaloServer.start(installation, storage, policy(t));
