@@ -111,9 +111,11 @@ export function openBudgets(options: BudgetsOptions): Budgets {
 }
 
 export class BudgetClient implements Budgets {
+  /** @internal Kept out of the declarations, which must not need Node's types. */
   protected readonly calls: ServerCalls;
   protected readonly ids: NumberedIds;
   private readonly holds: HoldRequests;
+  /** @internal */
   protected readonly queue: UsageQueue;
   private readonly spool: DiskSpool | undefined;
   private readonly adoptionTimer: Timer | undefined;

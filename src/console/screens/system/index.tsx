@@ -79,7 +79,9 @@ const SINKS: readonly Column<Sink>[] = [
 ];
 
 function PolicyStatus({ replicas }: { readonly replicas: readonly Replica[] }): VNode {
-  const failing = replicas.filter(({ policy }) => policy.issues.length > 0);
+  const failing = replicas.filter(({ policy }) =>
+    policy.issues.some(({ severity }) => severity === 'error'),
+  );
   const digests = new Set(replicas.map(({ policy }) => policy.digest));
   if (failing.length === 0) {
     if (digests.size > 1)
