@@ -83,7 +83,7 @@ onEachBackend(
     t.same(again.sort(), [false, false, true]);
     t.same(await budgetState(two), [37, 30]);
     await one.pass(30 * MINUTE_MS);
-    t.same(await budgetState(two), [37, 30], 'also when nobody expects it any more');
+    t.same(await budgetState(two), [37, 30], 'also when it is no longer expected');
     const pairs = await two.ask(shadowBudget).pairs({ after: '', limit: 10 });
     t.match(pairs, [{ id: 'pair-answered', summary: '1' }]);
     t.equal((await pairsOf(two.store, ['pair-answered'])).get('pair-answered')?.text, '2');

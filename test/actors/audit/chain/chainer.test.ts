@@ -93,14 +93,14 @@ t.test('an enqueued event is chained promptly, after the genesis and start recor
   const one = await replica(t, database.url, newSigningKeyPem());
   const ref = await one.record('test.happened');
   const waiting = await one.audit.find({ ref });
-  t.not(waiting, undefined, 'a ref is good at once');
+  t.not(waiting, undefined, 'resolves immediately');
   const untilChained = (name: string): Promise<void> =>
     until('it is chained', async () => (await one.audit.find({ ref: name }))?.pending === false);
   await untilChained(ref);
   t.strictSame(await kinds(one.store), [KIND_GENESIS, 'server.started', 'test.happened']);
   t.equal(await verified(one.store), 'verified');
   const found = await one.audit.find({ seq: 2 });
-  t.equal(found?.pending === false && found.record.ref, ref, 'a number leads to it as well');
+  t.equal(found?.pending === false && found.record.ref, ref, 'also found by seq');
   t.equal(await one.audit.find({ seq: 3 }), null);
   t.equal(await one.audit.find({ ref: 'ev_00000000-0000-7000-8000-000000000000' }), null);
   // If the last one had been chained by a tick, the next tick would be a whole one away.
@@ -149,7 +149,7 @@ t.test('a command chains its own events, even while a server is draining', async
     if (result.kind === 'busy') await release();
     return result;
   };
-  t.ok(await settle({ ...evidence, drain }, await record(), systemClock), 'it asks again');
+  t.ok(await settle({ ...evidence, drain }, await record(), systemClock), 'it retries');
   await until('all are chained', async () => (await store.evidence.pending()) === 0);
   t.equal(await verified(store), 'verified');
 });
@@ -219,7 +219,7 @@ t.test('the backlog becomes unknown only after its query fails', async (t) => {
       });
     };
   });
-  t.type(one.facts()['lagRecords'], 'number', 'while it is asked again');
+  t.type(one.facts()['lagRecords'], 'number', 'during the next query');
   fail(new Error('the store is away'));
   await until('it is unknown', async () => one.facts()['lagRecords'] === null);
 });
@@ -233,7 +233,7 @@ t.test('checkpoints are written every thousand records, and on demand', async (t
   await until('a checkpoint is stated', async () => (await state()) === 1);
   const record = await one.audit.checkpoint({ by: { type: 'admin', id: 'ada' } });
   t.equal(await state(), 2);
-  t.equal((await one.published.read()).at(-1)?.seq, record.seq, 'what was given out is kept');
+  t.equal((await one.published.read()).at(-1)?.seq, record.seq, 'the checkpoint is published');
   t.equal(await verified(one.store), 'verified');
 });
 
@@ -260,7 +260,7 @@ t.test(
       'chain_rewound',
     );
     t.equal((await again.store.evidence.head()).seq, 5, 'nothing was chained');
-    t.equal((await again.audit.find({ ref }))?.pending, true, 'what is decided is durable');
+    t.equal((await again.audit.find({ ref }))?.pending, true, 'the event is durable');
     await again.audit.acceptRestore({ by: { type: 'admin', id: 'ada' } });
     await until('it goes on', async () => (await again.audit.find({ ref }))?.pending === false);
     const [accepted] = await again.store.evidence.page(5, 1);
@@ -269,7 +269,7 @@ t.test(
       data: { lost_from: number; lost_to: number };
     };
     t.equal(kind, KIND_RESTORE_ACCEPTED);
-    t.match(data, { lost_from: 6, lost_to: seq }, 'it names what is lost, and no more');
+    t.match(data, { lost_from: 6, lost_to: seq }, 'only the lost range is reported');
     t.equal(
       await codeOf(() => again.audit.acceptRestore({ by: { type: 'admin', id: 'ada' } })),
       'chain_not_rewound',
@@ -358,7 +358,7 @@ t.test('after a rotation a replica without the new key neither opens nor enqueue
     'signing_key_missing',
   );
   const all = await kinds(both.store);
-  t.notOk(all.includes('server.stopped'), 'who is made unready has not stopped');
+  t.notOk(all.includes('server.stopped'), 'unready is not stopped');
   t.equal(await verified(both.store), 'verified');
 });
 

@@ -31,7 +31,7 @@ t.test('a data directory can be read while no server is using it', async (t) => 
   await server.enrol();
   for (const command of [['tail'], ['export', file]]) {
     const { code, err } = await halo(...command, ...place);
-    t.equal(code, 3, 'refused beside a server');
+    t.equal(code, 3, 'rejected while a server runs');
     t.match(err, /is using the data directory .* Omit --data-dir to call that server/);
   }
   await server.stop();
@@ -40,20 +40,20 @@ t.test('a data directory can be read while no server is using it', async (t) => 
   t.strictSame([tail.code, kinds(tail.out)], [0, ['device.enrolled', 'server.stopped']], tail.err);
   const one = await halo('tail', '--kind', 'device.enrolled', ...place);
   t.match(one.out, /^ +\d+ {2}\S+Z {2}device\.enrolled {2}.*\n$/);
-  t.equal((await halo('tail', '--follow', ...place)).code, 2, 'nobody else writes there');
+  t.equal((await halo('tail', '--follow', ...place)).code, 2, 'there is no other writer');
 
   const unsigned = await halo('export', file, ...place);
   t.equal(unsigned.code, 0);
   t.match(unsigned.err, /without a signing key the export has no final checkpoint/);
-  t.match(await verdict(file), { status: 'incomplete', records: 5 }, 'all of it, and no end');
+  t.match(await verdict(file), { status: 'incomplete', records: 5 }, 'no final checkpoint');
 
   const signed = await halo('export', file, ...place, ...key, '--json');
   t.match(JSON.parse(signed.out), { file, records: 6, endsInCheckpoint: true });
   t.match(await verdict(file), { status: 'verified', records: 6 });
   const published = JSON.parse(readFileSync(join(dataDir, 'published-checkpoints.json'), 'utf8'));
-  t.equal(published.checkpoints.at(-1).seq, 5, 'what was given out binds the server too');
+  t.equal(published.checkpoints.at(-1).seq, 5, 'the server keeps the checkpoint');
   const standard = await halo('export', '-', ...place, ...key);
-  t.equal(kinds(standard.out).length, 7, 'nothing but the chain is written there');
+  t.equal(kinds(standard.out).length, 7, 'stdout has only the chain');
 
   const again = await HaloServer.start(installation, place);
   t.match((await again.admin('GET', '/api/v1/audit?tail=1')).json.items, [{ seq: 7 }]);
@@ -87,7 +87,7 @@ t.test('a database can be read with or without running servers', async (t) => {
 
   const following = halo('tail', '-n', '1', '--follow', '--for', '6s', '--json', ...place);
   await servers[0]?.enrol();
-  t.match((await following).out, /"kind":"device.enrolled"/, 'what is chained meanwhile');
+  t.match((await following).out, /"kind":"device.enrolled"/, 'new records are followed');
   const beside = await halo('export', file, ...place, ...key);
   t.equal(beside.code, 0, beside.err);
   t.equal((await verdict(file)).status, 'verified');
@@ -110,6 +110,6 @@ t.test('a database can be read with or without running servers', async (t) => {
   url.username = 'auditor';
   url.password = 'reads';
   const auditor = await halo('export', file, ...urlFile('auditor.url', url.href));
-  t.equal(auditor.code, 0, `who may only read can: ${auditor.err}`);
+  t.equal(auditor.code, 0, `a read-only role works: ${auditor.err}`);
   t.match(await verdict(file), { status: 'verified' }, 'it ended in a checkpoint already');
 });

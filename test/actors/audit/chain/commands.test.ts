@@ -94,11 +94,15 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
   t.equal(lines.length, 3);
   t.match(lines[0], /^ {7}5 {2}2026-.*Z {2}test\.rare {2}admin alice {2}\{"note":/);
   t.match(lines[1], /^ {7}6 {2}/);
-  t.notMatch(out, /[^\P{C}\n]/u, 'what stands in a record cannot steer a terminal');
+  t.notMatch(out, /[^\P{C}\n]/u, 'control characters are escaped');
   const json = await halo(['audit', 'tail', '--lines', '3', ...isRare, '--json']);
-  t.equal(json.out, `${chain.lines[5]}\n`, 'as the record is');
+  t.equal(json.out, `${chain.lines[5]}\n`, 'unmodified');
   chain.addSome(3 * SCANNED_MAX);
-  t.equal((await halo(['audit', 'tail', ...isRare, '--json'])).out, json.out, 'however far back');
+  t.equal(
+    (await halo(['audit', 'tail', ...isRare, '--json'])).out,
+    json.out,
+    'finds older records',
+  );
   const filters = ['--principal', 'User::"Ann"', '--decision', 'deny', '--since', '2026-01-31'];
   await halo(['audit', 'tail', ...filters, '--until', '2026-02-01T00:00:00+01:00']);
   t.same(front.audit.asked.find(({ payload }) => 'decision' in (payload as object))?.payload, {
@@ -147,7 +151,7 @@ t.test('tail follows new records exactly once, even across an outage', async (t)
   t.same(
     seqs(),
     Array.from({ length: 604 }, (_, index) => index + 2),
-    'from the newest on, without a gap',
+    'no gaps',
   );
 });
 
@@ -164,9 +168,9 @@ t.test('the command verifies an export, also against an earlier checkpoint', asy
   t.equal(exitCode, 0, err);
   t.match(out, /^file {8}.*\nrecords {5}203\ncheckpoint {2}202 [0-9a-f]{64}\n$/);
   t.match(err, /\r[\d,]+ records, \d+ %/);
-  t.ok(err.endsWith('\r\u001b[K'), 'progress, which is gone at the end');
+  t.ok(err.endsWith('\r\u001b[K'), 'progress is cleared');
   t.equal(await readFile(path, 'utf8'), exportOf(chain.lines));
-  t.same((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token'], 'and nothing else');
+  t.same((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token']);
   await writeFile(join(dir, 'key'), publicHexOf(TEST_KEYS[0]));
   const pins = ['--key', join(dir, 'key'), '--checkpoint', join(dir, 'kept')];
   const verified = await halo(['audit', 'verify', path, ...pins]);
@@ -176,7 +180,7 @@ t.test('the command verifies an export, also against an earlier checkpoint', asy
   t.equal((await halo(['audit', 'verify', path, '--json'])).exitCode, 11);
   const standard = await halo(['audit', 'export', '-']);
   t.equal(standard.exitCode, 0);
-  t.equal(standard.out, exportOf(chain.lines), 'to the standard output, and nothing else there');
+  t.equal(standard.out, exportOf(chain.lines), 'stdout has only the export');
 });
 
 t.test('a truncated export leaves no new file and keeps the existing one', async (t) => {
@@ -199,7 +203,7 @@ t.test('a truncated export leaves no new file and keeps the existing one', async
   t.same((await readdir(dir)).sort(), ['old', 'token']);
   t.equal(await readFile(join(dir, 'old'), 'utf8'), 'old');
   const standard = await halo(['audit', 'export', '-']);
-  t.equal(standard.exitCode, 1, 'what was written there already is told to be cut');
+  t.equal(standard.exitCode, 1, 'truncation is reported');
   isCut = false;
   t.equal((await halo(['audit', 'export', join(dir, 'none', 'x')])).exitCode, 1);
 });

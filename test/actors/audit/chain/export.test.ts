@@ -116,7 +116,7 @@ t.test('a client that does not read blocks no other request', async (t) => {
   });
   socket.resume();
   await until(() => end.endsWith('\r\n0\r\n\r\n'), 120_000);
-  t.ok(bytes > records * 100_000, 'all of it came');
+  t.ok(bytes > records * 100_000, 'the export is complete');
 });
 
 t.test('reading stops when the client disconnects', async (t) => {
@@ -138,7 +138,7 @@ t.test('a client that reads nothing for ten seconds is disconnected', async (t) 
   await settledPages(front);
   nowMs = 9_900;
   await settledPages(front);
-  t.equal(front.server.snapshot().inFlight, 1, 'not before');
+  t.equal(front.server.snapshot().inFlight, 1, 'still connected');
   nowMs = 10_100;
   await until(() => front.server.snapshot().inFlight === 0);
 });
@@ -199,7 +199,7 @@ t.test('at most two exports run concurrently', async (t) => {
     };
     again();
   });
-  t.equal(answer.statusCode, 200, 'as soon as one of them is gone');
+  t.equal(answer.statusCode, 200, 'a slot was freed');
   answer.destroy();
   t.equal(front.audit.asked.length > 0, true);
 });

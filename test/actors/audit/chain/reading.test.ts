@@ -70,7 +70,7 @@ t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
   const paths = ['/v1/evidence/by-ref', '/api/v1/evidence/by-ref'];
   for (const path of paths) {
     const waiting = await get(`${path}/${ref}`);
-    t.equal(waiting.status, 200, 'also while it waits');
+    t.equal(waiting.status, 200, 'also while pending');
     t.same(waiting.json, { ref, seq: null, pending: true });
   }
   await release();
@@ -78,7 +78,7 @@ t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
     await until('it is chained', async () => !(await get(`${path}/${ref}`)).json.pending);
     const { json } = await get(`${path}/${ref}`);
     t.match(json, { ref, seq: Number, pending: false, record: { ref, kind: 'test.asked' } });
-    t.same((await get(`${path}/${json.seq}`)).json, json, 'digits are the number of a record');
+    t.same((await get(`${path}/${json.seq}`)).json, json, 'also found by seq');
     for (const unknown of ['999999', '9999999999999999', 'ev_x', `${ref}x`, '-1', '%27']) {
       const response = await get(`${path}/${unknown}`);
       t.equal(response.status, 404, unknown);
@@ -115,7 +115,7 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
     back.push(...json.items.map(({ seq }: { seq: number }) => seq));
     path = json.next === undefined ? '' : `/api/v1/audit?tail=9&before=${json.next}`;
   }
-  t.same(back.reverse(), seen, 'and back to the first');
+  t.same(back.reverse(), seen, 'paging backward');
   t.same((await get('/api/v1/audit?after=61')).json.items, []);
   const at = json.items[2].at;
   const since = await get(`/api/v1/audit?since=${at}&kind=test.tenth`);
@@ -137,7 +137,7 @@ t.test('a replica’s verified prefix grows to the head and resets on tampering'
   await database.sql(`UPDATE halo_audit SET record = replace(record, '"n":"5"', '"n":"6"')`);
   t.equal(await verified(), 21, 'only the last record is read again, by its hash');
   await database.sql(`UPDATE halo_audit SET hash = repeat('0', 64) WHERE seq = 21`);
-  t.ok((await verified()) < 21, 'what is verified ends before the change');
+  t.ok((await verified()) < 21, 'the prefix ends before the change');
 });
 
 async function verifyFile(t: Test, text: string, { pem }: { pem: string }): Promise<any> {
@@ -198,7 +198,7 @@ t.test('a record with invalid JSON does not hide the others', async (t) => {
   t.equal(json.items.length, 6);
   t.match(json.items[3], { seq: 3, ref: /^ev_/, damaged: true });
   t.match((await one.get('/v1/evidence/by-ref/3')).json.record, { damaged: true });
-  t.ok(json.verified.upTo < 3, 'and is not verified');
+  t.ok(json.verified.upTo < 3, 'it is not verified');
 });
 
 t.test('checkpoints and key rotations are attributed to the operator', async (t) => {

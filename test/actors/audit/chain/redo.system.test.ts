@@ -63,11 +63,11 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   rmSync(dataDir, { recursive: true });
   cpSync(backup, dataDir, { recursive: true });
   server = await start();
-  t.equal(await server.authenticate(lost.credential), 'in', 'the restore lets it in again');
+  t.equal(await server.authenticate(lost.credential), 'in', 'the restore undid the revocation');
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
   const dry = await halo('audit', 'redo', '--dry-run', file);
   t.match(dry.out, `revoke ${lost.id}: would be done\n`);
-  t.equal(await server.authenticate(lost.credential), 'in', 'which changes nothing');
+  t.equal(await server.authenticate(lost.credential), 'in', 'nothing changed');
   writeFileSync(file, Buffer.from(readFileSync(file, 'utf8'), 'utf16le'));
   const { code, out } = await halo('audit', 'redo', file);
   t.equal(code, 0, out);
@@ -81,7 +81,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   ]) {
     t.match(out, `${line}\n`);
   }
-  t.notMatch(out, 'kill agent/over', 'an expired kill is none');
+  t.notMatch(out, 'kill agent/over', 'expired kills are skipped');
   t.equal(await server.authenticate(lost.credential), 'device_revoked');
   t.equal(await server.authenticate(carls.credential), 'device_revoked');
   t.equal(await server.authenticate(kept.credential), 'in');

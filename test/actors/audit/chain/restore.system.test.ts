@@ -48,12 +48,12 @@ for (const [what, tables] of [
       const got = new Set(receiver.records.map(({ hash }) => hash));
       return waiting.length === 0 && (await chainOf(site)).every(({ hash }) => got.has(hash));
     };
-    await eventually(isTaken, DELIVERED_WITHIN_MS, 'the chain as it is now is delivered');
-    t.ok((await chainOf(site)).length < lost, 'although it is shorter than what was lost');
+    await eventually(isTaken, DELIVERED_WITHIN_MS, 'delivery of the restored chain');
+    t.ok((await chainOf(site)).length < lost, 'the new chain is shorter');
     await cursorSaved(a);
     const [status] = await sinksOf(a);
     t.match(status, { lastError: null, lagRecords: 0 });
     // A cursor that was restored with the chain is still valid, so forwarding may just resume.
-    if (what === 'without its cursors') t.not(status?.restored, null, 'and it is said');
+    if (what === 'without its cursors') t.not(status?.restored, null, 'the restore is reported');
   });
 }

@@ -107,7 +107,7 @@ t.test('a term ends immediately even if a sink hangs, leaving no leader', async 
   const two = world.replica('two', [receiver.sink('siem')]);
   await world.until('a delivery is under way', () => receiver.underWay === 1);
   await Promise.all([one.stop(), two.stop()]);
-  t.pass('although no time passed');
+  t.pass('no time had to pass');
   const statuses = await sinkStatuses(world.store, world.clock, [receiver.sink('siem')]);
   t.match(statuses, [{ leader: null, cursor: -1, head: 3, lagRecords: 4 }]);
   const third = world.replica('third', [receiver.sink('siem')]);
@@ -138,7 +138,7 @@ t.test('a cursor restored during a delivery is not overwritten', async (t) => {
   receiver.behave = async () => undefined;
   respond();
   await world.until('it went on', () => receiver.seqs.length >= 16);
-  t.strictSame(receiver.seqs, [...upTo(9), 4, 5, 6, 7, 8, 9], 'it went on from what was put back');
+  t.strictSame(receiver.seqs, [...upTo(9), 4, 5, 6, 7, 8, 9], 'resumed from the restored cursor');
   t.match(await world.cursor('siem'), { seq: 9, failure: null });
   await one.stop();
 });
@@ -150,11 +150,11 @@ t.test('forwarding resumes from the cursor after a restart', async (t) => {
   const one = world.replica('one', [receiver.sink('siem')]);
   await world.until('the chain is delivered', () => receiver.seqs.length === 13);
   await one.stop();
-  t.equal(receiver.closed, 1, 'each term opens the sink anew');
+  t.equal(receiver.closed, 1, 'each term reopens the sink');
   await world.chain(12);
   const two = world.replica('two', [receiver.sink('siem')]);
   await world.until('the rest is delivered', () => receiver.seqs.length === 25);
-  t.strictSame(receiver.seqs, upTo(24), 'and nothing of it twice');
+  t.strictSame(receiver.seqs, upTo(24), 'no duplicates');
   await two.stop();
 });
 
@@ -169,15 +169,15 @@ t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) =>
   for (let round = 0; round < 20; round += 1) {
     await world.chain(1);
     await world.clock.advance(1_000);
-    t.strictSame(healthy.seqs, upTo(6 + round), `what is chained meanwhile is with the other sink`);
+    t.strictSame(healthy.seqs, upTo(6 + round), 'the healthy sink gets new records');
   }
   t.equal(world.clock.monotonicMs() - beganMs, 20_000);
-  t.equal(hanging.underWay, 1, 'one delivery is under way, however long it takes');
+  t.equal(hanging.underWay, 1, 'one delivery is in flight');
   await world.until('the failure is said', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
   t.match(await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
-  t.equal(hanging.underWay, 1, 'none is begun beside one that does not end');
+  t.equal(hanging.underWay, 1, 'no second delivery starts');
   await one.stop();
-  t.pass('and it stops although the sink does not');
+  t.pass('stops despite the hanging sink');
 });
 
 t.test('a delivery that times out is aborted and retried', async (t) => {
@@ -220,8 +220,8 @@ t.test('retries to a failing sink back off to once a minute', async (t) => {
   await world.until('it was asked often', () => attemptsMs.length === 15, 1_800_000);
   const pauses = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0));
   t.ok(pauses.every((ms) => ms >= 250 && ms <= 61_000));
-  t.ok((pauses.at(-1) ?? 0) >= 30_000, 'and not every few seconds for ever');
-  t.strictSame(sizes.slice(0, 6), [16, 7, 3, 1, 1, 1], 'with less, in case it was too much');
+  t.ok((pauses.at(-1) ?? 0) >= 30_000, 'the delay grows');
+  t.strictSame(sizes.slice(0, 6), [16, 7, 3, 1, 1, 1], 'retries use smaller batches');
   t.match(await world.cursor('siem'), {
     failure: { code: 'webhook_refused', message: 'it answered 404' },
   });
@@ -234,7 +234,7 @@ t.test('retries to a failing sink back off to once a minute', async (t) => {
   const failureLogs = one
     .messages()
     .filter((message) => message === 'Delivery to an audit sink failed.');
-  t.equal(failureLogs.length, 1, 'the log is not filled');
+  t.equal(failureLogs.length, 1, 'logged once');
   receiver.behave = async () => undefined;
   await world.until('it has all', () => receiver.seqs.length === 26);
   t.strictSame(receiver.seqs, upTo(25), 'nothing was skipped');
@@ -277,11 +277,11 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
     LEASE_TTL_MS,
     world.database.nowMs(),
   );
-  t.ok(one.leads('siem'), 'it still believes that it leads');
+  t.ok(one.leads('siem'), 'unaware of the lost lease');
   respond();
   await world.until('it was fenced', () => one.fenced > 0, 1_000);
-  t.match(await world.cursor('siem'), { seq: 5 }, 'the cursor stays where it was');
-  t.strictSame(receiver.seqs, upTo(9), 'although the sink took the batch');
+  t.match(await world.cursor('siem'), { seq: 5 }, 'the cursor is unchanged');
+  t.strictSame(receiver.seqs, upTo(9), 'the sink accepted the batch');
   receiver.behave = async () => undefined;
   await world.until('a later term goes on', () => receiver.seqs.length === 14);
   t.strictSame(receiver.seqs, [...upTo(9), 6, 7, 8, 9], 'at least once');
@@ -353,7 +353,7 @@ t.test('a commit whose response is lost causes at most a redelivery', async (t) 
   await world.chain(30);
   await world.until('all is delivered', () => receiver.kept.length === 31);
   t.equal(lost, 3);
-  t.strictSame(receiver.seqs, upTo(30), 'what was committed is not delivered again');
+  t.strictSame(receiver.seqs, upTo(30), 'committed records are not resent');
   await one.stop();
 });
 

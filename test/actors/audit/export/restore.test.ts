@@ -55,7 +55,7 @@ t.test('export resumes from an earlier cursor if the newest records are lost', a
   t.match(
     (await pendingStatus)[0],
     { cursor: head, restored: { resumedAfterSeq: 5 } },
-    'and it is said',
+    'the restore is reported',
   );
   await one.stop();
 });
@@ -71,7 +71,7 @@ t.test('a chain with the same numbers but other records is detected by hash', as
   world.database.evidence = backup;
   await world.chain(100);
   await world.until('the other history is delivered', () => receiver.seqs.at(-1) === 109);
-  t.strictSame(await lacking(world, receiver), [], 'it has the chain as it is now');
+  t.strictSame(await lacking(world, receiver), [], 'no record is missing');
   await one.stop();
 });
 
@@ -87,7 +87,7 @@ t.test('export resumes without gaps after a restore that includes the cursors', 
   world.database.restore(backup);
   await world.chain(50);
   await world.until('the new history is delivered', () => receiver.seqs.at(-1) === 59);
-  t.strictSame(await lacking(world, receiver), [], 'it has the chain as it is now');
+  t.strictSame(await lacking(world, receiver), [], 'no record is missing');
   await one.stop();
 });
 
@@ -104,7 +104,7 @@ t.test('a new epoch is reported and sent with later batches', async (t) => {
   const two = world.replica('two', [receiver.sink('siem')]);
   await world.chain(3);
   await world.until('the rest is delivered', () => receiver.seqs.length === 7);
-  t.strictSame(receiver.seqs, upTo(6), 'nothing twice: the cursor’s record is there');
+  t.strictSame(receiver.seqs, upTo(6), 'no duplicates');
   t.not(before?.epoch, 'fedcba9876543210');
   t.equal(receiver.batches.at(-1)?.epoch, 'fedcba9876543210');
   t.match(await world.cursor('siem'), { restored: { resumedAfterSeq: 3 } });
@@ -135,12 +135,12 @@ t.test('undelivered archived segments stop a sink and are named in the error', a
   const behind = nextRecords(chain, cursorBehind(records, 9), 10);
   await t.rejects(behind, { code: 'records_archived', message: /records 10 to 19/ });
   const next = await nextRecords(chain, cursorBehind(records, 19), 10);
-  t.equal(next.kind === 'records' && next.records[0]?.seq, 20, 'its own record may be gone');
+  t.equal(next.kind === 'records' && next.records[0]?.seq, 20, 'the cursor record may be archived');
   const fromStart = await nextRecords(chain, CURSOR_AT_BEGINNING, 10);
   t.equal(
     fromStart.kind === 'records' && fromStart.records[0]?.seq,
     20,
-    'a new one begins with the oldest',
+    'a new sink starts at the oldest',
   );
   const whole = { ...archivedUpTo(records, 19), mode: 'deferred' } as EvidenceStore;
   await t.rejects(nextRecords(whole, CURSOR_AT_BEGINNING, 10), { code: 'damaged' });
@@ -177,7 +177,7 @@ t.test('few earlier cursors are kept, and their spacing grows with age', (t) => 
     t.ok(far <= Math.max(200, 4 * reached + 400), `${far} after ${reached}`);
     reached = far;
   }
-  t.ok(reached > 250_000, 'far back');
+  t.ok(reached > 250_000, 'old cursors are kept');
   t.ok(JSON.stringify({ ...cursor, hash: 'f'.repeat(64) }).length < 4_000);
   t.end();
 });

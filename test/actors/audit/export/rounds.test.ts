@@ -142,5 +142,5 @@ t.test('under any fault, a sink gets every record in order and no cursor regress
     const isWhole = kept.length === head + 1 && kept.every((seq, index) => seq === index);
     t.ok(isWhole, `seed ${seed}: ${head + 1} records, ${round.faults.length} faults`);
   }
-  t.ok(repeats > 0 || ROUNDS < 20, `${repeats} came more than once`);
+  t.ok(repeats > 0 || ROUNDS < 20, `${repeats} duplicates`);
 });

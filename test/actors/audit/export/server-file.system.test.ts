@@ -72,7 +72,7 @@ t.test('the file matches the chain byte for byte and has mode 0600', async (t) =
   t.equal(statSync(site.path).mode & 0o777, 0o600);
   const { json } = await server.admin('GET', '/api/v1/audit/sinks');
   t.match(json.items[0], { name: 'archive', type: 'file', lastError: null });
-  t.match(json.items[0].leader, /^rep_/, 'on files the process holds every lease');
+  t.match(json.items[0].leader, /^rep_/, 'the file backend holds every lease');
 });
 
 t.test('a line torn by a crash is truncated, and nothing is lost', async (t) => {

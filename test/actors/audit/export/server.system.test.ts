@@ -32,18 +32,18 @@ t.test('the other replica takes over when a sink’s leader is killed', async (t
   receiver.delayMs = 50;
   const [a, b] = servers as [HaloServer, HaloServer];
   await act(a, 30);
-  await eventually(() => receiver.kept.length > 10, 30_000, 'it has begun');
+  await eventually(() => receiver.kept.length > 10, 30_000, 'the first deliveries');
   const leader = (await leaderOf(site)) ?? a;
   const other = leader === a ? b : a;
   await leader.stop('SIGKILL');
   await act(other, 30, 100);
   await allDelivered(t, site, receiver);
-  await eventually(async () => (await leaderOf(site)) === other, 30_000, 'the other one leads');
+  await eventually(async () => (await leaderOf(site)) === other, 30_000, 'the takeover');
   const [status] = await sinksOf(other);
   t.match(status, { name: 'siem', lastError: null });
   t.ok(status?.leader?.startsWith('rep_'));
   const repeats = receiver.records.length - receiver.kept.length;
-  t.ok(repeats <= 10, `${repeats} came twice: a batch or two`);
+  t.ok(repeats <= 10, `${repeats} duplicates`);
 });
 
 t.test('a leader paused past its lease moves no cursor when it resumes', async (t) => {
@@ -61,12 +61,12 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   // Pause the leader during a delivery that completes long after it has lost the lease.
   receiver.holds = true;
   await act(other, 5, 50);
-  await eventually(() => receiver.underWay === 1, 20_000, 'a delivery is under way');
+  await eventually(() => receiver.underWay === 1, 20_000, 'a delivery in flight');
   const before = await cursor();
   leader.signal('SIGSTOP');
   receiver.holds = false;
   await act(other, 20, 100);
-  await eventually(async () => (await cursor()) > before + 20, 30_000, 'the other goes on');
+  await eventually(async () => (await cursor()) > before + 20, 30_000, 'the new leader advances');
   const reached = await cursor();
   leader.signal('SIGCONT');
   receiver.releaseHeld();
@@ -75,9 +75,9 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
     await act(other, 1, 200 + attempt);
   }
   await allDelivered(t, site, receiver);
-  t.equal((await leader.call('GET', '/readyz')).status, 200, 'and the replica is well');
+  t.equal((await leader.call('GET', '/readyz')).status, 200, 'the replica is ready');
   const repeats = receiver.records.length - receiver.kept.length;
-  t.ok(repeats <= 10, `${repeats} came twice: what was under way`);
+  t.ok(repeats <= 10, `${repeats} duplicates`);
 });
 
 t.test('a graceful stop of every replica causes no duplicates', async (t) => {
@@ -102,7 +102,7 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   t.equal(receiver.taken.length, 0);
   for (const server of servers) t.equal((await server.call('GET', '/readyz')).status, 200);
   const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
-  await eventually(failed, 30_000, 'and it is said on every replica');
+  await eventually(failed, 30_000, 'the error on every replica');
   t.match((await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
   receiver.responseMode = 200;
   await allDelivered(t, site, receiver);
@@ -125,7 +125,7 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     bad.responseMode = mode;
     const before = bad.calls.length;
     await act(a, 10, from);
-    await eventually(() => bad.calls.length > before, 90_000, 'it is asked');
+    await eventually(() => bad.calls.length > before, 90_000, 'a delivery attempt');
     await allDelivered(t, site, good);
     t.equal(bad.taken.length, 0);
   }
@@ -135,7 +135,7 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
   t.match(fine, { name: 'good', lastError: null });
   for (const server of site.servers) {
     const lag = async (): Promise<number> => metric(server, 'lag_records', 'bad');
-    await eventually(async () => (await lag()) > 30, 20_000, 'the lag is a metric everywhere');
+    await eventually(async () => (await lag()) > 30, 20_000, 'the lag metric');
   }
   t.ok((await metric(a, 'errors_total', 'bad')) + (await metric(b, 'errors_total', 'bad')) > 1);
   const delivered = await Promise.all(

@@ -73,7 +73,7 @@ t.test('JSON and an empty list of sinks are accepted', async (t) => {
 
 t.test('a secret that others can read causes a warning, not an error', async (t) => {
   const { warnings, sinks } = await read(t, `sinks:${WEBHOOK}`, 0o644);
-  t.equal(sinks.length, 1, 'orchestrators mount them so');
+  t.equal(sinks.length, 1, 'the sink is still loaded');
   t.match(warnings, [{ file: /secrets\/new$/ }]);
 });
 
@@ -155,7 +155,7 @@ for (const [what, [text, expectedMessage]] of Object.entries(WRONG)) {
     );
     t.match(error, { code: 'audit_sinks_invalid', message: expectedMessage });
     t.match(error?.message, /sinks\.yaml cannot be used: /);
-    t.notMatch(error?.message, /hunter2/, 'no value is repeated');
+    t.notMatch(error?.message, /hunter2/, 'the value is not echoed');
   });
 }
 

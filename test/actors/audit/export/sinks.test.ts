@@ -81,7 +81,7 @@ t.test('a file gets each record once, even if another process repeats a batch', 
   t.equal(statSync(path).mode & 0o777, 0o600);
   const second = fileSink(t, path);
   await second.deliver(batch(5, 19), open);
-  t.equal(readFileSync(path, 'utf8'), text(0, 19), 'what is there is left out');
+  t.equal(readFileSync(path, 'utf8'), text(0, 19), 'duplicates are skipped');
 });
 
 t.test('a torn line is cut off and written whole, wherever it was torn', async (t) => {
@@ -158,7 +158,11 @@ t.test('an unwritable path fails with the system error code', async (t) => {
   mkdirSync(join(folder, 'missing'));
   chmodSync(join(folder, 'missing'), 0o700);
   await missing.deliver(batch(0, 1), open);
-  t.equal(readFileSync(join(folder, 'missing', 'audit.jsonl'), 'utf8'), text(0, 1), 'until it can');
+  t.equal(
+    readFileSync(join(folder, 'missing', 'audit.jsonl'), 'utf8'),
+    text(0, 1),
+    'recovers once writable',
+  );
 });
 
 t.test('a rotated secret signs the next delivery', async (t) => {
@@ -277,7 +281,7 @@ t.test('private addresses are rejected unless allowed', async (t) => {
   const local: ResolveHost = async () => [{ address: '127.0.0.1', family: 4 }];
   const named = webhook('https://inside.example/', closed, local);
   await t.rejects(named.deliver(batch(0, 1), open), isRefused);
-  t.equal(received.calls.length, 0, 'nobody was called');
+  t.equal(received.calls.length, 0, 'no request was sent');
   const privates = ['127.0.0.1', '10.1.2.3', '172.16.0.1', '192.168.1.1', '169.254.169.254'];
   const more = ['100.64.0.1', '0.0.0.0', '224.0.0.1', '255.255.255.255', '::1', '::'];
   const six = ['fe80::1', 'fc00::1', 'ff02::1', '::ffff:10.0.0.1', '64:ff9b::a00:1', 'no address'];
@@ -298,7 +302,7 @@ t.test('a host is resolved once, so DNS rebinding has no effect', async (t) => {
   url.hostname = 'rebound.example';
   await webhook(url.href, {}, rebinding).deliver(batch(0, 1), open);
   t.equal(callCount, 1);
-  t.equal(good.taken[0]?.headers.host, url.host, 'the host is still the name');
+  t.equal(good.taken[0]?.headers.host, url.host, 'Host keeps the host name');
   t.equal(bad.calls.length, 0);
 });
 
@@ -322,7 +326,7 @@ t.test('the certificate must match the host and have a trusted issuer', async (t
   await t.rejects(sink.deliver(batch(0, 1), open), {
     message: 'the webhook is unreachable (DEPTH_ZERO_SELF_SIGNED_CERT)',
   });
-  t.strictSame(names, ['siem.example'], 'the name is asked for, not the number');
+  t.strictSame(names, ['siem.example'], 'SNI uses the host name');
 });
 
 t.test('the documented signature check accepts only genuine deliveries', async (t) => {

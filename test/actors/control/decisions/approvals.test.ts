@@ -40,7 +40,7 @@ t.test('a verdict is still reported after the approval has expired', async (t) =
     t.match(
       settled,
       { isDone: false, approval: { status, by: by.id } },
-      `${status}: settled before`,
+      `${status}: already settled`,
     );
   }
   t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: approved! })), {
@@ -129,7 +129,11 @@ t.test('an approval does not override a later kill or policy denial', async (t) 
   await two.kills.lift({ kind: 'agent', id: 'a', by: adminParty('root') });
   const lifted = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: before }));
   t.match(lifted, { decision: 'deny', reasons: ['approval_before_kill'] });
-  t.match(one.acts.at(-1)?.data, { decision: 'deny', approval: before }, 'evidence names it');
+  t.match(
+    one.acts.at(-1)?.data,
+    { decision: 'deny', approval: before },
+    'the audit event names it',
+  );
   clock.advance(1_000);
   const after = await approved();
   const none = '@id("none") forbid (principal, action, resource is Tool);';
@@ -171,7 +175,7 @@ t.test('kill history keeps 10,000 kills and assumes a kill for anything older', 
   for (let id = 1; id <= 10_001; id += 1) kills.note({ kind: 'agent', id: `a${id}` }, id * 10);
   t.ok(kills.hasAnySince(100_000, [party(0), party(10_000)]));
   t.notOk(kills.hasAnySince(100_001, [party(0), party(10_000)]));
-  t.ok(kills.hasAnySince(10, [party(0)]), 'that may have been the first one');
+  t.ok(kills.hasAnySince(10, [party(0)]), 'older history is unknown');
   t.notOk(kills.hasAnySince(11, [party(0)]));
   t.end();
 });

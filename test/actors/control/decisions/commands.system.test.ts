@@ -144,7 +144,7 @@ t.test('offline commands on files are audited, and fail while a server runs', as
     code: 1,
     err: /check that it is a data directory/,
   });
-  t.notOk(existsSync(`${dataDir}-typo`), 'a new store would know of no kill');
+  t.notOk(existsSync(`${dataDir}-typo`), 'no empty data directory is created');
   t.match(await halo('check', 'Agent::""', 'tool:call', 'Tool::x', ...place), {
     code: 2,
     err: /an ID must be text of 1 to 256 characters/,
@@ -207,7 +207,7 @@ t.test('on PostgreSQL, a command chains its own records while servers run', asyn
   const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
   t.match(await halo('check', ...SEARCH, ...refused), { code: 1, err: /x\.cedar:1:1/ });
   const waiting = await database.sql('SELECT record FROM halo_evidence_outbox');
-  t.same(waiting, [], 'also where no server runs, and of a policy that was refused');
+  t.same(waiting, [], 'also with no server and a rejected policy');
   t.match(await verdictOf('--database-url-file', urlFile), { status: 'verified' });
 });
 
@@ -226,5 +226,5 @@ t.test('a command does not extend a chain that lacks a published checkpoint', as
   t.same(await database.sql('SELECT seq FROM halo_audit'), []);
   rmSync(checkpoints);
   t.match(await check(), { code: 0, json: { pending: false }, err: '' });
-  t.same(await database.sql('SELECT record FROM halo_evidence_outbox'), [], 'all of it');
+  t.same(await database.sql('SELECT record FROM halo_evidence_outbox'), [], 'the outbox is empty');
 });

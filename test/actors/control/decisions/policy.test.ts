@@ -47,7 +47,7 @@ when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
   await assertStillDecides('when it is back');
   await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
   const issue = { code: 'entity_unnamed', file: 'x.cedar', line: 2 };
-  t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'what is in force and doubtful');
+  t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'the active policy has a warning');
 });
 
 t.test('while policies are swapped, each decision names the one that made it', async (t) => {
@@ -85,8 +85,8 @@ t.test('while policies are swapped, each decision names the one that made it', a
         continue;
       }
       const { policy, reasons } = data as { policy: string; reasons: string[] };
-      if (policy !== digests.get(reasons[0] ?? '')) return t.fail('another policy is named');
-      if (!accepted.has(policy)) return t.fail('it decided before that was recorded');
+      if (policy !== digests.get(reasons[0] ?? '')) return t.fail('wrong policy digest');
+      if (!accepted.has(policy)) return t.fail('decided before the policy was audited');
     }
     t.equal(accepted.size, ids.length);
   }

@@ -42,9 +42,9 @@ t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
     await two.kills.kill({ kind, id, reason: 'stolen', by: adminParty('root') });
     const again = await one.decisions.decide(call);
     t.match(again, { decision: 'deny', reasons: [`killed:${kind}/${id}`] });
-    t.not(again.ref, first.ref, 'with evidence of its own');
+    t.not(again.ref, first.ref, 'a new audit record');
     t.match(await one.decisions.get({ ref: again.ref }), { decision: 'deny' });
-    t.strictSame(await two.decisions.decide(call), again, 'which is then what is repeated');
+    t.strictSame(await two.decisions.decide(call), again, 'the new decision is replayed');
     await two.kills.lift({ kind, id, by: adminParty('root') });
   }
 });

@@ -43,7 +43,7 @@ when { resource has owner && resource.owner == principal };`;
   t.match(await decide('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
   const device = { type: 'device', id: 'dev_1', user: 'eve' } as const;
   const own = decisionCall({ principal: { type: 'User', id: 'Eve' } }, { caller: device });
-  t.equal((await one.decisions.decide(own)).decision, 'allow', 'of the device that asks');
+  t.equal((await one.decisions.decide(own)).decision, 'allow', 'the calling device');
 });
 
 t.test('only values typed as entities name a user, also in the audit log', async (t) => {
@@ -149,8 +149,8 @@ when { resource has tier && resource.tier == "low" };`,
       { type: 'gateway', id: 'gw_1' },
     );
   t.match(decide('a', 'a', { team: 'sre' }), { decision: 'deny', reasons: [/^request_invalid/] });
-  t.match(decide('b', 'b', { tier: 'low' }), { decision: 'deny' }, 'nor are they left out');
-  t.match(decide('b', 'b', { team: 'ops' }), { decision: 'allow' }, 'what is declared wins');
+  t.match(decide('b', 'b', { tier: 'low' }), { decision: 'deny' }, 'attributes cannot be omitted');
+  t.match(decide('b', 'b', { team: 'ops' }), { decision: 'allow' }, 'declared attributes win');
   t.match(decide('b', 'b', {}), { decision: 'allow' });
   t.match(decide('a', 'b', { team: 'sre' }), { decision: 'deny', reasons: ['no_policy_permits'] });
   t.match(decide('b', 'a', { tier: 'high' }), { decision: 'allow' });

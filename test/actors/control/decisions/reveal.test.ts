@@ -29,7 +29,7 @@ onEachBackend('an approver can reveal what masking hides', WANTED, async (one, t
   );
   t.same((await two.ask(decisions).reveal({ ref, by })).arguments, HIDDEN);
   t.notMatch(Buffer.from((await stored(two, ref))!.split('.')[3]!, 'base64url').toString(), 'drop');
-  t.equal(await stored(two, plain.ref), undefined, 'nothing is kept that the inbox shows');
+  t.equal(await stored(two, plain.ref), undefined, 'no copy of visible input is stored');
   await approve(two, ref);
   t.equal(await outcomeOf(deploy(one, { arguments: HIDDEN })), 'allow');
   t.equal(await stored(two, ref), undefined);
@@ -79,7 +79,7 @@ onEachBackend('one approval allows each round of a call once', WANTED, async (on
   t.equal(await awaitInput(waiting.ref, 'a'), false, 'that decision allowed nothing');
   await approve(one, waiting.ref);
   let { ref } = await round(one, '');
-  t.equal((await round(two, 'a')).decision, 'needs_approval', 'the tool has not asked');
+  t.equal((await round(two, 'a')).decision, 'needs_approval', 'no input was requested');
   t.same([await awaitInput(ref, 'a'), await awaitInput(ref, 'b')], [true, false]);
   for (const other of [round(one, ''), round(one, 'b'), round(one, 'a', 2)]) {
     t.equal((await other).decision, 'needs_approval');

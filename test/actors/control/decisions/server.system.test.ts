@@ -102,7 +102,7 @@ for (const [backend, start] of [
       t.match(record.data, { decision: 'allow', action: 'tool:call', policy: /^[0-9a-f]{64}$/ });
       t.equal(record.by.type, 'gateway');
       const status2 = (await admin(one, 'GET', '/v1/status')).json;
-      t.equal(status2.policy.digest, record.data.policy, 'the digest in force');
+      t.equal(status2.policy.digest, record.data.policy, 'the active digest');
     });
 
     await t.test('need another user’s approval if the policy requires it', async (t) => {
@@ -113,7 +113,7 @@ for (const [backend, start] of [
         decision: 'needs_approval',
         approval: { status: 'pending' },
       });
-      t.equal((await two.call('GET', path, { token: other })).status, 404, 'only for who asked');
+      t.equal((await two.call('GET', path, { token: other })).status, 404, 'caller only');
       t.match((await decide(two, gateway, input({ ...LARGE, approval: first.ref }))).json, {
         decision: 'deny',
         reasons: ['approval_pending'],
@@ -243,7 +243,7 @@ for (const [backend, start] of [
           [one, two, one, two].map((server) => decide(server, gateway, input(LARGE), same)),
         );
         const refs = new Set(answers.map(({ json }) => json.ref));
-        t.equal(refs.size, 1, 'and the same calls at once');
+        t.equal(refs.size, 1, 'also for concurrent calls');
       }
       const large = { context: { env: 'x'.repeat(261_900) } };
       t.match((await decide(one, gateway, input(large))).json, { code: 'evidence_too_large' });

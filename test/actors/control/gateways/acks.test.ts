@@ -52,9 +52,9 @@ t.test('threads and replicas sum connections and report the lowest version', asy
   const { clock, a, b, report, seenBy, sees } = await open(t);
   await report(a, 'front-0', 2, 3);
   await report(a, 'front-1', 1, 2);
-  t.match(await seenBy(a), { connections: 3, ackVersion: 2 }, 'at once where it was reported');
+  t.match(await seenBy(a), { connections: 3, ackVersion: 2 }, 'immediate on the reporting replica');
   const seen = await sees(b, 3, 2);
-  t.ok(Math.abs((seen.ackAtMs ?? 0) - clock.wallMs()) <= 1_000, 'and when that was so');
+  t.ok(Math.abs((seen.ackAtMs ?? 0) - clock.wallMs()) <= 1_000, 'the ack time is current');
   await report(b, 'front-0', 1, 0);
   await sees(a, 4, 0);
   await report(b, 'front-0', 1, 3);
@@ -79,7 +79,7 @@ t.test('only connected gateways below the current version are behind', async (t)
   await report(a, 'f', 1, 3);
   t.same(await behind(), []);
   const { version } = await b.kills.kill({ ...KILL, id: 'd' });
-  t.same(await behind(), [gateway], 'a kill made on another replica puts it behind at once');
+  t.same(await behind(), [gateway], 'behind after a kill on another replica');
   await report(a, 'f', 1, version);
   t.match(await a.gateways.list({ behind: true, limit: 9 }), { items: [], epoch, version });
 });
@@ -93,7 +93,7 @@ t.test('acknowledgments of a future version or another epoch do not count', asyn
   t.same(
     items.map(({ id }) => id),
     [gateway],
-    'who acknowledged the future is behind all the same',
+    'a future ack does not count',
   );
   await report(a, 'f', 1, 4, 'ffffffffffffffff');
   t.match(await seenBy(a), { connections: 0 });

@@ -63,9 +63,9 @@ t.test('a rotated token works immediately, and the old one during the overlap', 
   t.equal(await b.authenticate(token), id);
   t.same(ended(b), []);
   clock.advance(1);
-  t.equal(await b.authenticate(token), 'token_unknown', 'on the store’s clock');
+  t.equal(await b.authenticate(token), 'token_unknown', 'expires by the storage clock');
   await until(() => ended(b).length > 0);
-  t.same(ended(b), [digestOf(token)], 'and its streams are to be closed');
+  t.same(ended(b), [digestOf(token)], 'its connections are closed');
   const third = (await rotate(0)).token;
   t.equal(await b.authenticate(second), 'token_unknown', 'no overlap, no second token');
   t.equal(await b.authenticate(third), id);
@@ -91,10 +91,14 @@ t.test('a removal is permanent, applies on every replica and is broadcast', asyn
   t.equal(await b.authenticate(token), 'token_unknown');
   t.equal(await b.authenticate(next), 'token_unknown');
   for (const replica of [a, b]) {
-    t.same(ended(replica).sort(), [digestOf(token), digestOf(next)].sort(), 'told in order');
+    t.same(
+      ended(replica).sort(),
+      [digestOf(token), digestOf(next)].sort(),
+      'both tokens are broadcast',
+    );
   }
   clock.advance(1_000);
-  t.same(await b.gateways.remove({ id, by: adminParty('eve') }), removed, 'again changes nothing');
+  t.same(await b.gateways.remove({ id, by: adminParty('eve') }), removed, 'idempotent');
   const rotate = { id, overlapSeconds: 1, by: adminParty('root') };
   t.equal(await codeOf(b.gateways.rotate(rotate)), 'gateway_not_found');
   t.equal(
@@ -103,7 +107,7 @@ t.test('a removal is permanent, applies on every replica and is broadcast', asyn
   );
   t.same((await b.gateways.list({ behind: false, limit: 9 })).items, []);
   const fresh = await another();
-  t.equal(await fresh.authenticate(next), 'token_unknown', 'nor does a replay undo it');
+  t.equal(await fresh.authenticate(next), 'token_unknown', 'also after a replay');
 });
 
 t.test('an idle replica broadcasts a remote removal within the poll period', async (t) => {
@@ -154,7 +158,7 @@ t.test('a retried call creates nothing twice and returns a new token', async (t)
   const [first, again] = [await create(a), await create(b)];
   t.equal(again.id, first.id);
   t.equal(await a.authenticate(again.token), first.id);
-  t.equal(await a.authenticate(first.token), 'token_unknown', 'the lost token is none any more');
+  t.equal(await a.authenticate(first.token), 'token_unknown', 'the lost token is invalid');
   t.equal((await a.gateways.list({ behind: false, limit: 9 })).items.length, 1);
   t.equal(await codeOf(create(a, 'other')), 'idempotency_mismatch');
   const { id } = first;
@@ -163,7 +167,7 @@ t.test('a retried call creates nothing twice and returns a new token', async (t)
   const [lost, got] = [await rotate(a), await rotate(b)];
   t.equal(await a.authenticate(lost.token), 'token_unknown');
   t.equal(await a.authenticate(got.token), id);
-  t.equal(await a.authenticate(again.token), id, 'the one before keeps its overlap');
+  t.equal(await a.authenticate(again.token), id, 'the old token keeps its overlap');
   t.equal(await codeOf(create(a)), 'replay_superseded', 'its token was replaced since');
   await rotate(a, 'POST /rotate k2');
   t.equal(await codeOf(rotate(b)), 'replay_superseded');
@@ -196,7 +200,7 @@ t.test('no gateway record undoes a removal, in any order', async (t) => {
     }
     const state = new GatewaysState();
     applyGatewaysRecord(state, records[0] as (typeof records)[0]);
-    t.same(state.byId.get('gw_1'), gateway, `read as it was written in format ${format}`);
+    t.same(state.byId.get('gw_1'), gateway, `round trip in format ${format}`);
   }
 });
 
@@ -231,7 +235,7 @@ t.test('the list is paged by age, and a cursor survives removals', async (t) => 
     whole.items.map(({ id }) => id),
     made,
   );
-  t.notOk('next' in whole, 'a page that is just full is the last one');
+  t.notOk('next' in whole, 'a full last page has no cursor');
   const first = await b.gateways.list({ behind: false, limit: 2 });
   t.same(
     first.items.map(({ id }) => id),

@@ -89,14 +89,14 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   t.equal(again.version, 1);
   t.same(again.entry, first.entry, 'the first reason stays');
   const ending = await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 1_000 });
-  t.equal(ending.version, 2, 'another end is a change');
-  t.equal((await b.kill(KILL)).version, 3, 'no end over one is a change too');
+  t.equal(ending.version, 2, 'a new expiry is a change');
+  t.equal((await b.kill(KILL)).version, 3, 'so is removing the expiry');
   const lift = { kind: 'device', id: 'dev_1', by: adminParty('root') };
   t.match(await a.lift(lift), { version: 4, lifted: true });
   t.match(await b.lift(lift), { version: 4, lifted: false });
   t.same((await b.list()).entries, []);
   await a.kill({ ...KILL, id: ' dev_2 ' });
-  t.match(await b.lift({ ...lift, id: 'dev_2' }), { lifted: true }, 'as older versions kept it');
+  t.match(await b.lift({ ...lift, id: 'dev_2' }), { lifted: true }, 'as stored by older releases');
   t.match(await b.lift({ ...lift, id: 'dev_2' }), { lifted: false });
   const past = { ...KILL, expiresAtMs: clock.wallMs() };
   t.equal(await codeOf(a.kill(past)), 'kill_already_expired');
@@ -145,7 +145,7 @@ t.test('every change is broadcast once and in order on every replica', async (t)
   const [broadcast = []] = broadcasts;
   const quiet = broadcast.length;
   await until(() => broadcast.slice(quiet).some((one) => one.type === 'unchanged'));
-  t.match(broadcast.at(-1), { type: 'unchanged', version: 3 }, 'and how fresh the list is');
+  t.match(broadcast.at(-1), { type: 'unchanged', version: 3 }, 'freshness is broadcast too');
 });
 
 t.test('a killed device or user is denied on the next request, until a lift', async (t) => {
@@ -173,10 +173,10 @@ t.test('a killed device or user is denied on the next request, until a lift', as
     expiresAtMs: clock.wallMs() + 100,
   });
   t.equal(await first.authenticate(device.credential), 'device_killed');
-  t.same(await isShownKilled(), [true, true], 'its user is');
+  t.same(await isShownKilled(), [true, true], 'the user is killed');
   clock.advance(100);
   t.same(await isShownKilled(), [undefined, undefined]);
-  t.equal(await first.authenticate(device.credential), passed, 'over when the store says so');
+  t.equal(await first.authenticate(device.credential), passed, 'expires by the storage clock');
   await first.devices.revoke({ id: device.id, reason: 'r', by: adminParty('root') });
   await a.kill({ ...KILL, id: device.id });
   t.equal(await second.authenticate(device.credential), 'device_revoked');
@@ -272,7 +272,7 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
   clock.advance(LIFTED_KEPT_MS + 1);
   await a.kill({ ...KILL, kind: 'agent', id: 'next' });
   t.same([...(await replayed(store)).entries.keys()], ['agent/next'], 'its lift is not replaced');
-  t.equal(await vacatedSlots(a, store), 1, 'what was lifted lately keeps its place');
+  t.equal(await vacatedSlots(a, store), 1, 'a recent lift keeps its slot');
   const killed = new Set(['next']);
   for (let round = 0; round < 400; round += 1) {
     const id = `agent-${pick(6)}-${Math.floor(round / 40)}`;
@@ -292,7 +292,7 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
     const { version, entries } = await b.list();
     t.same(entries.map((entry) => entry.id).sort(), [...killed].sort(), `round ${round}`);
     t.same([...fresh.entries.values()].map((entry) => entry.id).sort(), [...killed].sort());
-    t.equal(fresh.version, version, 'a fresh replica counts the same');
+    t.equal(fresh.version, version, 'same version after a replay');
   }
   for (const id of killed) await a.lift({ kind: 'agent', id, by: adminParty('root') });
   const count = async (): Promise<number> => {
@@ -310,5 +310,5 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
     await a.lift({ ...target, by: adminParty('root') });
     clock.advance(LIFTED_KEPT_MS / 10);
   }
-  t.ok((await count()) <= before + 12, 'five hundred more changes take no more room');
+  t.ok((await count()) <= before + 12, 'the record count stays bounded');
 });

@@ -143,7 +143,7 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   for (const [kind, err] of Object.entries(warnings)) {
     const script = haloAt(t, url);
     t.match(await script(...kill, kind, ' dev_none '), { exitCode: 0, out: /^killed/, err });
-    t.ok(requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'without the blanks');
+    t.ok(requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'whitespace is trimmed');
     requests.length = 0;
     const no = await haloAt(t, url, async () => false)(...kill, kind, 'dev_none');
     t.match(no, { exitCode: 1, out: '', err: /\nhalo: nothing was killed\n$/ });
@@ -178,13 +178,9 @@ t.test('--wait returns when every gateway has acknowledged that kill', async (t)
   const startMs = Date.now();
   const { exitCode, out } = await halo('kill', 'agent', 'a', '--reason', 'r', '--wait');
   t.equal(exitCode, 0);
-  t.match(
-    out,
-    /known {4}by every connected gateway\n$/,
-    'who knows this one need not know the next',
-  );
+  t.match(out, /known {4}by every connected gateway\n$/, 'later kills need no ack');
   t.same([...new Set(asked.slice(1))], ['GET /api/v1/gateways?limit=500']);
-  t.ok(Date.now() - startMs >= 2_500, 'and who connected just before it is known by then');
+  t.ok(Date.now() - startMs >= 2_500, 'waits for new connections');
 });
 
 t.test('--wait names gateways that miss the timeout and exits with code 1', async (t) => {
@@ -197,7 +193,7 @@ t.test('--wait names gateways that miss the timeout and exits with code 1', asyn
   const behind = 'not by east (gw_east, at version 7), west (gw_west, at version 0)';
   t.same(await waited([gateway('east', 7), gateway('west', 0)]), [1, behind]);
   const absent = '0 connected; not connected: edge-1';
-  t.same(await waited([gateway('edge-1')]), [1, absent], 'silence is no agreement');
+  t.same(await waited([gateway('edge-1')]), [1, absent], 'no ack means unconfirmed');
   t.same(await waited([gateway('edge-1')], '--connected-only'), [0, absent]);
   t.same(await waited([]), [1, '0 connected']);
   const partly = 'by every connected gateway; not connected: edge-1';

@@ -53,7 +53,7 @@ t.test('a poll that knows the version gets 304 and costs no list', async (t) => 
     });
     t.match(poll, { status: 304, text: '', headers: { etag: TAG } }, tag);
   }
-  t.equal(lists(), before, 'the list itself was never asked for');
+  t.equal(lists(), before, 'the list was not read');
   for (const tag of [`"${EPOCH}.6"`, '"ffffffffffffffff.7"', EPOCH]) {
     const poll = await call(front.url, 'GET', LIST, {
       ...gateway,
@@ -121,9 +121,9 @@ t.test('a gateway gets 503 and Retry-After while its token cannot be checked', a
   for (fault of ['store_unavailable', 'overloaded', 'deadline_exceeded', 'stale']) {
     const response = await call(front.url, 'GET', LIST, gateway);
     const headers = { 'retry-after': fault === 'stale' ? '1' : '3' };
-    t.match(response, { status: 503, json: { code: fault }, headers }, 'when it was told to');
+    t.match(response, { status: 503, json: { code: fault }, headers });
   }
-  t.equal(front.limiter.asked.length, 0, 'and that is no failed attempt');
+  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
 });
 
 t.test('a kill carries its caller and accepts an expiry in any UTC offset', async (t) => {
@@ -178,7 +178,7 @@ t.test('killing a user in any spelling kills the user', async (t) => {
     t.match(front.kills.last('lift')?.payload, { kind: 'user', id: 'alice', by: ROOT });
   }
   await call(front.url, 'PUT', `${LIST}/agent/Alice`, { ...admin, body: { reason: 'r' } });
-  t.match(front.kills.last('kill')?.payload, { id: 'Alice' }, 'other ids have one spelling');
+  t.match(front.kills.last('kill')?.payload, { id: 'Alice' }, 'other IDs are not normalized');
   const blank = await call(front.url, 'PUT', `${LIST}/user/%20`, {
     ...admin,
     body: { reason: 'r' },
@@ -310,21 +310,21 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   const polls = await Promise.all(Array.from({ length: 20 }, poll));
   for (const { json, headers } of polls) {
     t.same([json.version, json.entries.length], [9_000, 9_000]);
-    t.ok(Date.parse(json.asOf) >= startedMs, 'known to be so when it was asked');
+    t.ok(Date.parse(json.asOf) >= startedMs, 'current as of the request');
     t.equal(headers['etag'], first.headers['etag']);
   }
-  t.same([...new Set(push.asked)], ['version'], 'the list never crosses the threads again');
+  t.same([...new Set(push.asked)], ['version'], 'only the version is requested');
   push.isBroadcasting = false;
   push.lift('a0');
   push.kill('new');
   const { json } = await poll();
-  t.same([json.version, json.entries.length], [9_002, 9_000], 'without news it is asked for');
+  t.same([json.version, json.entries.length], [9_002, 9_000], 'a stale mirror is reloaded');
   t.ok(json.entries.some(({ id }: { id: string }) => id === 'new'));
   t.equal(push.asked.filter((kind) => kind === 'list').length, 1);
   push.isBroadcasting = true;
   push.kill('newer');
   const { json: newer, headers } = await poll();
-  t.equal(newer.entries.at(-1).id, 'newer', 'and no old document is kept');
+  t.equal(newer.entries.at(-1).id, 'newer', 'no stale response is cached');
   t.equal(headers['etag'], `"${EPOCH}.9003"`);
   push.failing = failure('store_unavailable');
   t.match(await poll(), { status: 503, json: { code: 'store_unavailable' } });

@@ -88,7 +88,7 @@ async function operate(t: Test, { a, b }: Site): Promise<void> {
   const kill = (path: string, body: object) => a.admin('PUT', LIST + path, body);
   const first = await kill(`/device/${device.id}`, { reason: 'lost' });
   t.match(first, { status: 200, json: { version: 1, entry: { by: 'root', reason: 'lost' } } });
-  t.equal(await b.authenticate(device.credential), 'device_killed', 'at once, everywhere');
+  t.equal(await b.authenticate(device.credential), 'device_killed', 'immediate on all replicas');
   const again = await b.admin('PUT', `${LIST}/device/${device.id}`, { reason: 'other' });
   t.match(again.json, { version: 1, entry: { reason: 'lost' } });
   const poll = await a.call('GET', LIST, { token: gateway.token });
@@ -114,9 +114,9 @@ async function operate(t: Test, { a, b }: Site): Promise<void> {
     });
   const made = await keyed(a, 'r');
   await b.admin('DELETE', `${LIST}/agent/keyed`);
-  t.same((await keyed(b, 'r')).json, made.json, 'the same call, the same answer');
+  t.same((await keyed(b, 'r')).json, made.json, 'the response is replayed');
   t.equal((await keyed(b, 'other')).json.code, 'idempotency_mismatch');
-  t.same((await a.admin('GET', LIST)).json.entries, [], 'and nothing is killed by it');
+  t.same((await a.admin('GET', LIST)).json.entries, [], 'the replay kills nothing');
 }
 
 async function rotateAndRemove(t: Test, { a, b }: Site): Promise<void> {
@@ -125,8 +125,12 @@ async function rotateAndRemove(t: Test, { a, b }: Site): Promise<void> {
   const rotate = async (overlapSeconds: number): Promise<string> =>
     (await a.admin('POST', `${path}/rotate`, { overlapSeconds })).json.token;
   const second = await rotate(600);
-  t.equal((await b.call('GET', LIST, { token: second })).status, 200, 'the new one at once');
-  t.equal((await b.call('GET', LIST, { token: gateway.token })).status, 200, 'the old one still');
+  t.equal((await b.call('GET', LIST, { token: second })).status, 200, 'the new token works');
+  t.equal(
+    (await b.call('GET', LIST, { token: gateway.token })).status,
+    200,
+    'the old token still works',
+  );
   const old = follow(t, b, second);
   await old.list.ready();
   const token = await rotate(1);
@@ -136,7 +140,11 @@ async function rotateAndRemove(t: Test, { a, b }: Site): Promise<void> {
   const current = follow(t, b, token);
   await current.list.ready();
   await a.admin('DELETE', path);
-  await eventually(() => current.types().includes('refused'), 20_000, 'the end of a removed one');
+  await eventually(
+    () => current.types().includes('refused'),
+    20_000,
+    'rejection after the removal',
+  );
   t.match(await b.call('GET', LIST, { token }), { status: 401, json: { code: 'token_unknown' } });
   t.match(await b.admin('DELETE', path), { status: 200, json: { id: gateway.id } });
   t.match(await b.admin('POST', `${path}/rotate`), { json: { code: 'gateway_not_found' } });
@@ -153,7 +161,7 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
   const killing = halo(a.url, tokenFile, ...kill);
   t.equal(await killing.ended, 0, killing.said.err);
   t.ok(near.list.find('agent', 'evil'));
-  t.ok(far.list.find('agent', 'evil'), 'who acknowledged has it');
+  t.ok(far.list.find('agent', 'evil'), 'the gateway has the kill');
   const { version } = JSON.parse(killing.said.out);
   const isAcknowledged = async (): Promise<boolean> => {
     const { items } = (await b.admin('GET', GATEWAYS)).json;
@@ -196,7 +204,7 @@ async function watchFromElsewhere(t: Test, { a, b, installation }: Site): Promis
   t.equal(changes.length, 2, 'an expiry is one lift');
   t.equal(changes[1].version, changes[0].version + 1);
   await a.admin('DELETE', `${GATEWAYS}/${gateway.id}`);
-  t.equal(await watching.ended, 1, 'it ends when it is shut out');
+  t.equal(await watching.ended, 1, 'exits once rejected');
 }
 
 for (const [where, open] of [

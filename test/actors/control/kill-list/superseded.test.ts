@@ -85,7 +85,7 @@ t.test('deleting all superseded records, or only the first batch, keeps the list
     }
     taken += first.length + second.length;
   }
-  t.ok(taken > 3_000, `${taken} records were taken out`);
+  t.ok(taken > 3_000, `${taken} records were deleted`);
   t.end();
 });
 
@@ -108,7 +108,7 @@ t.test('PostgreSQL deletes superseded records while replicas run', async (t) => 
   };
   const taking = compactStream({ url }, new SupersededKills(), 1_000);
   await eventually(async () => (await stored()).length < 400, 20_000);
-  t.same(shown(await stored()), shown(records), 'whoever reads meanwhile has the same list');
+  t.same(shown(await stored()), shown(records), 'readers see the same list');
   const taken = await taking;
   const left = await stored();
   t.equal(left.length, 400 - taken);
@@ -117,7 +117,7 @@ t.test('PostgreSQL deletes superseded records while replicas run', async (t) => 
   t.equal(
     await compactStream({ url }, new SupersededKills(), 60_000),
     0,
-    'and then there is no more',
+    'nothing is left to delete',
   );
 });
 

@@ -35,7 +35,11 @@ onEachBackend('a new user cannot take over a departed user’s name', WANTED, as
   t.equal(await outcome(provision(two, 'ann', 'second')), 'user_name_taken');
   t.equal(await outcome(provision(two, 'ann')), 'user_name_taken');
   t.equal(await outcome(patch(two, id, { externalId: 'second', active: true })), 'user_name_taken');
-  t.match(await provision(two, 'ann', 'first'), { id, groups: [{ name: 'ops' }] }, 'she returns');
+  t.match(
+    await provision(two, 'ann', 'first'),
+    { id, groups: [{ name: 'ops' }] },
+    'the user is restored',
+  );
 
   await patch(one, id, { active: false });
   await patch(one, id, { externalId: 'second' });
@@ -61,7 +65,7 @@ onEachBackend('an unproven identity inherits no groups', WANTED, async (one, two
     t.equal(await rolesIn(one, await signInAs(one, user, user)), '', user);
   const secret = await signInAs(one, 's1', 'eve');
   await patch(two, eve.id, { externalId: 'new-nickname' });
-  t.equal(await rolesIn(one, secret), 'admin', 'her OIDC identity protects the name');
+  t.equal(await rolesIn(one, secret), 'admin', 'the OIDC identity protects the name');
 });
 
 onEachBackend('an identity survives a SCIM rename', WANTED, async (one, two, t) => {
@@ -72,7 +76,7 @@ onEachBackend('an identity survives a SCIM rename', WANTED, async (one, two, t) 
   const secret = await signInAs(one, 's1', 'ann.b');
   t.equal(await outcome(provision(one, 'ann', 'second')), 'user_name_taken');
   await two.ask(directory).deprovision({ user: 'ann', ...ROOT });
-  t.equal(await rolesIn(one, secret), 'session_over', 'the old name still reaches her');
+  t.equal(await rolesIn(one, secret), 'session_over', 'the old name maps to the same user');
   await two.ask(directory).reinstate({ user: 'ann.b', ...ROOT });
   const renamedFirst = await signInAs(one, 's1', 'ann.c');
   await patch(two, id, { active: false });
@@ -133,7 +137,7 @@ onEachBackend('a display name never matches a rule for an id', WANTED, async (on
       .changeGroup({ id: club, change: { displayName }, withMembers: false, by: OKTA });
   await rename(UUID);
   t.equal(await rolesIn(two, bob), '', 'an id that SCIM never sent');
-  t.equal(await rolesIn(two, member), 'admin', 'whose real members keep their role');
+  t.equal(await rolesIn(two, member), 'admin', 'real members keep their role');
   await rename('g-17');
   t.equal(await rolesIn(two, bob), '', 'the id of another group');
   await one.ask(directory).deleteGroup({ id: real, by: OKTA });

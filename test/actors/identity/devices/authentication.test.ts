@@ -82,7 +82,7 @@ t.test('missing and wrong credentials have different errors', async (t) => {
     t.equal(response.headers['www-authenticate'], 'Bearer');
     t.equal(response.headers['content-type'], 'application/problem+json');
   }
-  t.equal(front.actor.asked.length, 0, 'nobody was asked');
+  t.equal(front.actor.asked.length, 0, 'no actor call');
 });
 
 t.test('other schemes, other secret kinds and truncated credentials are unknown', async (t) => {
@@ -111,9 +111,9 @@ t.test('other schemes, other secret kinds and truncated credentials are unknown'
     });
     t.equal(response.status, 401, authorization.slice(0, 12));
     t.equal(response.json.code, 'device_unknown');
-    t.notOk(response.text.includes(authorization.slice(7)), 'the answer does not repeat it');
+    t.notOk(response.text.includes(authorization.slice(7)), 'the value is not echoed');
   }
-  t.equal(front.actor.asked.length, 1, 'only one of the right length is asked about');
+  t.equal(front.actor.asked.length, 1, 'only a valid length is looked up');
 });
 
 t.test('only a credential with a bad checksum is reported as mistyped', async (t) => {
@@ -147,7 +147,7 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
     t.match(response.text, 'must appear exactly once');
   }
   t.equal(front.actor.asked.length, 0);
-  t.equal(front.limiter.asked.length, 0, 'nothing was tried, so nothing failed');
+  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
 });
 
 t.test('a revoked device gets 403 without a challenge', async (t) => {
@@ -177,7 +177,7 @@ t.test('an actor failure returns 503 with Retry-After, or 500', async (t) => {
     t.equal(got.status, 503, code);
     t.equal(got.headers['retry-after'], '3');
     t.equal(got.json.retryable, true);
-    t.notMatch(got.text, '10.1.2.3', 'the store is not described to callers');
+    t.notMatch(got.text, '10.1.2.3', 'no storage details leak');
   }
   for (const broken of [failure('internal_error'), failure('no_such_code'), undefined, null, 7]) {
     answer = broken;
@@ -270,7 +270,7 @@ t.test('an ID that is invalid in a header closes the connection', async (t) => {
   await t.rejects(call(front.url, 'GET', PATH, { bearer: CREDENTIAL }), 'the connection ends');
   t.equal(front.server.snapshot().inFlight, 0);
   t.match(front.log.lines, [{ level: 'error' }]);
-  t.equal((await call(front.url, 'GET', '/healthz')).status, 200, 'the server lives');
+  t.equal((await call(front.url, 'GET', '/healthz')).status, 200, 'the server is still up');
 });
 
 t.test('bodies are ignored, of any size, chunked or announced with Expect', async (t) => {

@@ -104,7 +104,7 @@ t.test('a malformed token is rejected without calling the actor', async (t) => {
     const rejected = await enroll(front, { token });
     t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
     t.equal(rejected.headers['www-authenticate'], 'Bearer');
-    t.notOk(rejected.text.includes(`"${token}"`), 'the token is not repeated');
+    t.notOk(rejected.text.includes(`"${token}"`), 'the token is not echoed');
   }
   t.equal(front.actor.asked.length, 0);
   const unknown = await enroll(front, { token: freshSecret('enroll') });
@@ -140,11 +140,11 @@ t.test('a device key is passed on only with a proof that it signed this token', 
     const rejected = await enroll(front, body);
     t.match(rejected, { status: 422, json: { code: 'validation_failed', errors: [{ pointer }] } });
   }
-  t.equal(callCounts(), 1, 'nothing of it became an enrolment');
-  t.equal(front.limiter.asked.length, 0, 'whoever has a token guesses nothing');
+  t.equal(callCounts(), 1, 'no enrollment call');
+  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
   const guessed = { ...good, token: freshSecret('enroll') };
   t.match(await enroll(front, guessed), { json: { code: 'enrollment_token_invalid' } });
-  t.equal(front.limiter.asked.length, 1, 'without a token no proof is looked at');
+  t.equal(front.limiter.asked.length, 1, 'the token is checked before the proof');
 });
 
 t.test('a non-canonical encoding of a device key is rejected', async (t) => {

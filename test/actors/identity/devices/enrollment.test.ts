@@ -70,16 +70,16 @@ t.test('the same token and device key get the same device until its first use', 
   t.equal(
     await codeOf(b.devices.enroll({ ...input, deviceKey: 'key-2' })),
     'enrollment_token_invalid',
-    'another key is refused',
+    'another key is rejected',
   );
   t.equal(
     await codeOf(b.devices.enroll({ tokenDigest, ...SHAPE })),
     'enrollment_token_invalid',
-    'no key is refused',
+    'a missing key is rejected',
   );
-  t.equal(await a.authenticate(first.credential), 'device_unknown', 'the older is dead');
+  t.equal(await a.authenticate(first.credential), 'device_unknown', 'the older is invalid');
   t.equal(await a.authenticate(second.credential), `${first.device.id}ann`);
-  t.equal(await codeOf(b.devices.enroll(input)), 'enrollment_token_invalid', 'spent for good');
+  t.equal(await codeOf(b.devices.enroll(input)), 'enrollment_token_invalid', 'permanently spent');
   t.equal(await b.authenticate(second.credential), `${first.device.id}ann`);
 });
 
@@ -155,7 +155,7 @@ t.test('invalid secrets are rejected from the view, without a lock or commit', a
     codeOf(a.devices.mayEnroll({ tokenDigest, ...SHAPE, ...more }));
   const attempts = Array.from({ length: 30 }, (_, index) => may(digestOf(`guess ${index}`)));
   t.same(new Set(await Promise.all(attempts)), new Set(['enrollment_token_invalid']));
-  t.ok(operations.length <= 2, `${operations.length} look-ups for thirty guesses`);
+  t.ok(operations.length <= 2, `${operations.length} lookups for 30 attempts`);
   t.same(await Promise.all([may(expired), may(voided)]), Array(2).fill('enrollment_token_invalid'));
   t.same(await Promise.all([may(good), may(keyed)]), ['resolved', 'resolved']);
   await b.devices.enroll({ tokenDigest: good, ...SHAPE });
@@ -163,9 +163,9 @@ t.test('invalid secrets are rejected from the view, without a lock or commit', a
   t.equal(await may(good), 'enrollment_token_invalid', 'spent');
   t.equal(await may(good, { deviceKey: 'k' }), 'enrollment_token_invalid');
   t.equal(await may(keyed, { deviceKey: 'other' }), 'enrollment_token_invalid');
-  t.equal(await may(keyed, { deviceKey: 'k' }), 'resolved', 'a retry goes on to be judged');
+  t.equal(await may(keyed, { deviceKey: 'k' }), 'resolved', 'a retry passes the precheck');
   const idempotency = { principal: 'p', call: 'c', bodyHmac: 'h' };
-  t.equal(await may(good, { idempotency }), 'resolved', 'and so does the same call');
+  t.equal(await may(good, { idempotency }), 'resolved', 'so does an idempotent replay');
   const rotating = (secret: string, of = id): Promise<string> =>
     codeOf(a.devices.mayRotate({ credentialDigest: digestOf(secret), id: of }));
   t.equal(await rotating('halo_device_x'), 'device_unknown');

@@ -37,7 +37,7 @@ t.test('a replayed mint returns a new secret, and only one of them works', async
     'idempotency_mismatch',
   );
   const other = { ...input, idempotency: key('mint 1', 'h', 'admin:eve') };
-  t.equal(await codeOf(a.devices.mintToken(other)), 'resolved', 'keys belong to their principal');
+  t.equal(await codeOf(a.devices.mintToken(other)), 'resolved', 'keys are per principal');
 });
 
 t.test('an enrollment can be replayed until the device has authenticated', async (t) => {
@@ -57,7 +57,11 @@ t.test('an enrollment can be replayed until the device has authenticated', async
   t.equal(first.device.id, second.device.id);
   t.equal(await a.authenticate(first.credential), 'device_unknown');
   t.equal(await a.authenticate(second.credential), `${first.device.id}ann`);
-  t.not((await a.devices.get(first.device.id)).lastSeenAtMs, undefined, 'the first time counts');
+  t.not(
+    (await a.devices.get(first.device.id)).lastSeenAtMs,
+    undefined,
+    'the first use is recorded',
+  );
   t.equal(await codeOf(b.devices.enroll(input)), 'enrollment_token_invalid');
 });
 
@@ -77,7 +81,11 @@ t.test('a replayed revocation or rotation returns the same result', async (t) =>
   t.not(again.credential, lost.credential);
   t.equal(await b.authenticate(lost.credential!), 'device_unknown', 'the lost one is replaced');
   t.equal(await b.authenticate(again.credential!), `${device.id}ann`);
-  t.equal(await b.authenticate(device.credential), `${device.id}ann`, 'the overlap is the first');
+  t.equal(
+    await b.authenticate(device.credential),
+    `${device.id}ann`,
+    'the original overlap applies',
+  );
   const next = { ...rotation, idempotency: key('rotate 2', 'h', `device:${device.id}`) };
   next.caller = { kind: 'device', credentialDigest: digestOf(again.credential!) };
   await a.devices.rotate(next);

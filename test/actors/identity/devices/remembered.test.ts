@@ -142,14 +142,14 @@ t.test('no actor is called while the shared revision is unchanged', async (t) =>
   const forwardAuth = await openForwardAuth(t, RevisedStore);
   const { id, credential } = await enrol(forwardAuth.replica);
   const digest = digestOf(credential);
-  t.equal(forwardAuth.remembered.now(digest), undefined, 'nothing is known yet');
+  t.equal(forwardAuth.remembered.now(digest), undefined, 'the cache is empty');
   // The first authentication is a write, the second is cached, and the third is revalidated.
   for (let at = 0; at < 4; at += 1) await forwardAuth.pass(credential);
   t.equal(forwardAuth.remembered.now(digest), `${id}ann`);
   const other = await enrol(forwardAuth.replica);
-  t.equal(forwardAuth.remembered.now(digest), undefined, 'any write has to be asked about');
+  t.equal(forwardAuth.remembered.now(digest), undefined, 'any write forces revalidation');
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
-  t.equal(forwardAuth.remembered.now(digest), `${id}ann`, 'once');
+  t.equal(forwardAuth.remembered.now(digest), `${id}ann`, 'cached again');
   t.equal(forwardAuth.remembered.now(digestOf(other.credential)), undefined);
   await forwardAuth.replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') });
   t.equal(forwardAuth.remembered.now(digest), undefined);
@@ -183,17 +183,17 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   t.same(
     calls.map(({ kind }) => kind),
     ['stillAllowed'],
-    'the next lease is asked for once, when half of this one is over',
+    'renewed once, at half of the lease',
   );
   const since = nowMs;
   nowMs += 9;
-  t.equal(cache.now('d'), undefined, 'whoever comes after the lease has to ask');
+  t.equal(cache.now('d'), undefined, 'a miss after the lease expires');
   calls[0]?.sink.answered(confirmation, since);
-  t.equal(cache.now('d'), `${device}ann`, 'the next one counts from when it was asked for');
+  t.equal(cache.now('d'), `${device}ann`, 'the lease starts at the request');
   nowMs = since + 20;
   t.equal(cache.now('d'), undefined);
   answered(true, { ...confirmation, leaseMs: 0 });
-  t.equal(cache.now('d'), undefined, 'a store without leases gives none');
+  t.equal(cache.now('d'), undefined, 'storage grants no lease');
   t.end();
 });
 
@@ -204,10 +204,10 @@ t.test('an old entry is looked up again, so that the actor sees the device', asy
   forwardAuth.remembered.rotate();
   forwardAuth.asked();
   await forwardAuth.pass(credential);
-  t.same(forwardAuth.asked(), ['stillAllowed'], 'after half of the time it is remembered');
+  t.same(forwardAuth.asked(), ['stillAllowed'], 'cached at half of the TTL');
   forwardAuth.remembered.rotate();
   await forwardAuth.pass(credential);
-  t.same(forwardAuth.asked(), ['authenticate'], 'after the whole it is not');
+  t.same(forwardAuth.asked(), ['authenticate'], 'expired after the TTL');
 });
 
 t.test('a restarted actor’s confirmation does not validate earlier entries', async (t) => {
@@ -225,7 +225,7 @@ t.test('a restarted actor’s confirmation does not validate earlier entries', a
   const revalidate = (view: string): unknown =>
     forwardAuth.remembered.allowedBy({ ...pending }, { view }, nowMs, nowMs);
   t.equal(revalidate('another'), undefined);
-  t.same(forwardAuth.asked(), ['authenticate'], 'it is asked');
+  t.same(forwardAuth.asked(), ['authenticate'], 'it is looked up');
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
 });
 
@@ -246,7 +246,7 @@ t.test('the cache is bounded in entries and in characters', (t) => {
     t.notOk(cache.has(`${most}`), `${length} characters each`);
     cache.rotate();
     store('after');
-    t.ok(cache.has('after'), 'there is room again');
+    t.ok(cache.has('after'), 'capacity was freed');
   }
   t.end();
 });

@@ -62,9 +62,9 @@ t.test('a device record written after the revocation does not bring the device b
     };
   });
   t.equal(await b.authenticate(device.credential), 'device_unknown');
-  t.ok((await b.devices.get(device.id)).revokedAtMs, 'still revoked where it was known');
+  t.ok((await b.devices.get(device.id)).revokedAtMs, 'still revoked');
   const fresh = await openReplica(store, clock, seededRandom(9));
-  t.ok((await fresh.devices.get(device.id)).revokedAtMs, 'and on a fresh replica');
+  t.ok((await fresh.devices.get(device.id)).revokedAtMs, 'also on a fresh replica');
   await fresh.host.close();
 });
 
@@ -92,12 +92,12 @@ t.test('a rotation keeps at most one old credential, for the requested overlap',
   t.equal(await a.authenticate(device.credential), 'device_unknown', 'only one old one');
   t.equal(await a.authenticate(second.credential), passed);
   clock.advance(300_000);
-  t.equal(await a.authenticate(second.credential), 'device_unknown', 'the overlap is over');
+  t.equal(await a.authenticate(second.credential), 'device_unknown', 'the overlap has ended');
   t.equal(await a.authenticate(third.credential), passed);
   const other = await enrol(a);
   t.equal(await codeOf(rotate(digestOf(other.credential))), 'not_own_device');
   const fourth = await rotate(digestOf(third.credential), 0);
-  t.equal(await b.authenticate(third.credential), 'device_unknown', 'no overlap was asked for');
+  t.equal(await b.authenticate(third.credential), 'device_unknown', 'no overlap was requested');
   await a.devices.revoke({ id: device.id, reason: 'lost', by: adminParty('root') });
   t.equal(await codeOf(rotate(digestOf(fourth.credential))), 'device_revoked');
 });
@@ -112,9 +112,9 @@ t.test('last-seen times are written in batches and accurate to a minute', async 
     clock.advance(1_000);
   }
   const seenAtMs = (await a.devices.get(device.id)).lastSeenAtMs!;
-  t.ok(clock.wallMs() - seenAtMs < 60_000, 'exact to a minute where it was seen');
+  t.ok(clock.wallMs() - seenAtMs < 60_000, 'accurate to a minute');
   await close();
   const store = new ModelStore(database);
-  t.equal((await store.sightings([device.id])).get(device.id), seenAtMs, 'flushed by a stop');
+  t.equal((await store.sightings([device.id])).get(device.id), seenAtMs, 'flushed on shutdown');
   void b;
 });

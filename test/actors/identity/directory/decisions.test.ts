@@ -37,14 +37,22 @@ t.test('a SCIM client cannot reinstate a user deprovisioned by an administrator'
   commit((draft) => {
     const own = draft.deprovision('ann', ADMIN, 'stolen');
     t.match(own, { active: false, generation: 2, endedAtMs: 2_000, last: { by: ADMIN } });
-    t.equal(draft.reinstate('ann', SERVICE, 'back').active, false, 'it is an administrator’s now');
-    t.match(draft.deprovision('ann', SERVICE, 'left').last, { by: ADMIN }, 'and stays so');
+    t.equal(
+      draft.reinstate('ann', SERVICE, 'back').active,
+      false,
+      'an admin deprovisioned the user',
+    );
+    t.match(
+      draft.deprovision('ann', SERVICE, 'left').last,
+      { by: ADMIN },
+      'still attributed to the admin',
+    );
   });
   commit((draft) => t.equal(draft.reinstate('ann', ADMIN, 'back').active, true));
   t.same(
     commit((draft) => draft.reinstate('ann', ADMIN, 'again')),
     [],
-    'what changes nothing writes nothing',
+    'a no-op writes nothing',
   );
   t.end();
 });

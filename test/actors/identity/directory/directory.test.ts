@@ -47,15 +47,12 @@ onEachBackend(
     const neighbor = await enroll(one.ask, 'bob');
     const unspent = await mint(one.ask);
     t.equal(await authenticate(two.ask, device.credential), `${device.id}ann`);
-    t.equal((await one.ask(directory).get('ann')).generation, 0, 'nobody has provisioned her');
+    t.equal((await one.ask(directory).get('ann')).generation, 0, 'never provisioned');
 
     const beganMs = systemClock.monotonicMs();
     const out = await one.ask(directory).deprovision(LEFT);
     const tookMs = systemClock.monotonicMs() - beganMs;
-    t.ok(
-      !one.store.isShared || tookMs >= COMMIT_WAIT_MS,
-      'no read lease is left when it is answered',
-    );
+    t.ok(!one.store.isShared || tookMs >= COMMIT_WAIT_MS, 'waits for read leases to expire');
     t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
     for (const { ask } of [two, one]) {
       t.equal(await authenticate(ask, device.credential), 'device_revoked');
@@ -68,7 +65,7 @@ onEachBackend(
       t.equal(await codeOf(mint(ask)), 'user_inactive');
       t.ok((await ask(devices).get(device.id)).revokedAtMs, 'lists show it');
     }
-    t.same(await two.ask(directory).deprovision(LEFT), out, 'again it changes nothing');
+    t.same(await two.ask(directory).deprovision(LEFT), out, 'idempotent');
 
     const back = await two.ask(directory).reinstate(BACK);
     t.match(back, { active: true, generation: 1 });
@@ -76,12 +73,16 @@ onEachBackend(
     t.equal(await codeOf(one.ask(devices).enroll(late)), 'enrollment_token_invalid');
     const renewed = await enroll(one.ask);
     for (const { ask } of [one, two]) {
-      t.equal(await authenticate(ask, device.credential), 'device_revoked', 'old ones stay out');
+      t.equal(
+        await authenticate(ask, device.credential),
+        'device_revoked',
+        'old devices stay revoked',
+      );
       t.equal(await authenticate(ask, renewed.credential), `${renewed.id}ann`);
     }
     t.equal((await one.ask(directory).deprovision(LEFT)).generation, 2);
     t.equal(await authenticate(two.ask, renewed.credential), 'device_revoked');
-    t.equal(await two.ask(devices).endedOf('ann'), 1, 'each ending counts its own');
+    t.equal(await two.ask(devices).endedOf('ann'), 1, 'counted per deprovisioning');
   },
 );
 
@@ -114,6 +115,6 @@ onEachBackend(
       t.equal(await authenticate(fresh.ask, credential), 'device_revoked');
     }
     t.equal(await fresh.ask(devices).endedOf('ann'), 2);
-    t.equal((await revoked()).length, 2, 'once, whoever noticed');
+    t.equal((await revoked()).length, 2, 'each is audited once');
   },
 );

@@ -85,13 +85,13 @@ onEachBackend(
     t.same(
       await codes([...annChecks, ...bobChecks]),
       everywhere('in', 'in', 'in', 'in'),
-      'an import shuts out nobody',
+      'an import revokes no user',
     );
     for (const contract of [devices, sessions] as const) {
       t.same(
         await two.ask(contract).unprovisioned(),
         ['bob'],
-        `${contract.name} know who is lacking`,
+        `${contract.name} lists unprovisioned users`,
       );
     }
 
@@ -111,10 +111,10 @@ onEachBackend(
     t.equal(await bobChecks[0]!(fresh.ask), 'device_revoked', 'also after a replay');
 
     await require(false);
-    t.same(await codes(bobChecks), everywhere('in', 'in'), 'it can be taken back');
+    t.same(await codes(bobChecks), everywhere('in', 'in'), 'it is reversible');
     await require(true);
     await create(two.ask, 'bob');
-    t.same(await codes(bobChecks), out, 'whoever is added gets nothing back');
+    t.same(await codes(bobChecks), out, 'provisioning restores no credential');
     const renewed = [await enroll(one.ask, 'bob'), await signIn(one.ask, 'bob')];
     t.same(await codes(renewed), everywhere('in', 'in'));
   },

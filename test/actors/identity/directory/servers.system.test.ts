@@ -60,7 +60,7 @@ t.test('the release before the directory rejects the devices, and keeps working'
       SOON_MS,
     );
   }
-  t.equal((await enrollWith(unspent)).status, 401, 'a token of before is void there as well');
+  t.equal((await enrollWith(unspent)).status, 401, 'an earlier token is also void');
   await enrollWith(await mint());
   const path = `/api/v1/devices?user=${user}`;
   await eventually(async () => {
@@ -75,7 +75,7 @@ t.test('the release before the directory rejects the devices, and keeps working'
   const fresh = await halo.add();
   for (const { credential } of [renewed, rotated, json]) {
     for (const server of [newer, older, fresh]) {
-      t.equal(await server.authenticate(credential), 'in', 'what it issues or changes is good');
+      t.equal(await server.authenticate(credential), 'in', 'its credentials are valid');
     }
   }
 });
@@ -154,7 +154,7 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
     t.equal((await deprovision()).status, 200);
     isBlocked = true;
     await Promise.all(clients);
-    t.notOk(late.has('in'), `nobody got in late: ${[...late].join()}`);
+    t.notOk(late.has('in'), `no late success: ${[...late].join()}`);
     const assertNoneAllowed = async (when: string): Promise<void> => {
       for (const server of [first, ahead]) {
         const codes = await Promise.all(got.map((check) => check(server)));
@@ -184,11 +184,11 @@ t.test('leaving a group applies to the next request on every replica', async (t)
         t.equal(await check?.(server, '?group=ops'), expected, why);
     }
   };
-  await everywhere('in', 'as the provider said');
+  await everywhere('in', 'from the claims');
   const { json: eve } = await service('POST', '/Users', { userName: 'eve' });
   const members = [{ value: eve.id }];
   const { json: ops } = await service('POST', '/Groups', { displayName: 'ops', members });
-  await everywhere('in', 'as the directory says');
+  await everywhere('in', 'from SCIM');
   for (const [op, expected] of [
     ['remove', 'group_missing'],
     ['add', 'in'],

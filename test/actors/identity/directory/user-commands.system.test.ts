@@ -55,7 +55,7 @@ t.test('every command reports an unknown user, and still runs', async (t) => {
     t.same([known.code, known.err], [0, ''], command('ann').join(' '));
     t.match(unknown, { code: 0, err: /unknown user anne/ }, command('anne').join(' '));
   }
-  t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'a subject that is no user');
+  t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');
 });
 
 t.test('halo user relink', async (t) => {

@@ -23,7 +23,7 @@ onEachBackend('the audit record names the signed-in user', WANTED, async (one, t
   t.match((await one.recorded()).at(-1), act);
   await one.ask(directory).deprovision({ user: 'ann', ...LEFT, by: adminParty('root') });
   const late = await send(ann.secret, 'POST', '/api/v1/users/bob/reinstate', LEFT);
-  t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their own end');
+  t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their session ends');
 });
 
 onEachBackend(

@@ -91,7 +91,7 @@ onEachBackend('policies see a grant while it is active', WANTED, async (one, two
       for (const id of ['builder', 'lost']) {
         t.equal(await mayPush(replica, 'Agent', id), 'no_policy_permits', id);
       }
-      t.equal(await mayPush(replica, 'User', 'eve'), 'yes', 'halos.yaml gives it for ever');
+      t.equal(await mayPush(replica, 'User', 'eve'), 'yes', 'halos.yaml grants it permanently');
     }
   };
   await isSeen('no_policy_permits');
@@ -117,5 +117,5 @@ onEachBackend('policies see a grant while it is active', WANTED, async (one, two
     const kinds = (await one.recorded()).filter(({ kind }) => kind === 'access-request.ended');
     return kinds.length === 3;
   });
-  t.equal(await ask(requests).endedOf('ann'), 1, 'and counted all the same');
+  t.equal(await ask(requests).endedOf('ann'), 1, 'it is still counted');
 });

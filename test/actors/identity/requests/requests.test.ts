@@ -69,7 +69,7 @@ onEachBackend('a role is granted temporarily, on every replica', WANTED, async (
   t.match(approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
   for (const replica of [one, two]) t.same(await seen(replica, secret), ['approver', true]);
   await one.pass(HOUR_MS - MINUTE_MS / 2);
-  t.same(await seen(one, secret), ['approver', false], 'nobody remembers it past its end');
+  t.same(await seen(one, secret), ['approver', false], 'not cached past its expiry');
   await one.pass(MINUTE_MS / 2);
   for (const replica of [one, two]) t.same(await seen(replica, secret), ['', true]);
   t.match(await one.ask(requests).get({ id }), { status: 'ended' });
@@ -109,7 +109,7 @@ onEachBackend(
       );
     t.same(await listed(bob), ['eve', 'ann'], 'the newest first');
     t.same(await listed(bob, '?status=pending'), ['eve']);
-    t.same(await listed(ann), ['ann'], 'without a role only one’s own');
+    t.same(await listed(ann), ['ann'], 'only own requests without a role');
     t.same(await listed(ann, '?user=eve'), []);
   },
 );
@@ -129,14 +129,18 @@ onEachBackend(
     const token = adminParty('Root');
     const forEve = await make(one, { user: 'eve', by: token });
     const asEve = { ...by('eve'), id: forEve.id };
-    t.equal(await codeOf(approve(asEve)), 'request_own', 'who gets it did not ask');
+    t.equal(await codeOf(approve(asEve)), 'request_own', 'the grantee is not the requester');
     t.equal(await codeOf(approve({ ...asEve, by: token })), 'request_own');
     t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
     const mistaken = await make(one, { user: 'dan', by: token });
     const withdrawal = { id: mistaken.id, by: token, reason: 'not him' };
-    t.match(await end(withdrawal), { isDone: true, request: { status: 'ended' } }, 'who asked may');
+    t.match(
+      await end(withdrawal),
+      { isDone: true, request: { status: 'ended' } },
+      'the requester may withdraw',
+    );
     t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
-    t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'it bars no new one');
+    t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'a new request is allowed');
   },
 );
 
@@ -150,7 +154,7 @@ onEachBackend(
     t.equal(await requestAccess({ kind: 'Role' }), 'request_not_listed');
     t.equal(await requestAccess({ seconds: 3601 }), 'request_too_long');
     const payments = { kind: 'repository', item: 'payments' };
-    t.match(await make(one, payments), { seconds: 60 }, 'an hour, or the longest');
+    t.match(await make(one, payments), { seconds: 60 }, 'the default is capped');
     const { id } = await make(one, { item: 'admin', seconds: 7200 });
     const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
     const changed = await one.another(shorter);
@@ -197,7 +201,7 @@ onEachBackend(
       two.ask(directory).require({ isRequired, by: adminParty('root') });
     await require(true);
     t.match(await one.ask(requests).get({ id }), { status: 'ended' });
-    t.equal(await one.ask(requests).endOver(undefined), 0, 'but not for good');
+    t.equal(await one.ask(requests).endOver(undefined), 0);
     await require(false);
     t.match(await one.ask(requests).get({ id }), { status: 'approved' });
   },
@@ -216,14 +220,14 @@ onEachBackend('long-finished requests are no longer replayed', WANTED, async (on
     return keys.size;
   };
   await make(one, { item: 'admin' });
-  t.equal(await records(), 2, 'the new one has the place of the first');
+  t.equal(await records(), 2, 'the new request reuses the slot');
   t.equal(await codeOf(one.ask(requests).get({ id: first.id })), 'request_unknown');
   t.match(await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
   const fresh = await one.another();
   const page = { limit: 9, after: '' };
   t.same(await fresh.ask(requests).list(page), await one.ask(requests).list(page));
   const kinds = (await one.recorded()).map(({ kind }) => kind);
-  t.ok(kinds.includes('access-request.denied'), 'the evidence stays');
+  t.ok(kinds.includes('access-request.denied'), 'the audit event remains');
 });
 
 onEachBackend('an invalid request is rejected with its field', WANTED, async (one, _two, t) => {

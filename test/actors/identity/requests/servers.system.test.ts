@@ -116,7 +116,11 @@ t.test('a device requests access for its user, and sees no other requests', asyn
   );
   const back = await one.call('POST', `${path}/end`, { token, body: { reason: 'not needed' } });
   t.match(back, { status: 200, json: { status: 'ended', endedBy: device } });
-  t.equal((await one.admin('POST', '/api/v1/requests', body)).status, 422, 'a token says for whom');
+  t.equal(
+    (await one.admin('POST', '/api/v1/requests', body)).status,
+    422,
+    'a token must specify the user',
+  );
 });
 
 t.test('a role applies on every replica from its approval to its end', async (t) => {
@@ -148,7 +152,7 @@ t.test('a role applies on every replica from its approval to its end', async (t)
   t.equal(await rolesAt(one), 'viewer');
   await eventually(async () => (await rolesAt(one)) === '', SOON_MS);
   t.ok(Date.now() - approvedMs >= 3_000);
-  await eventually(() => eventsOf(receiver.taken, short).length === 2, SOON_MS, 'the end is told');
+  await eventually(() => eventsOf(receiver.taken, short).length === 2, SOON_MS, 'the end event');
   await isEverywhere('');
 });
 
@@ -209,10 +213,10 @@ t.test('the next leader delivers a notification after the leader is killed', asy
   receiver.responseMode = 204;
   await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS, 'the second one');
   t.same(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
-  t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same words');
+  t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same body');
   receiver.responseMode = 503;
   t.equal((await decide(other, id, 'end')).status, 200);
-  await eventually(() => eventsOf(receiver.calls, id).length === 3, SOON_MS, 'a refusal');
+  await eventually(() => eventsOf(receiver.calls, id).length === 3, SOON_MS, 'a failed attempt');
   receiver.responseMode = 204;
   await eventually(() => eventsOf(receiver.taken, id).length === 2, SOON_MS, 'another attempt');
   t.equal(eventsOf(receiver.taken, id).at(-1), `${id}.ended`);

@@ -69,7 +69,11 @@ onEachBackend('a grant expires with the role that approved it', WANTED, async (o
   t.equal((await grant('bob', 'ann', 7200)).decision.endsAt, endsAt);
   t.equal((await grant('bob', 'carl', 3600, 'repository', 'payments')).decision.endsAt, endsAt);
   await grant('ann', 'lead', 7200);
-  t.equal((await grant('lead', 'carl', 7200)).decision.endsAt, endsAt, 'the role is borrowed');
+  t.equal(
+    (await grant('lead', 'carl', 7200)).decision.endsAt,
+    endsAt,
+    'capped by the approver’s expiry',
+  );
   t.ok(
     (await grant('lead', 'bob', 3600, 'repository', 'payments')).decision.endsAt > endsAt,
     'a permanent approver is not capped',

@@ -69,7 +69,7 @@ t.test('names are percent-encoded, including a comma in a group', async (t) => {
   t.equal(decodeURIComponent(headers['x-halo-user'] ?? ''), 'jörg,a%\n');
   t.same(headers['x-halo-groups']?.split(',').map(decodeURIComponent), groups);
   t.match(headers['x-halo-groups'], /^[!-~]*$/);
-  t.equal(headers['x-halo-roles'], '', 'it is there without any role, to replace what others say');
+  t.equal(headers['x-halo-roles'], '', 'always set, to override client headers');
   t.same(json.session.groups, groups);
 });
 
@@ -123,9 +123,9 @@ t.test('an unknown, malformed or ended session gets 401 but is not rate limited'
   for (const value of malformed) {
     const response = await get(`__Host-halo_session=${value}`);
     t.match(response, { status: 401, json: { code: 'session_over' } });
-    t.notOk(response.text.includes(value), 'the answer does not repeat it');
+    t.notOk(response.text.includes(value), 'the value is not echoed');
   }
-  t.same(sessions.kinds(), [], 'nobody is asked about what cannot be');
+  t.same(sessions.kinds(), [], 'malformed values need no actor call');
   const unknown = await get(`__Host-halo_session=${freshSecret('session')}`);
   t.match(unknown, { status: 401, json: { code: 'session_over' } });
   t.equal(unknown.headers['set-cookie'], undefined);
@@ -157,7 +157,7 @@ t.test('a storage outage returns 503, never 401, and changes no cookie', async (
   const unclear = freshSecret('session');
   sessions.refuse(unclear, 'store_unavailable');
   const cookies = `halo_session=${unclear}; halo_session=${freshSecret('session')}`;
-  t.equal((await get(cookies)).status, 503, 'one that is over says nothing of the other');
+  t.equal((await get(cookies)).status, 503, 'an ended session does not mask the outage');
 });
 
 t.test('any valid cookie is accepted, in any Cookie header', async (t) => {
@@ -224,11 +224,7 @@ t.test('a cookie that sibling hosts can set never overrides the __Host- cookie',
   const cookie = `__Secure-halo_access=${planted}; __Host-halo_session=${own}`;
   t.equal((await get(cookie)).headers['x-halo-user'], 'ann');
   const rejected = await get(`halo_session=${plain}`);
-  t.match(
-    rejected.json,
-    { code: 'session_missing' },
-    'the plain name is for where there is no TLS',
-  );
+  t.match(rejected.json, { code: 'session_missing' }, 'the plain name is only for HTTP');
 });
 
 t.test('only members of one of the required groups are allowed', async (t) => {
@@ -288,7 +284,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
   t.same(sessions.kinds(), []);
   sessions.refuse(secret, 'session_over');
   front.server.onBroadcast('sessions', { credentials: [digestOf(secret)] });
-  t.equal((await get(cookie)).status, 401, 'the actor says that it is to be forgotten');
+  t.equal((await get(cookie)).status, 401, 'the actor invalidated the entry');
 });
 
 const TRAEFIK = {

@@ -79,7 +79,7 @@ onEachBackend(
 
     const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
     const there = await other.ask(sessions).authenticate(digestOf(secret));
-    t.same(unpackPerson(there).roles, ['auditor'], 'roles are those of the settings in force');
+    t.same(unpackPerson(there).roles, ['auditor'], 'roles follow the active settings');
 
     const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
     await two.ask(killList).kill(kill);
@@ -112,7 +112,7 @@ onEachBackend('a deprovisioned user is signed out permanently', WANTED, async (o
   const got = raced.filter((secret) => secret !== 'user_inactive').length;
   t.equal(await one.ask(sessions).endedOf('ann'), 1 + got);
   await one.ask(directory).reinstate(reason);
-  t.equal(await userOrError(two.ask, before.secret), 'session_over', 'old ones stay out');
+  t.equal(await userOrError(two.ask, before.secret), 'session_over', 'old sessions stay invalid');
   const back = await two.ask(sessions).signIn(attempt());
   t.equal(await userOrError(one.ask, back.secret), 'ann');
 });
@@ -125,7 +125,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   ];
   const out = await two.ask(sessions).signOut({ digests: [digestOf(first.secret)] });
   t.same(out, { sealedIdToken: 'sealed' });
-  t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'once');
+  t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'idempotent');
   t.equal(await userOrError(one.ask, first.secret), 'session_over');
 
   const { id } = second.session;
@@ -142,7 +142,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   t.equal(await one.ask(sessions).signedOutOf('ann'), 1);
   t.equal(await userOrError(one.ask, third.secret), 'session_over');
   const again = await one.ask(sessions).signIn(attempt());
-  t.equal(await userOrError(two.ask, again.secret), 'ann', 'she may sign in again');
+  t.equal(await userOrError(two.ask, again.secret), 'ann', 'a new sign-in works');
   const kinds = (await one.recorded()).map(({ kind, data }) => data['how'] ?? kind);
   const ended = ['signed-out', 'revoked', 'user.signed-out', 'session.started'];
   t.same(kinds.slice(-4), ended);
@@ -156,7 +156,7 @@ onEachBackend(
     await one.pass(1_000);
     const others = Array.from({ length: 99 }, () => one.ask(sessions).signIn(attempt()));
     const [next] = await Promise.all(others);
-    t.equal(await userOrError(two.ask, oldest.secret), 'ann', 'a hundred are none too many');
+    t.equal(await userOrError(two.ask, oldest.secret), 'ann', '100 sessions are allowed');
     const newest = await two.ask(sessions).signIn(attempt());
     t.equal(await userOrError(one.ask, oldest.secret), 'session_over');
     for (const { secret = '' } of [next ?? {}, newest])
@@ -185,7 +185,7 @@ onEachBackend(
     t.equal(await userOrError(one.ask, here.secret), 'session_over');
     t.equal(await userOrError(one.ask, elsewhere.secret), 'ann');
     const late = one.ask(sessions).signIn(attempt(from({ issuedAtMs: 9_000 })));
-    t.equal(await codeOf(late), 'login_state_invalid', 'also whose sign-in was under way');
+    t.equal(await codeOf(late), 'login_state_invalid', 'also for a sign-in in progress');
 
     const byPerson = { issuer: ISSUER, subject: 'sub-ann', issuedAtMs: 2_000 };
     const newer = await two
@@ -193,7 +193,7 @@ onEachBackend(
       .signIn(attempt(from({ session: 's3', issuedAtMs: 2_001 })));
     t.match(await two.ask(sessions).signOutByProvider(byPerson), { revoked: 1 });
     t.equal(await userOrError(one.ask, elsewhere.secret), 'session_over');
-    t.equal(await userOrError(one.ask, newer.secret), 'ann', 'who signed in since stays');
+    t.equal(await userOrError(one.ask, newer.secret), 'ann', 'a newer session stays valid');
     const older = two.ask(sessions).signIn(attempt(from({ session: 's4', issuedAtMs: 2_000 })));
     t.equal(await codeOf(older), 'login_state_invalid');
   },
@@ -207,17 +207,17 @@ onEachBackend('an idle session expires, and its slot is reused', WANTED, async (
     t.equal(await userOrError(two.ask, secret), 'ann', `used after ${past} hours`);
     await written(two.store, session.id, past * HOUR_MS + session.signedInAtMs);
   }
-  t.equal(await userOrError(one.ask, secret), 'ann', 'a use elsewhere counts here');
+  t.equal(await userOrError(one.ask, secret), 'ann', 'use on another replica counts');
   t.equal(await userOrError(one.ask, idle.secret), 'session_over');
   const [listed, ...more] = (await one.ask(sessions).list({ limit: 10, after: 0 })).items;
-  t.equal(more.length, 0, 'and is in no list');
+  t.equal(more.length, 0, 'it is not listed');
   t.ok((listed?.lastUsedAtMs ?? 0) - session.signedInAtMs > 2.9 * HOUR_MS);
 
   for (let hours = 3; hours < 12; hours += 1) {
     await one.pass(HOUR_MS);
     if (hours < 11) t.equal(await userOrError(two.ask, secret), 'ann');
   }
-  t.equal(await userOrError(two.ask, secret), 'session_over', 'at its greatest age');
+  t.equal(await userOrError(two.ask, secret), 'session_over', 'at its maximum age');
   await one.pass(25 * HOUR_MS);
   const next = await two.ask(sessions).signIn(attempt());
   t.equal(await userOrError(one.ask, next.secret), 'ann');
@@ -225,7 +225,7 @@ onEachBackend('an idle session expires, and its slot is reused', WANTED, async (
   await one.store.replay(['sessions'], (records) => {
     for (const { key } of records) keys.add(key);
   });
-  t.equal(keys.size, 2, 'a new session takes the place of one that was over for a day');
+  t.equal(keys.size, 2, 'a slot is reused a day after expiry');
 });
 
 /** Waits until the session's last use is stored for the other replicas. */
@@ -254,5 +254,5 @@ t.test('HTTP threads are notified when the role settings change', async (t) => {
   await host.open();
   settings.accept({ digest: 'another', files: { 'roles.yaml': { ...rolesFile.absent } } });
   await until('the news', () => broadcasts.length > 0);
-  t.same(broadcasts, [{ credentials: 'all' }], 'what they remember has the roles of before');
+  t.same(broadcasts, [{ credentials: 'all' }], 'cached roles are invalidated');
 });

@@ -28,7 +28,11 @@ t.test('argoproj/argo-rollouts#2117: a paused leader never resumes an expired te
   leader.signal('SIGSTOP');
   const next = await awaitLeader(other, held.holder);
   leader.signal('SIGCONT');
-  await eventually(() => leader.output.includes('is no longer the leader'), 10_000, 'it notices');
+  await eventually(
+    () => leader.output.includes('is no longer the leader'),
+    10_000,
+    'the lease-loss log line',
+  );
   await other.stop('SIGTERM');
   const later = await awaitLeader(leader, next.holder);
   t.not(later.holder, held.holder, 'with a new holder ID');

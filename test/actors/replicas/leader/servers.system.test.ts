@@ -23,7 +23,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   t.equal(result.status, 200);
   t.same(result.json, { lease: 'controller', holder: held.holder, token: held.token });
   const next = await awaitLeader(leader, held.holder);
-  t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other one has it');
+  t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other replica leads');
   t.ok(next.token > held.token);
   t.same(
     (await termsOf(other)).map(({ token }) => token),
@@ -38,10 +38,10 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
       return records.length === 1;
     },
     10_000,
-    'it is evidence',
+    'the audit record',
   );
   const data = { lease: 'controller', holder: held.holder, term: held.token };
-  t.match(records, [{ data, masked: [] }], 'which says whose term was to end');
+  t.match(records, [{ data, masked: [] }], 'it names the ended term');
 });
 
 t.test('a file backend server leads from the start, and again after a step-down', async (t) => {
@@ -58,5 +58,5 @@ t.test('a file backend server leads from the start, and again after a step-down'
   t.equal((await server.admin('GET', '/api/v1/leases/nothing/terms')).json.code, 'lease_unknown');
   t.equal((await server.admin('POST', '/api/v1/leases/controller/step-down')).status, 200);
   const next = await awaitLeader(server, held.holder);
-  t.ok(next.token > held.token, 'nobody else is there: it takes the lease again');
+  t.ok(next.token > held.token, 'the only replica reacquires the lease');
 });

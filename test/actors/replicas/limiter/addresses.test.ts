@@ -80,7 +80,7 @@ t.test('addresses that a client prepends to the proxy’s header are ignored', a
   t.same(statuses, [...Array(10).fill(401), 429, 429]);
   t.equal(lastAddress(front), '203.0.113.7');
   await failFrom(front, { 'x-forwarded-for': 'garbage' });
-  t.equal(lastAddress(front), '127.0.0.1', 'the proxy stands for what it does not tell');
+  t.equal(lastAddress(front), '127.0.0.1', 'falls back to the proxy address');
   await call(front.url, 'GET', '/v1/status', {
     bearer: 'x',
     headers: { forwarded: 'for="[2001:db8:9::1]:4711"' },
@@ -101,8 +101,12 @@ t.test('a header that the proxy does not set gains no extra budget', async (t) =
     statuses.push(await failFrom(front, (cases[i % 2] as (typeof cases)[0])(i)));
   }
   t.same(statuses, [...Array(10).fill(401), 429, 429]);
-  t.equal(lastAddress(front), '127.0.0.1', 'the proxy stands for whoever says two things');
+  t.equal(lastAddress(front), '127.0.0.1', 'conflicting headers use the proxy address');
   await call(front.url, 'GET', '/v1/status', { bearer: 'x', headers: cases[0]?.(99) ?? {} });
   t.equal(lastAddress(front), '127.0.0.1', 'on the other routes too');
-  t.equal(await failFrom(front, { 'x-forwarded-for': '203.0.113.7' }), 401, 'the others go on');
+  t.equal(
+    await failFrom(front, { 'x-forwarded-for': '203.0.113.7' }),
+    401,
+    'other clients are unaffected',
+  );
 });

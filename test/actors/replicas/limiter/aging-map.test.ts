@@ -26,7 +26,7 @@ t.test(`the map matches a plain list, seed ${SEED}`, (t) => {
       map.removeEnded(nowMs);
       list = list.filter(({ endsAtMs }) => endsAtMs > nowMs);
     } else if (what > 0.95 && map.removeOldest() !== list.shift() instanceof Object) {
-      t.fail(`another oldest at ${nowMs}`);
+      t.fail(`wrong oldest at ${nowMs}`);
     }
     const same = map.get(key) === list.find((entry) => entry.key === key);
     if (map.size !== list.length || !same) {

@@ -95,7 +95,7 @@ t.test('valid requests pass from an address that is blocked in every class', asy
   t.equal((await call(url, 'GET', AUTH, { bearer: REVOKED_CREDENTIAL })).status, 403);
   t.equal((await call(url, 'GET', AUTH)).json.code, 'credential_missing');
   t.equal((await call(url, 'GET', '/api/v1/devices')).json.code, 'credential_missing');
-  t.equal(front.limiter.asked.length, callCount, 'none of them even asks the limiter');
+  t.equal(front.limiter.asked.length, callCount, 'no limiter call');
 });
 
 t.test('errors other than failed attempts are not counted', async (t) => {

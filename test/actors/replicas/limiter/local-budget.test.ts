@@ -18,7 +18,7 @@ t.test('the last failure of the burst blocks, and the one before it does not', (
   t.equal(budget.blockedForMs('a', 2_000), 0);
   budget.fail('a', 2_000);
   t.equal(budget.blockedForMs('a', 2_000), BLOCK_MS);
-  t.equal(budget.blockedForMs('a', 2_000 + BLOCK_MS - 1), 1, 'what is left');
+  t.equal(budget.blockedForMs('a', 2_000 + BLOCK_MS - 1), 1, 'remaining time');
   t.equal(budget.blockedForMs('a', 2_000 + BLOCK_MS), 0);
   t.equal(budget.blockedForMs('b', 2_000), 0, 'another key');
   t.end();
@@ -43,7 +43,7 @@ t.test('blocking again does not extend a block', (t) => {
   budget.block('a', 30_000);
   t.equal(budget.blockedForMs('a', 30_000), BLOCK_MS - 30_000);
   budget.block('a', BLOCK_MS);
-  t.equal(budget.blockedForMs('a', BLOCK_MS), BLOCK_MS, 'but a new one begins after it');
+  t.equal(budget.blockedForMs('a', BLOCK_MS), BLOCK_MS, 'a new block can follow');
   t.end();
 });
 
@@ -71,9 +71,9 @@ t.test('when full, the oldest unblocked entry is evicted first', (t) => {
   for (let i = 0; i < 100; i += 1) budget.fail(`x${i}`, 3 + i);
   t.equal(budget.tracked, 4);
   t.equal(budget.evicted, 99);
-  t.ok(budget.blockedForMs('blocked', 200) > 0, 'the blocked one is still there');
+  t.ok(budget.blockedForMs('blocked', 200) > 0, 'the blocked entry is kept');
   budget.fail('close', 200);
-  t.equal(budget.blockedForMs('close', 200), 0, 'the failures of the old ones are gone');
+  t.equal(budget.blockedForMs('close', 200), 0, 'old entries are evicted');
   t.end();
 });
 

@@ -110,12 +110,12 @@ t.test('a lock on the counters delays no response, and the late count applies', 
       patientWhile(() => isPatient),
     ),
   ]);
-  t.equal(await b!.fail('192.0.2.9'), 'within_budget', 'its connection is there');
+  t.equal(await b!.fail('192.0.2.9'), 'within_budget', 'the connection is open');
   for (let i = 0; i < 10; i += 1) t.equal(await a!.fail(), 'within_budget');
   const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters FOR UPDATE');
   isPatient = false;
   const beganMs = systemClock.monotonicMs();
-  t.equal(await b!.fail(), 'within_budget', 'as far as it knows');
+  t.equal(await b!.fail(), 'within_budget', 'by the local count');
   const tookMs = systemClock.monotonicMs() - beganMs;
   const isBounded = tookMs >= STORE_WAIT_MAX_MS - 50 && tookMs < 0.8 * LOCK_WAIT_MS;
   t.ok(isBounded, `${Math.round(tookMs)} ms`);

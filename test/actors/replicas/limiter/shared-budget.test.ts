@@ -32,11 +32,11 @@ t.test('ten failures are within the budget, then the address waits for a minute'
   for (let i = 1; i <= 10; i += 1) t.equal(await replica.fail(), 'in budget', `failure ${i}`);
   t.equal(await replica.fail(), 60);
   await clock.advance(25_500);
-  t.equal(await replica.fail(), 35, 'what is left, rounded up');
+  t.equal(await replica.fail(), 35, 'remaining time, rounded up');
   t.match(replica.facts, { blocked: 1, tracked: 1, failures: { device: 12, admin: 0 } });
   await clock.advance(35_000);
   t.match(replica.facts, { blocked: 0, tracked: 0 });
-  t.equal(await replica.withinBudget(20), 10, 'and has ten again');
+  t.equal(await replica.withinBudget(20), 10, 'the budget is reset');
 });
 
 t.test('each address and each class has a budget of its own', async (t) => {
@@ -95,10 +95,10 @@ t.test('a replica that has not seen the address blocks it at its next failure', 
   const [a, b] = replicas as Two;
   t.equal(await a.withinBudget(10), 10);
   await clock.advance(30_000);
-  t.equal(await b.fail(), 60, 'for a minute from then');
+  t.equal(await b.fail(), 60, 'blocked for a full minute');
   await clock.advance(30_000);
   t.equal(await b.fail(), 30);
-  t.equal(await a.fail(), 'in budget', 'the window is over where it was used up first');
+  t.equal(await a.fail(), 'in budget', 'the first replica’s block has expired');
 });
 
 t.test('a blocked address is rejected from memory, even while storage hangs', async (t) => {
@@ -113,7 +113,7 @@ t.test('a blocked address is rejected from memory, even while storage hangs', as
   const other = replica.send(['192.0.2.2']);
   const beganMs = clock.monotonicMs();
   t.ok(Number(await replica.fail()) > 0);
-  t.ok(clock.monotonicMs() - beganMs < 10, 'at once');
+  t.ok(clock.monotonicMs() - beganMs < 10, 'immediately');
   t.equal(other.size, 0, 'while the other still waits');
   t.ok(await clock.runUntil(() => other.size === 1, STORE_WAIT_MAX_MS + 10));
 });
@@ -130,7 +130,7 @@ t.test('failures at the end of a window are not erased by those of the next', as
     [a, b, c].map((replica) => replica.failAll([ADDRESS, ADDRESS])),
   );
   t.equal(countWithinBudget(together.flat()), 6, 'six in the next');
-  t.equal(await c.withinBudget(20), 4, 'and four more');
+  t.equal(await c.withinBudget(20), 4, 'four remain');
 });
 
 t.test('in a storage outage, each replica uses its own budget and logs it once', async (t) => {
@@ -147,7 +147,7 @@ t.test('in a storage outage, each replica uses its own budget and logs it once',
   t.equal(a.log.lines.filter(({ level }) => level === 'warn').length, 1);
   t.match(a.log.text(), /The database is away/);
   t.ok(a.facts.storeErrors > 1 && a.facts.storeErrors <= 11);
-  t.ok(a.facts.writesDropped >= 9, 'nobody waits for a store that has just failed');
+  t.ok(a.facts.writesDropped >= 9, 'writes are skipped after an error');
   for (const replica of replicas) replica.before = () => undefined;
   await clock.advance(60_000);
   let within = 0;
@@ -166,13 +166,13 @@ t.test('slow storage causes only a short delay, and its late response still bloc
   let respond = (): void => undefined;
   b.before = () => new Promise((resolve) => (respond = resolve));
   const beganMs = clock.monotonicMs();
-  t.equal(await b.fail(), 'in budget', 'as far as this replica knows');
+  t.equal(await b.fail(), 'in budget', 'by the local count');
   t.ok(clock.monotonicMs() - beganMs <= STORE_WAIT_MAX_MS + 1);
   t.equal(await b.fail(), 'in budget');
   t.ok(clock.monotonicMs() - beganMs <= STORE_WAIT_MAX_MS + 2, 'the second does not wait at all');
   await clock.advance(5_000);
   t.equal(await b.fail(), 'in budget');
-  t.equal(b.written.length, 1, 'never two calls at a time');
+  t.equal(b.written.length, 1, 'no concurrent calls');
   respond();
   await clock.advance(1);
   t.equal(await b.fail(), 60);
@@ -191,7 +191,7 @@ t.test('a call that times out and then fails counts as one error', async (t) => 
   t.equal(replica.facts.storeErrors, 1);
   replica.before = () => undefined;
   await replica.fail();
-  t.equal(replica.written.length, 2, 'it is asked again');
+  t.equal(replica.written.length, 2, 'storage is retried');
 });
 
 t.test('storage writes for a flood of new addresses are capped', async (t) => {
@@ -201,16 +201,12 @@ t.test('storage writes for a flood of new addresses are capped', async (t) => {
   const beganMs = clock.monotonicMs();
   for (let batch = 0; batch < 25; batch += 1) {
     const addresses = Array.from({ length: 400 }, (_, i) => `2001:db8:${batch}:${i}::/64`);
-    t.equal(
-      countWithinBudget(await replica.failAll(addresses)),
-      400,
-      'the local budgets are there',
-    );
+    t.equal(countWithinBudget(await replica.failAll(addresses)), 400, 'local budgets apply');
     await clock.advance(100);
   }
   const seconds = (clock.monotonicMs() - beganMs) / 1000;
   t.ok(replica.keysWritten <= SHARED_KEYS_PER_SECOND_MAX * (seconds + 1), `in ${seconds} s`);
-  t.ok(replica.keysWritten > SHARED_KEYS_PER_SECOND_MAX, 'and what may be written is');
+  t.ok(replica.keysWritten > SHARED_KEYS_PER_SECOND_MAX, 'writes continue up to the cap');
   t.equal(replica.facts.writesDropped, 10_000 - replica.keysWritten);
   t.ok(
     replica.written.every((counts) => counts.length <= 512),

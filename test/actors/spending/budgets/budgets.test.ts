@@ -48,10 +48,10 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   t.same(again, refused);
   t.same(await useOf(two, 'spend'), [0, 0]);
   t.ok(await releaseTestHold(two, 'full'));
-  t.notOk(await releaseTestHold(one, 'full'), 'once');
+  t.notOk(await releaseTestHold(one, 'full'), 'idempotent');
   t.notOk(await releaseTestHold(one, 'none'));
   const late = holdOf('none', item('spend', 5));
-  t.equal(await codeOf(() => two.ask(budgets).hold(late)), 'hold_mismatch', 'it is over');
+  t.equal(await codeOf(() => two.ask(budgets).hold(late)), 'hold_mismatch', 'the hold has ended');
   const items = await one.ask(budgets).heldItems({ gateway: 'gw_1', id: 'new' });
   await two.ask(budgets).hold({ ...late, id: 'new' });
   t.equal(await one.ask(budgets).release({ gateway: 'gw_1', id: 'new', items }), null);
@@ -82,19 +82,19 @@ onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, t
   await one.ask(budgets).hold(holdOf('a', item('calls', 8), item('spend', 8)));
   await one.ask(budgets).hold(holdOf('b', item('calls', 2)));
   await one.pass(2 * MINUTE_MS);
-  t.same(await useOf(one, 'calls'), [0, 0], 'the day is over');
+  t.same(await useOf(one, 'calls'), [0, 0], 'the day has ended');
   t.match(await use('a', 3), { applied: true, late: [] });
-  t.same(await useOf(one, 'calls'), [0, 0], 'and what is settled counts in it');
+  t.same(await useOf(one, 'calls'), [0, 0], 'settled in the earlier day');
   t.same(await useOf(one, 'spend'), [8, 8], 'the other item is not settled');
   await one.pass(30 * MINUTE_MS);
-  t.same(await useOf(one, 'spend'), [8, 8], 'what a dead gateway held stays charged');
+  t.same(await useOf(one, 'spend'), [8, 8], 'an abandoned hold stays charged');
   t.match(await use('a', 2, 'spend'), { late: ['a'] });
   t.match(await use('a', 3, 'spend'), { late: [] });
   t.match(await use('none', 4, 'spend'), { late: [] });
   t.same(await useOf(one, 'spend'), [9, 0], 'the first replaces, others add');
   t.notOk(await releaseTestHold(one, 'a'));
   await one.pass(DAY_MS);
-  t.match(await use('b', 200), { applied: true, refused: [] }, 'a slot that is gone');
+  t.match(await use('b', 200), { applied: true, refused: [] }, 'an expired slot');
   t.same(await useOf(two, 'calls'), [0, 0]);
   t.match(await use('none', 200), { applied: true });
   t.same(await useOf(two, 'calls'), [200, 0], 'usage always counts');
@@ -116,7 +116,7 @@ onEachBackend(
     t.same(
       await settle(one, 'behind', -30 * DAY_MS),
       ['time_out_of_range'],
-      'what is added has one',
+      'added usage has a time limit',
     );
     t.same(await settle(one, 'ahead', DAY_MS), ['time_out_of_range']);
     const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
@@ -154,10 +154,10 @@ onEachBackend('a batch of usage counts once, wherever it is sent', WANTED, async
     { index: 4, code: 'time_out_of_range' },
     { index: 5, code: 'time_out_of_range' },
   ];
-  for (const answer of added) t.same(answer.refused, refused, 'whoever lost the first answer, too');
+  for (const answer of added) t.same(answer.refused, refused, 'a retry gets the same errors');
   t.same(await useOf(one, 'spend'), [50, 0]);
   t.same(await useOf(one, 'team/a', 'ANN'), [10, 0]);
-  t.same(await useOf(one, 'team', 'a/ann'), [20, 0], 'names do not run into each other');
+  t.same(await useOf(one, 'team', 'a/ann'), [20, 0], 'names do not collide');
   t.same(await useOf(one, 'calls'), [0, 0]);
   const other = { ...batch(0), records: records.slice(1) };
   t.equal(await codeOf(() => two.ask(budgets).addUsage(other)), 'usage_mismatch');
@@ -195,8 +195,8 @@ onEachBackend('one subject can have a temporary limit override', WANTED, async (
   const allowed = (await Promise.all(holds)).filter(Boolean).length;
   const { used, limit } = await lowered;
   t.equal(limit, 30);
-  t.ok(used <= 100 && allowed * 10 === Math.max(used, 30), 'nothing more once it is lowered');
-  t.ok(await hold(two, 'bob', 'bob'), 'others have the limit of all');
+  t.ok(used <= 100 && allowed * 10 === Math.max(used, 30), 'the lowered limit applies');
+  t.ok(await hold(two, 'bob', 'bob'), 'others keep the default limit');
   const { atMs } = await one.ask(budgets).check(item('spend', 1));
   const more = { ...ann, limit: 1_000, untilMs: atMs + MINUTE_MS, reason: 'a demo' };
   t.match(await two.ask(budgets).setLimit(more), { limit: 1_000, own: { reason: 'a demo' } });
@@ -228,7 +228,7 @@ onEachBackend('a limit override applies only in its own unit', WANTED, async (on
   t.match(await newer.ask(budgets).setLimit({ ...ann, limit: 7 }), { limit: 7, own: { limit: 7 } });
   t.match(await one.ask(budgets).explain(ann), { limit: 100, own: null });
   await one.ask(budgets).setLimit({ ...ann, limit: 0 });
-  t.match(await newer.ask(budgets).explain(ann), { limit: 0 }, 'nothing is nothing in each');
+  t.match(await newer.ask(budgets).explain(ann), { limit: 0 }, 'zero applies in any period');
 });
 
 onEachBackend('adjustments apply to the newest slot first', WANTED, async (one, two, t) => {
@@ -304,7 +304,7 @@ onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t
   const ann = { budget: 'calls', subject: 'ann', by: adminParty('root'), reason: 'r' };
   await two.ask(budgets).setLimit({ ...ann, limit: 20 });
   await fill('c');
-  t.equal((await one.recorded()).length, events.length + 3, 'and again of another limit');
+  t.equal((await one.recorded()).length, events.length + 3, 'a new limit alerts again');
   t.same(
     events.map(({ kind }) => kind),
     [0, 1].flatMap(() => ['budget.nearly-used', 'budget.refused']),
@@ -337,5 +337,5 @@ onEachBackend('counters survive policy changes, and expire', WANTED, async (one,
   await one.pass(7 * DAY_MS);
   await one.store.sweep(1_000);
   t.equal(await rows('spend'), 0);
-  t.same(await useOf(two, 'team/a'), [3, 3], 'what never ends is never pruned');
+  t.same(await useOf(two, 'team/a'), [3, 3], 'lifetime counters are never pruned');
 });

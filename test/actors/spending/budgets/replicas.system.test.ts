@@ -80,11 +80,11 @@ t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', asyn
   const made = answers.filter(({ allowed }) => allowed);
   t.equal(made.length, 10);
   t.equal(await usedOf('ten', 'many'), 10);
-  t.equal(await usedOf('spend', 'many'), 10, 'who is refused leaves the other budget untouched');
+  t.equal(await usedOf('spend', 'many'), 10, 'a denial charges no other budget');
   const { refusedBy } = answers.find(({ allowed }) => !allowed);
   t.match(refusedBy, [{ budget: 'ten', subject: 'many', limit: 10, used: 10, resetAt: /Z$/ }]);
   const madeMs = Date.parse(made[0].expiresAt) - 900_000;
-  t.ok(beforeMs <= madeMs && madeMs <= Date.now(), 'a hold lasts 900 s unless it is said');
+  t.ok(beforeMs <= madeMs && madeMs <= Date.now(), 'a hold lasts 900 s by default');
 });
 
 t.test('a batch sent to two replicas concurrently counts once', async (t) => {
@@ -103,7 +103,7 @@ t.test('rows are locked in a fixed order, regardless of item order', async (t) =
   const release = await holdLocks(t, database.url, lock('spend'));
   const made = hold(1, 'order', 'ten', 'spend');
   await waiting(1, 'Lock');
-  t.equal((await database.sql(lock('ten'))).length, 1, 'who waits for a row has no later one');
+  t.equal((await database.sql(lock('ten'))).length, 1, 'a waiter locks no later row');
   await release();
   t.match(await made, { allowed: true });
 });
@@ -140,7 +140,7 @@ t.test('a gateway killed with an open hold stays charged', async (t) => {
   t.match(await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
   const other = (await first.admin('POST', '/api/v1/gateways', { name: 'other' })).json;
   const released = await first.call('DELETE', `/api/v1/holds/${id}`, { token: other.token });
-  t.strictSame(released.json, { released: false }, 'no other gateway gives it back');
+  t.strictSame(released.json, { released: false }, 'another gateway cannot release it');
   const records = [{ budget: 'ten', subject, amount: 4, at: expiresAt, hold: id }];
   t.strictSame(await answered(2, 'usage', { batchId: id, records }), { applied: true, late: [id] });
   t.equal(await usedOf('ten', subject), 4);
@@ -176,7 +176,7 @@ t.test('usage stays exact across a database crash, and outages grant nothing', a
   for (const { status } of await Promise.all(duringOutage)) t.equal(status, 503);
   await cluster.server.restart();
   const unanswered = (await rest).filter(({ applied }) => !applied).length;
-  t.ok(unanswered > 0, `${unanswered} batches were committed without an answer`);
+  t.ok(unanswered > 0, `${unanswered} batches committed without a response`);
   t.equal(await usedOf('spend', subject), (199 * 200) / 2);
   const list = (query: string) => first.admin('GET', `/api/v1/budgets/spend?limit=7${query}`);
   const page = (await afterOutage(() => list(''))).json;

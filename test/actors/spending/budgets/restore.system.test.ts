@@ -62,7 +62,7 @@ t.test('batches count once after their rows are gone, and again only if lost', a
   server = await start('backup', TWO_HOURS_LATER);
   t.same(await post('usage/acknowledgments', { batchIds: [lost!.batchId] }), { compacted: 0 });
   const changed = { ...saved!, records: [...records, ...records] };
-  t.same(await post('usage', changed), { applied: false }, 'only its bit is left');
+  t.same(await post('usage', changed), { applied: false }, 'only its dedup bit remains');
   t.same(await post('usage', lost!), { applied: true });
   t.match(await post('holds', { id: holdId, items: [ITEM] }), { code: 'hold_mismatch' });
   t.match(await post('budgets/b/check', { subject: 'ann' }), { used: CALLS + 2 });

@@ -109,7 +109,7 @@ onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one
   t.same(await useOf(one, 'all'), [1, 0]);
   const resetAtMs = nowMs + 62 * MINUTE_MS;
   const budgetState = () => one.ask(budgets).check(item('hourly', 1));
-  t.match(await budgetState(), { used: 4, resetAtMs }, 'what is ahead counts as now');
+  t.match(await budgetState(), { used: 4, resetAtMs }, 'future usage counts as current');
   await one.pass(61 * MINUTE_MS);
   await one.ask(budgets).hold(holdOf('h', item('hourly', 1)));
   t.match(await budgetState(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
@@ -141,7 +141,7 @@ onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async 
   t.match(await report(two, 'b', record), { applied: false });
   t.same(await keptAt(8 * DAY_MS + HOUR_MS), []);
   const tooOld = { applied: true, refused: [{ code: 'time_out_of_range' }] };
-  t.match(await report(two, 'b', record), tooOld, 'a batch that is forgotten cannot count again');
+  t.match(await report(two, 'b', record), tooOld, 'a pruned batch cannot count again');
   const ann = { budget: 'daily', subject: 'ann', by: adminParty('root'), reason: 'r' };
   await one.ask(budgets).setLimit({ ...ann, limit: 7, untilMs: atMs + 200 * DAY_MS });
   await keptAt(95 * DAY_MS);
@@ -149,7 +149,7 @@ onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async 
   await keptAt(96 * DAY_MS);
   t.notOk(await rowOf(one, 'hourly'));
   await keptAt(199 * DAY_MS);
-  t.match(await two.ask(budgets).explain(ann), { limit: 7 }, 'a limit in force keeps its row');
+  t.match(await two.ask(budgets).explain(ann), { limit: 7 }, 'an active limit keeps its row');
 });
 
 onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (one, _, t) => {
@@ -158,8 +158,8 @@ onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (on
   const changed = async (from: string, to: string) =>
     useOf(await one.another({ 'budgets.yaml': BUDGETS.replace(from, to) }), 'daily');
   t.same(await changed('requests', 'tokens'), [0, 0]);
-  t.same(await changed('UTC', 'Europe/Berlin'), [0, 0], 'though the date is the same there');
-  t.same(await changed('limit: 10}', 'limit: 2}'), [3, 3], 'another limit does not');
+  t.same(await changed('UTC', 'Europe/Berlin'), [0, 0], 'reset even on the same date');
+  t.same(await changed('limit: 10}', 'limit: 2}'), [3, 3], 'a new limit keeps the counter');
   t.same(await useOf(one, 'daily', 'Ann'), [0, 0]);
 });
 
@@ -177,7 +177,11 @@ onEachBackend('alertAt fires once per length of a rolling period', WANTED, async
   t.same(await eventsAfterHold('all', 49), []);
   t.same(await eventsAfterHold('all', 1), ['budget.nearly-used']);
   t.same(await eventsAfterHold('hourly', 79), []);
-  t.same(await eventsAfterHold('hourly', 1), ['budget.nearly-used'], 'at 0.8 unless it is said');
+  t.same(
+    await eventsAfterHold('hourly', 1),
+    ['budget.nearly-used'],
+    'the default threshold is 0.8',
+  );
   t.same(await eventsAfterHold('hourly', 21), ['budget.refused']);
   await one.pass(58 * MINUTE_MS);
   t.same(await eventsAfterHold('hourly', 21), []);
@@ -187,7 +191,7 @@ onEachBackend('alertAt fires once per length of a rolling period', WANTED, async
   await report(one, 'b', { ...item('all', 1), atMs: await passTo(one, 0) });
   await one.ask(budgets).adjust({ ...item('all', -60), by: adminParty('root'), reason: 'r' });
   const adjusted = { kind: 'budget.adjusted', data: { amount: -60, applied: -51, used: 0 } };
-  t.match((await one.recorded())[seen], adjusted, 'a correction is evidence, and usage is not');
+  t.match((await one.recorded())[seen], adjusted, 'corrections are audited, usage is not');
 });
 
 onEachBackend('a replica without the budget still recognizes a hold', WANTED, async (one, _, t) => {

@@ -107,14 +107,14 @@ t.test('a gateway uses budgets over HTTP, and an admin manages them by CLI', asy
     status: 404,
     json: { code: 'budget_unknown' },
   });
-  t.equal((await gateway.call('GET', 'budgets')).status, 401, 'people alone may look');
+  t.equal((await gateway.call('GET', 'budgets')).status, 401, 'gateways cannot list budgets');
   const bob = { budget: 'spend', subject: ' bob ', amount: 7 };
   t.match((await gateway.call('POST', 'holds', { id: 'h ', items: [bob] })).json, {
     allowed: true,
   });
   const limited = { limit: 5, reason: 'too much' };
   const blanks = await server.admin('PUT', '/api/v1/budgets/spend/limits/%20bob%20', limited);
-  t.match(blanks.json, { subject: 'bob', limit: 5, used: 7 }, 'blanks make nobody else');
+  t.match(blanks.json, { subject: 'bob', limit: 5, used: 7 }, 'whitespace is trimmed');
   t.strictSame((await gateway.call('DELETE', 'holds/h%20')).json, { released: true });
   t.match(await gateway.call('POST', 'holds', { id: 'x', items: [{ ...bob, subject: ' ' }] }), {
     status: 422,
@@ -126,7 +126,7 @@ t.test('a gateway uses budgets over HTTP, and an admin manages them by CLI', asy
     json: { code: 'token_unknown' },
   });
   await eventually(() => holdsLogged(server).includes('401'), 10_000);
-  t.notOk(holdsLogged(server).includes('200'), 'only where it was refused');
+  t.notOk(holdsLogged(server).includes('200'), 'only denials are logged');
   await onCommandLine(t, server, budgetCommand(server, installation.tokenFile));
 });
 
@@ -185,7 +185,7 @@ async function inDollars(t: Test, halo: Halo): Promise<void> {
   t.equal(dollars.err, '');
   t.match((await limit('$2000', '--until', '1h')).out, /\nreverts to +\$1,200\.50\n/);
   t.match(await limit('100'), { out: /\nlimit +\$0\.0001,/, err: /100 is read as microusd/ });
-  t.match((await limit('00')).err, /single quotes/, 'what a shell leaves of $100');
+  t.match((await limit('00')).err, /single quotes/, '$100 after shell expansion');
   await halo('adjust', 'spend', 'cy', '$3', '--reason', 'r');
   const credit = await halo('adjust', 'spend', 'cy', '$-0.25', '--reason', 'r');
   t.match(credit.out, /^applied +-\$0\.25\nused +\$2\.75\n$/);

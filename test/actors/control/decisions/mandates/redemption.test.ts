@@ -79,7 +79,7 @@ onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) =
   const retry = { mandate, ...withKey('a') };
   const first = await deploy(one, retry, cost(10));
   t.match(first, { decision: 'allow', mandate });
-  t.same(await deploy(two, retry, cost(10)), first, 'a retry holds although the budget is spent');
+  t.same(await deploy(two, retry, cost(10)), first, 'a retry succeeds on a spent budget');
   await one.ask(decisions).revokeMandate({ id: mandate, ...BY_ROOT });
   t.equal(await outcomeOf(deploy(two, retry, cost(10))), held('revoked'));
   t.match(await one.ask(decisions).mandate(mandate), { remainingUses: 1, revoked: { by: 'root' } });

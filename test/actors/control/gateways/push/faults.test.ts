@@ -60,8 +60,8 @@ t.test('a client that never reads is closed with 4408 and blocks no other', asyn
   t.match(push.front.server.snapshot().push, { streams: 1 });
   slow.resume();
   await until(() => slow.closed !== undefined);
-  t.equal(slow.closed?.code, 4408, 'it is told, once it reads');
-  t.same(slow.list.faults, [], 'and what it got was in order');
+  t.equal(slow.closed?.code, 4408, 'closed once it reads');
+  t.same(slow.list.faults, [], 'frames arrived in order');
   t.same(other.list.faults, []);
   t.equal(other.closed, undefined);
 });
@@ -88,7 +88,7 @@ t.test('a silent peer is dropped, and one that responds to pings stays', async (
   dead.answersPings = false;
   await until(() => push.front.server.snapshot().push?.closed['silent'] === 1, WITHIN_MS);
   await until(() => dead.closed !== undefined);
-  t.ok(dead.pings >= 2, 'it was asked');
+  t.ok(dead.pings >= 2, 'it was pinged');
   t.equal(alive.closed, undefined);
   // Every third heartbeat comes with a ping, however late a busy machine sends them.
   const heartbeats = alive.ofType('heartbeat').length;
@@ -100,7 +100,7 @@ t.test('after 10 s without updates, a replica closes and rejects connections', a
   const stop = confirming(push);
   const client = await push.open();
   await until(() => client.ofType('heartbeat').length >= 3, WITHIN_MS);
-  t.equal(client.closed, undefined, 'while it is confirmed it stays');
+  t.equal(client.closed, undefined, 'open while updates arrive');
   stop();
   await until(() => client.closed !== undefined, WITHIN_MS);
   t.equal(client.closed?.code, 1013);
@@ -121,7 +121,7 @@ t.test('a stalled process handles pending updates before it checks staleness', a
   await until(() => client.frames.length > 0);
   aheadMs = 20_000;
   await until(() => client.closed !== undefined);
-  t.equal(client.closed?.code, 1013, 'without news it is closed');
+  t.equal(client.closed?.code, 1013, 'closed without updates');
   const other = await PushFront.start({
     ...systemClock,
     monotonicMs: () => systemClock.monotonicMs() + aheadMs,

@@ -141,8 +141,8 @@ t.test('a delta contains only the net change', async (t) => {
     ['a3'],
   );
   t.same(mirror.deltaFrom(1)?.lift, [{ kind: 'agent', id: 'a1' }]);
-  t.equal(mirror.deltaFrom(5), undefined, 'nothing to say to whoever is there');
-  t.equal(mirror.deltaFrom(6), undefined, 'nor to whoever is ahead');
+  t.equal(mirror.deltaFrom(5), undefined, 'no delta for the current version');
+  t.equal(mirror.deltaFrom(6), undefined, 'no delta for a future version');
 });
 
 t.test('the change history is bounded, and older versions get no delta', async (t) => {
@@ -188,7 +188,7 @@ t.test('a snapshot of the longest entries comes in pages below 16 KB', async (t)
   t.ok(pages.every((page) => page.byteLength < 16 * 1024));
   const list = new GatewayList();
   for (const page of pages) {
-    t.equal(list.version, -1, 'it is complete with its last page');
+    t.equal(list.version, -1, 'incomplete until the last page');
     list.take(JSON.parse(`${page}`));
   }
   t.equal(list.version, 7);

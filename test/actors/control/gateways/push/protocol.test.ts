@@ -77,7 +77,7 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
   for (const since of ['7', '', 'x.1', `${push.epoch}.01`, `${push.epoch}.${'9'.repeat(20)}`]) {
     const unread = await push.open({ since });
     await until(() => unread.frames.length > 0);
-    t.match(unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” holds nothing`);
+    t.match(unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” gets a snapshot`);
   }
   const ahead = await push.open({ since: `${push.epoch}.2` });
   await until(() => ahead.closed !== undefined);
@@ -88,7 +88,7 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
   const unknown = await old.open({ since: `${old.epoch}.5` });
   await until(() => unknown.list.version === 1_100);
   t.same(unknown.ofType('delta'), []);
-  t.ok(unknown.frames.length > 1, 'a long one is paged');
+  t.ok(unknown.frames.length > 1, 'a long snapshot is paged');
   t.equal(unknown.list.entries.size, 1_100);
 });
 
@@ -104,7 +104,7 @@ t.test('new connections wait for a catch-up read, shared per event-loop iteratio
   for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
   const calls = push.asked.slice(before);
   // With in-process clients, the portable server accepts one connection per iteration.
-  if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} asks for 50 streams`);
+  if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} calls for 50 connections`);
 });
 
 t.test(
@@ -141,7 +141,7 @@ t.test('a request is rejected before the upgrade with the usual error responses'
   const cookie = `${SESSION_COOKIE}=${SESSIONS.get('admin')}`;
   const upgrade = { ...UPGRADE, cookie, 'sec-fetch-site': 'same-origin' };
   const person = await call(url, 'GET', STREAM_PATH, { headers: upgrade });
-  t.match(person.json, { status: 401, code: 'credential_missing' }, 'it is for gateways alone');
+  t.match(person.json, { status: 401, code: 'credential_missing' }, 'gateway tokens only');
   t.match(await open({ token: freshSecret('gateway') }), { status: 401, code: 'token_unknown' });
   t.match(await open({ token, protocol: '' }), { status: 400, code: 'headers_invalid' });
   t.match(await open({ token, protocol: 'other.v1' }), { status: 400 });
@@ -191,7 +191,7 @@ t.test('a future ack or any other message closes the connection', async (t) => {
   await until(() => pinger.frames.length > 0);
   for (let count = 0; count < 60; count += 1) pinger.ping();
   await until(() => pinger.pongs === 60);
-  t.equal(pinger.closed, undefined, 'a client may look for life');
+  t.equal(pinger.closed, undefined, 'a client may ping');
   for (let count = 0; count < 60; count += 1) pinger.ping();
   await until(() => pinger.closed !== undefined);
   t.same(pinger.closed, { code: 1008, reason: 'too many pings' });
@@ -232,7 +232,7 @@ t.test('an invalidated token closes only its own connections', async (t) => {
   const live = { type: 'live', credentials: [digestOf(GATEWAY_TOKEN)] };
   push.front.server.onBroadcast('gateways', live);
   await until(() => missed.closed !== undefined);
-  t.equal(missed.closed?.code, 4403, 'also when the actor was down when it ended');
+  t.equal(missed.closed?.code, 4403, 'also if the actor was down');
   t.equal(kept.closed, undefined);
 });
 
@@ -274,7 +274,7 @@ t.test('shutdown sends every connection a retry delay', async (t) => {
     return JSON.parse(closed?.reason ?? '').retryAfterMs as number;
   });
   t.ok(waits.every((wait) => wait >= 0 && wait <= 2_000));
-  t.ok(new Set(waits).size > 10, 'spread out');
+  t.ok(new Set(waits).size > 10, 'delays are jittered');
 });
 
 t.test('missed broadcasts cause one list reload and a delta to open connections', async (t) => {
@@ -293,7 +293,7 @@ t.test('missed broadcasts cause one list reload and a delta to open connections'
   push.tell({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
   push.kill('d');
   await until(() => client.list.version === 5);
-  t.same(client.list.faults, [], 'late news take nothing back');
+  t.same(client.list.faults, [], 'late updates undo nothing');
 });
 
 t.test('push activity is exported as metrics', async (t) => {

@@ -115,9 +115,9 @@ t.test('a rolling restart under 1,000 connections loses no kill', async (t) => {
   for (const server of cluster.servers.slice(0, 2)) {
     const before = answered.length;
     live = live.filter((other) => other !== server);
-    t.equal(await server.stop(), 0, 'it ends in order');
+    t.equal(await server.stop(), 0, 'a clean exit');
     live = [...live, await cluster.add()];
-    await eventually(() => answered.length > before + 10, 90_000, 'kills meanwhile');
+    await eventually(() => answered.length > before + 10, 90_000, 'more kills');
   }
   killing = false;
   await killer;
@@ -127,7 +127,7 @@ t.test('a rolling restart under 1,000 connections loses no kill', async (t) => {
   t.same(
     answered.filter((name) => !end.names.includes(name)),
     [],
-    'what was answered is in force',
+    'acknowledged kills are active',
   );
   t.ok(followers.every(({ list }) => list.names.join() === end.names.join()));
   t.same(
@@ -135,5 +135,8 @@ t.test('a rolling restart under 1,000 connections loses no kill', async (t) => {
     [],
   );
   const closes = followers.flatMap((follower) => follower.closes);
-  t.ok(closes.filter((code) => code === 1012).length >= 0.8 * STREAMS, 'told to come back');
+  t.ok(
+    closes.filter((code) => code === 1012).length >= 0.8 * STREAMS,
+    'closed with Service Restart',
+  );
 });

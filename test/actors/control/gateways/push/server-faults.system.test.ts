@@ -67,7 +67,7 @@ t.test('one replica has high latency to the database', async (t) => {
         opened?.destroy();
         return opened !== undefined;
       }, 10_000);
-      t.ok(again < 10_000, 'and takes them again');
+      t.ok(again < 10_000, 'it accepts connections again');
     },
   );
 });

@@ -45,7 +45,7 @@ t.test('a response is upgraded outside its cork, in another connection’s callb
   };
   const batch: UpgradeBatch = new UpgradeBatch(() => helperOf(batch));
   for (const name of ['a', 'b']) batch.add(noted(name), HANDSHAKE, DATA);
-  t.same(events, [], 'not yet: the batch is what one turn brings');
+  t.same(events, [], 'deferred to the end of the iteration');
   await Promise.resolve();
   t.same(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
   events.length = 0;
@@ -63,12 +63,12 @@ t.test('a response is upgraded outside its cork, in another connection’s callb
   t.same(
     events,
     ['upgrade first', 'subscribing', 'upgrade second', 'upgrade third', 'subscribed'],
-    'the first of a thread helps those that came with it',
+    'the batch is upgraded in the first callback',
   );
   events.length = 0;
   new UpgradeBatch(() => undefined).add(noted('first'), HANDSHAKE, DATA);
   await Promise.resolve();
-  t.same(events, ['upgrade first'], 'alone it has no other to help it');
+  t.same(events, ['upgrade first'], 'a single upgrade has no batch');
 });
 
 t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => {

@@ -51,37 +51,30 @@ onEachBackend(
     const assertOnBoth = async (expected: string, why: string): Promise<void> => {
       for (const { ask } of [two, one]) t.equal(await groupsAndRoles(ask, secret), expected, why);
     };
-    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'as the sign-in said');
+    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'from the claims');
     const person = { userName: 'Ann', attributes: '{}' };
     const ann = await service.createPerson({ id: 'ann-1', person, by: BY });
     await assertOnBoth('5c1e,ops,staff > viewer,admin', 'no group is known yet');
 
     const made = { group: { displayName: 'ops', externalId: '5c1e' }, withMembers: true, by: BY };
     const group = await service.createGroup({ id: 'ops-1', ...made });
-    await assertOnBoth(
-      'staff > viewer',
-      'the directory knows the group by both names, and nobody in it',
-    );
+    await assertOnBoth('staff > viewer', 'SCIM has the group under both names, with no members');
     const members = (op: 'add' | 'remove') =>
       service.changeGroup({
         ...{ id: group.id, withMembers: false, by: BY },
         change: { members: [{ op, ids: [ann.id] }] },
       });
     await members('add');
-    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'she was put into it');
+    await assertOnBoth('5c1e,ops,staff > viewer,admin', 'added to the group');
     t.same((await two.ask(directory).get('ann')).groups, ['ops']);
     await members('remove');
-    await assertOnBoth('staff > viewer', 'and taken out');
+    await assertOnBoth('staff > viewer', 'removed');
 
     await service.deleteGroup({ id: group.id, by: BY });
-    await assertOnBoth('staff > viewer', 'what an old sign-in said does not bring her back');
+    await assertOnBoth('staff > viewer', 'old claims do not restore membership');
     await one.pass(1_000);
     const later = await signIn(two.ask, ['ops']);
-    t.equal(
-      await groupsAndRoles(one.ask, later),
-      'ops > admin',
-      'what a new one says counts again',
-    );
+    t.equal(await groupsAndRoles(one.ask, later), 'ops > admin', 'claims of a new session apply');
 
     await service.createGroup({ id: 'ops-2', ...made });
     await two.ask(directory).changeGroup({
@@ -92,13 +85,9 @@ onEachBackend(
         members: [{ op: 'add', ids: ['ann-1'] }],
       },
     });
-    t.equal(
-      await groupsAndRoles(one.ask, later),
-      'operations > ',
-      'renamed, it gives what the new name does',
-    );
+    t.equal(await groupsAndRoles(one.ask, later), 'operations > ', 'roles follow the new name');
     const fresh = await one.another();
-    t.equal(await groupsAndRoles(fresh.ask, later), 'operations > ', 'so it is after a replay');
+    t.equal(await groupsAndRoles(fresh.ask, later), 'operations > ', 'also after a replay');
     t.equal(await groupsAndRoles(fresh.ask, secret), 'operations,staff > viewer');
   },
 );

@@ -61,7 +61,11 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
   const out = await patch(path, { op: 'replace', value: { active: false } });
   t.match(out, { status: 200, json: { active: false, name: renamed.name } });
   const again = await found('Users', `userName eq "${userName.toUpperCase()}"`, page);
-  t.match(again.json.Resources, [{ id: created.json.id, active: false }], 'they are still found');
+  t.match(
+    again.json.Resources,
+    [{ id: created.json.id, active: false }],
+    'inactive users are listed',
+  );
   t.match(await scim('PUT', path, { ...read, active: true }), { json: { active: true } });
 
   const pushed = await scim('POST', '/Groups', {
@@ -73,7 +77,7 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
   const group = `/Groups/${pushed.json.id}`;
   const members = [{ value: created.json.id, display: userName }];
   const named = { op: 'replace', value: { id: pushed.json.id, displayName: 'Push' } };
-  t.equal((await patch(group, named)).status, 204, 'with every change of members');
+  t.equal((await patch(group, named)).status, 204, 'sent with each member change');
   const put = await scim('PUT', group, { schemas: [GROUP], displayName: 'Push', members });
   t.match(put.json.members, members);
   const empty = { members: [], id: pushed.json.id, displayName: 'Push' };
@@ -146,12 +150,16 @@ t.test('authentik: existing resources are adopted, and updates keep group member
   const { json } = await scim('POST', '/Groups', group);
   const path = `/Groups/${json.id}`;
   const members = { op: 'add', path: 'members', value: [{ value: first.json.id }] };
-  t.equal((await patch(path, members, members)).status, 204, 'once more changes nothing');
+  t.equal((await patch(path, members, members)).status, 204, 'idempotent');
   t.equal(
     (await patch(path, { op: 'replace', path: null, value: { ...group, id: json.id } })).status,
     204,
   );
-  t.equal((await scim('PUT', path, { ...group, id: json.id })).json.members.length, 1, 'they stay');
+  t.equal(
+    (await scim('PUT', path, { ...group, id: json.id })).json.members.length,
+    1,
+    'members are kept',
+  );
 });
 
 t.test('JumpCloud: a trial user and group, and then the real ones', async (t) => {
@@ -170,7 +178,7 @@ t.test('JumpCloud: a trial user and group, and then the real ones', async (t) =>
   );
   t.equal((await scim('DELETE', `/Groups/${group.id}`)).status, 204);
   const recreated = await scim('POST', '/Users', trial);
-  t.match(recreated, { status: 201, json: { active: true } }, 'the same address, for good');
+  t.match(recreated, { status: 201, json: { active: true } }, 'the address is reused');
 });
 
 t.test('OneLogin: a single email instead of a list, and member filters', async (t) => {

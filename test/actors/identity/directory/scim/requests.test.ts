@@ -59,7 +59,7 @@ t.test('all ways to deactivate a user are equivalent and return a receipt', asyn
     if (way === 'a DELETE') continue;
     const { id, userName } = one;
     const later = await scim('PUT', `/Users/${id}`, { userName, title: 'Dr.' });
-    t.match(later.json, { active: false, title: 'Dr.' }, 'without `active` nobody comes back');
+    t.match(later.json, { active: false, title: 'Dr.' }, 'omitting `active` does not reactivate');
     t.match((await scim('PUT', `/Users/${id}`, { userName, active: true })).json, { active: true });
     t.match(await userStatus(userName), { active: true, generation: 1 });
   }
@@ -117,7 +117,7 @@ t.test('attributes are stored as sent, and secrets are not stored', async (t) =>
     [ENTERPRISE]: { department: 'HR', employeeNumber: '7', manager: { value: 'm-1' } },
   });
   t.notOk('familyName' in json.name);
-  t.same((await scim('GET', path)).json, json, 'it is read as it was answered');
+  t.same((await scim('GET', path)).json, json, 'GET returns the same resource');
   t.same((await scim('GET', `${path}?attributes=userName,name.givenName`)).json, {
     ...{ schemas: json.schemas, id: json.id, userName: json.userName, name: json.name },
   });
@@ -141,18 +141,18 @@ t.test('filters find resources and report correct totals', async (t) => {
     t.equal(answer.Resources[0]?.id, one.id, filter);
   }
   const nobody = { totalResults: 0, itemsPerPage: 0, Resources: [] };
-  t.match(await found('userName eq "nobody@example.com"'), nobody, 'nobody is no 404');
+  t.match(await found('userName eq "nobody@example.com"'), nobody, 'no match is not a 404');
   t.match(await found('userName eq "ann-1@example.com" and externalId eq "e-1"'), nobody);
   const written = await scim('GET', '/Users?filter=emails.value%20eq%20%22a+b@work.example%22');
-  t.equal(written.json.totalResults, 1, 'a plus is a plus where blanks are written otherwise');
+  t.equal(written.json.totalResults, 1, '+ is literal if spaces are %20');
   const asForm = await scim('GET', '/Users?filter=externalId+eq+%22e-1%22');
-  t.equal(asForm.json.totalResults, 1, 'and a blank where a form writes it');
+  t.equal(asForm.json.totalResults, 1, '+ is a space in form encoding');
 
   const all = (await scim('GET', '/Users')).json;
   t.ok(all.totalResults > 5);
   const second = (await scim('GET', '/Users?startIndex=2&count=2&sortBy=userName')).json;
   t.match(second, { totalResults: all.totalResults, itemsPerPage: 2, startIndex: 2 });
-  t.same(second.Resources, all.Resources.slice(1, 3), 'pages go on in one order');
+  t.same(second.Resources, all.Resources.slice(1, 3), 'page order is stable');
   t.match((await scim('GET', '/Users?count=0')).json, {
     totalResults: all.totalResults,
     Resources: [],
@@ -194,7 +194,7 @@ t.test('members are added and removed independently of each other', async (t) =>
     },
   );
   t.match(unknown, { status: 400, json: { scimType: 'invalidValue' } });
-  t.same(await namesOf(), [c.userName], 'both or neither');
+  t.same(await namesOf(), [c.userName], 'the patch is atomic');
   await change('an empty list names nobody', [c], { op: 'remove', path: 'members', value: [] });
   await change('OneLogin adds by a filter', [c, a], {
     ...{ op: 'add', path: `members[value eq "${a.id}"]` },
@@ -216,7 +216,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   const both = filterBy(`id eq "${created.json.id}" and members eq "${a.id}"`);
   t.equal((await scim('GET', `/Groups?${both}`)).json.totalResults, 1);
   await scim('DELETE', `/Users/${a.id}`);
-  t.same(await namesOf(), [], 'who is deleted is in no group');
+  t.same(await namesOf(), [], 'a deleted user is in no group');
   await change('who is gone can be taken out', [], { op: 'Remove', path: 'members', value });
   t.equal((await scim('DELETE', path)).status, 204);
   t.equal((await scim('GET', path)).status, 404);

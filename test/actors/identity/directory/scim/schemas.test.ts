@@ -38,7 +38,7 @@ t.test('an extension may reuse the names of core attributes', async (t) => {
   const all = { ...own, '1st name of ours': 'x' };
   const whole = [{ value: { [OWN]: all, '2nd name': 'x' } }, { path: OWN, value: all }];
   const added = await patch(`/Users/${id}`, ...whole.map((one) => ({ op: 'add', ...one })));
-  t.equal(added.status, 200, 'what nobody keeps is ignored, whatever it is called');
+  t.equal(added.status, 200, 'unstored attributes are ignored');
   await patch(`/Users/${id}`, { op: 'remove', path: OWN });
   t.match((await scim('GET', `/Users/${id}`)).json, { ...sent, title: undefined });
 
@@ -75,6 +75,6 @@ t.test('an extension is selected, excluded and removed by its name', async (t) =
   }
   t.notOk((await shown(`excludedAttributes=${ENTERPRISE}`)).includes(ENTERPRISE));
   const parts = await shown(`excludedAttributes=${ENTERPRISE}:department,name.givenName`);
-  t.ok(parts.includes(ENTERPRISE) && parts.includes('name'), 'a part takes no other part with it');
+  t.ok(parts.includes(ENTERPRISE) && parts.includes('name'), 'other attributes are kept');
   t.same((await patch(path, { op: 'remove', path: ENTERPRISE })).json.schemas, [CORE]);
 });

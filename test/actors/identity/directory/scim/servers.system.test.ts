@@ -91,9 +91,9 @@ t.test('a valid token works from a rate-limited address, and can be replaced', a
     scimAt(server.url, 'halo_scim_guess')('GET', '/Users').then(({ status }) => status);
   const codes = new Set<number>();
   for (let attempts = 0; attempts < 15; attempts += 1) codes.add(await failedAttempt());
-  t.same([...codes], [401, 429], 'guesses are counted');
+  t.same([...codes], [401, 429], 'failures are counted');
   t.equal((await services[0]('GET', '/Users?count=1')).status, 200);
-  t.equal((await server.admin('GET', '/v1/status')).status, 200, 'nor is an administrator blocked');
+  t.equal((await server.admin('GET', '/v1/status')).status, 200, 'admins are not blocked');
 
   const next = TOKEN.replace('0000', '1111');
   writeFileSync(tokenFile, `okta:${next}\nentra:viewer:${TOKEN}\n`);
@@ -101,7 +101,7 @@ t.test('a valid token works from a rate-limited address, and can be replaced', a
   await eventually(async () => (await nextUser('GET', '/Users')).status === 200, SOON_MS);
   t.equal((await services[0]('GET', '/Users')).status, 200);
   const refused = await services[0]('POST', '/Users', { userName: 'eve' });
-  t.equal(refused.status, 403, 'a viewer may only look');
+  t.equal(refused.status, 403, 'viewers are read-only');
   writeFileSync(tokenFile, `okta:${TOKEN}\n`);
   await eventually(async () => (await nextUser('GET', '/Users')).status !== 200, SOON_MS);
 });

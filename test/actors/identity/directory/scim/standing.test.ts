@@ -46,9 +46,9 @@ onEachBackend('a changed user name is another user', WANTED, async (one, two, t)
   const { id } = await create(one.ask, 'ann');
   const old = await enroll(one.ask, 'ann');
   await change(one.ask, id, { userName: 'ANN' });
-  t.equal(await old(two.ask), 'in', 'another case is the same name');
+  t.equal(await old(two.ask), 'in', 'names are case-insensitive');
   t.match(await change(two.ask, id, { userName: 'ann.lee' }), { active: true });
-  t.equal(await old(one.ask), 'device_revoked', 'what the old name had is over at once');
+  t.equal(await old(one.ask), 'device_revoked', 'a rename revokes old credentials');
   t.equal(await codeOf(enroll(one.ask, 'ann')), 'user_inactive');
   const renewed = await enroll(one.ask, 'ann.lee');
   t.equal(await renewed(two.ask), 'in');
@@ -58,7 +58,7 @@ onEachBackend('a changed user name is another user', WANTED, async (one, two, t)
   for (const user of ['ann', 'ann.lee']) {
     t.match(await two.ask(directory).get(user), { active: false }, user);
   }
-  t.notSame((await create(two.ask, 'ann')).id, id, 'the old name is free for somebody else');
+  t.notSame((await create(two.ask, 'ann')).id, id, 'the old name can be reused');
   t.equal(await old(two.ask), 'device_revoked');
 });
 
@@ -71,9 +71,9 @@ onEachBackend(
     t.match(await change(one.ask, id, { active: true }), { active: false });
     t.equal(await codeOf(create(one.ask, 'ann')), 'user_name_taken');
     t.match(await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
-    t.equal(await codeOf(enroll(two.ask, 'anna')), 'user_inactive', 'nor under another name');
+    t.equal(await codeOf(enroll(two.ask, 'anna')), 'user_inactive', 'also under another name');
     await one.ask(directory).deletePerson({ id, by: BY });
-    t.match(await create(one.ask, 'anna'), { active: false }, 'nor by creating them anew');
+    t.match(await create(one.ask, 'anna'), { active: false }, 'also when recreated');
     const back = { user: 'anna', reason: 'found', ...ROOT };
     t.match(await two.ask(directory).reinstate(back), { active: true });
     t.equal(await (await enroll(two.ask, 'anna'))(one.ask), 'in');
@@ -85,11 +85,11 @@ onEachBackend('a deactivated user returns under the same ID', WANTED, async (one
   const old = await enroll(one.ask, 'ann');
   t.equal(await codeOf(create(two.ask, 'Ann')), 'user_name_taken');
   await change(one.ask, id, { active: false });
-  t.match(await create(two.ask, 'Ann'), { id, active: true }, 'as Okta assigns somebody again');
-  t.equal(await old(one.ask), 'device_revoked', 'and has nothing of before');
+  t.match(await create(two.ask, 'Ann'), { id, active: true }, 'an Okta reassignment');
+  t.equal(await old(one.ask), 'device_revoked', 'old devices stay revoked');
   await one.ask(directory).deletePerson({ id, by: BY });
   t.equal(await codeOf(two.ask(directory).getPerson(id)), 'directory_entry_not_found');
   const again = await create(two.ask, 'ann');
-  t.notSame(again.id, id, 'who was deleted is somebody new');
+  t.notSame(again.id, id, 'a deleted user gets a new ID');
   t.match(await one.ask(directory).get('ann'), { active: true, generation: 2 });
 });

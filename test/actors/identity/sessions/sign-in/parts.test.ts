@@ -61,7 +61,7 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
   ]) {
     t.equal(returnAddress(call, 'example.com'), '/', JSON.stringify(call));
   }
-  t.equal(returnAddress('https://grafana.example.com', null), '/', 'neighbours are not let in');
+  t.equal(returnAddress('https://grafana.example.com', null), '/', 'sibling hosts are not allowed');
   t.end();
 });
 
@@ -105,7 +105,7 @@ t.test('a sealed value opens only with its key and purpose', (t) => {
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
   const spellings = [...alphabet].map((last) => sealed.slice(0, -1) + last);
   const opened = spellings.filter((text) => seal.open('state', text) !== undefined);
-  t.same(opened, [sealed], 'it has one spelling, and so one digest');
+  t.same(opened, [sealed], 'the encoding is canonical');
   t.end();
 });
 
@@ -207,10 +207,10 @@ t.test('conflicting options are rejected with the fix', (t) => {
   ] as const) {
     t.throws(() => read(line), { name: 'UsageError', message: expectedMessage }, line);
   }
-  t.equal(read('--session-max 30m').idleMs, 1_800_000, 'the default gives way');
+  t.equal(read('--session-max 30m').idleMs, 1_800_000, 'the default is capped');
   t.equal(read(`${here} --cookie-domain .Example.com`).cookieDomain, 'example.com');
   const whole = `${here} ${provider} --oidc-client-secret-file f`;
-  t.equal(read(whole).allowsLinks, false, 'people sign in at the provider');
+  t.equal(read(whole).allowsLinks, false, 'users sign in at the provider');
   t.equal(read('', '0.0.0.0').allowsLinks, false);
   t.equal(read('', '::1').allowsLinks, true);
   t.end();

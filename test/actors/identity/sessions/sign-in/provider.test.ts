@@ -35,7 +35,7 @@ t.test('a provider outage ends no session, and sign-in recovers afterward', asyn
   const page = await ann.open(url);
   t.equal(page.status, 502);
   t.match(page.headers['retry-after'], '5');
-  t.equal(await userOf(ann), 'ann@example.com', 'who is signed in stays so');
+  t.equal(await userOf(ann), 'ann@example.com', 'existing sessions stay valid');
   const out = await ann.open(`${HOME}/auth/logout`, {
     method: 'POST',
     headers: { 'sec-fetch-site': 'same-origin' },
@@ -106,7 +106,7 @@ t.test('the client secret uses the provider’s method and can be replaced', asy
   writeFileSync(file, CLIENT_SECRET);
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
   rmSync(file);
-  t.equal((await browser().open(LOGIN)).url, `${HOME}/`, 'the last one may still do');
+  t.equal((await browser().open(LOGIN)).url, `${HOME}/`, 'the previous secret still works');
 });
 
 /** A sessions actor with a hook that runs before each sign-in. */
@@ -150,7 +150,7 @@ t.test('a sign-out at the provider ends the Halos session', async (t) => {
   t.ok(first.provider?.session, 'the provider names its session');
   t.equal((await postLogoutToken(found, await logoutTokenFor(found, first))).status, 200);
   t.equal(await userOf(ann), undefined);
-  t.equal(await userOf(other), 'ann@example.com', 'her other browser has another session there');
+  t.equal(await userOf(other), 'ann@example.com', 'the other session is unaffected');
 });
 
 t.test('logout tokens in current and older formats are accepted', async (t) => {
@@ -229,7 +229,7 @@ t.test('only a valid logout token from the provider ends sessions', async (t) =>
   const { status, headers } = await postLogoutToken(found, await provider.sign(good));
   t.equal(status, 200);
   t.equal(headers['cache-control'], 'no-store');
-  t.equal(await userOf(ann), undefined, 'all sessions of that person have ended');
+  t.equal(await userOf(ann), undefined, 'all of the user’s sessions ended');
 });
 
 t.test('an unverified email is rejected unless it is trusted', async (t) => {

@@ -52,7 +52,7 @@ t.test('a sign-in can span replicas, and its end applies on all', async (t) => {
   t.equal(page.url, `${HOME}/healthz`);
   t.same(await signedIn(one), ['ann@example.com']);
   at = one;
-  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica knows that it was used');
+  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica sees it as used');
   const result = await ann.open(`${HOME}/api/v1/auth/session`);
   t.match(result.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
   t.match(await responseToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
@@ -148,7 +148,7 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   t.equal(code, 0);
   const address = out.trim();
   t.ok(address.startsWith(`${server.url}/auth/link?secret=halo_login_`));
-  t.equal((await new Browser({}).open(`${address.slice(0, -1)}`)).status, 400, 'cut');
+  t.equal((await new Browser({}).open(`${address.slice(0, -1)}`)).status, 400, 'truncated');
   const home = await browser.open(address);
   t.equal(home.url, `${server.url}/`);
   t.match(home.text, /Signed in as <b>ann<\/b>[\s\S]*Groups: ops, dev &lt;team&gt;/);
@@ -157,6 +157,6 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   t.match(forwardAuth.headers, { 'x-halo-user': 'ann', 'x-halo-groups': 'ops,dev%20<team>' });
   const { json } = await server.admin('GET', '/api/v1/sessions');
   t.match(json.items, [{ user: 'ann', groups: ['ops', 'dev <team>'] }]);
-  t.equal((await new Browser({}).open(address)).status, 400, 'it is good once');
+  t.equal((await new Browser({}).open(address)).status, 400, 'single use');
   t.notMatch(server.output, 'halo_login_');
 });

@@ -22,7 +22,7 @@ t.test('a user signs in and returns to the requested page', async (t) => {
   const query = new URL(page.trail[1] ?? '').searchParams;
   t.equal(query.get('code_challenge_method'), 'S256');
   t.ok(query.get('nonce'));
-  t.ok(provider.asked.includes('/me'), 'what the ID token lacks was asked for');
+  t.ok(provider.asked.includes('/me'), 'missing claims come from userinfo');
   const log = fronts[0]?.log.text() ?? '';
   const code = new URL(page.trail.find((url) => url.startsWith(CALLBACK)) ?? '').searchParams;
   for (const secret of [code.get('code'), code.get('state'), ann.cookie(SESSION_COOKIE)]) {
@@ -53,7 +53,7 @@ t.test('two tabs can sign in concurrently', async (t) => {
   const page = browser();
   const script = { headers: { 'sec-fetch-mode': 'cors' }, until: provider.issuer };
   await Promise.all(Array.from({ length: 20 }, () => page.open(LOGIN, script)));
-  t.equal(page.names.length, 1, 'what scripts ask for leaves one cookie');
+  t.equal(page.names.length, 1, 'script requests share one cookie');
 });
 
 t.test('a repeated OIDC callback redirects without creating a second session', async (t) => {
@@ -63,7 +63,7 @@ t.test('a repeated OIDC callback redirects without creating a second session', a
   const [first, second] = await Promise.all([ann.open(url), ann.open(url)]);
   t.same([first.url, second.url], [`${HOME}/healthz`, `${HOME}/healthz`], 'a double click');
   const secret = ann.cookie(SESSION_COOKIE);
-  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the way back');
+  t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the Back button');
   provider.responses.set('/token', [400, { error: 'unauthorized_client' }]);
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'another error for a used code');
   provider.responses.clear();
@@ -71,7 +71,7 @@ t.test('a repeated OIDC callback redirects without creating a second session', a
   t.equal(await userOf(ann), 'ann@example.com');
   await ann.open(`${HOME}/auth/logout`, { ...SAME_ORIGIN, until: HOME });
   const late = await ann.open(url);
-  t.equal(late.status, 400, 'nobody is signed in any more');
+  t.equal(late.status, 400, 'the session has ended');
   t.match(late.text, 'login_state_invalid');
 });
 
@@ -85,7 +85,7 @@ t.test('a stale tab’s callback redirects once another tab has signed in', asyn
   const secret = ann.cookie(SESSION_COOKIE);
   ann.forget('__Host-halo_browser');
   t.equal((await ann.open(url)).url, `${HOME}/healthz`);
-  t.equal(ann.cookie(SESSION_COOKIE), secret, 'with the session that is there');
+  t.equal(ann.cookie(SESSION_COOKIE), secret, 'the session is unchanged');
 });
 
 t.test('a state from another browser, or an invalid one, is rejected', async (t) => {
@@ -152,7 +152,7 @@ t.test('canceling at the provider shows an error page', async (t) => {
   t.equal(page.status, 403);
   t.match(page.text, 'sign_in_refused');
   const again = '/auth/login?account=other&amp;return=%2Fa%3Fb%3D%2526%26c';
-  t.match(page.text, `href="${again}"`, 'and may begin again');
+  t.match(page.text, `href="${again}"`, 'it links to a new sign-in');
 });
 
 t.test('a rejected user can sign in with another account', async (t) => {
@@ -168,7 +168,7 @@ t.test('a rejected user can sign in with another account', async (t) => {
   const [, link = ''] = /href="([^"]+)"/.exec(refused.text) ?? [];
   const address = new URL(link.replaceAll('&amp;', '&'), HOME).href;
   const result = await person.open(address, { until: `${provider.issuer}/auth?` });
-  t.equal(new URL(result.url).searchParams.get('prompt'), 'login', 'the provider is to ask');
+  t.equal(new URL(result.url).searchParams.get('prompt'), 'login', 'it forces a new login');
 });
 
 t.test('a sign-out ends the session here and at the provider', async (t) => {
@@ -196,11 +196,11 @@ t.test('a sign-out ends the session here and at the provider', async (t) => {
     ann.names.filter((name) => name.includes('halo_session')),
     [],
   );
-  t.equal((await ann.open(page.url)).status, 200, 'the provider takes the hint');
+  t.equal((await ann.open(page.url)).status, 200, 'the provider accepts the hint');
   const thief = browser();
   t.equal(await userOf(Object.assign(thief, { cookie: () => secret })), undefined);
   const again = await ann.open(`${HOME}/auth/logout`, SAME_ORIGIN);
-  t.equal(again.url, `${HOME}/`, 'without a session there is nothing to end');
+  t.equal(again.url, `${HOME}/`, 'a no-op without a session');
 });
 
 t.test('sibling hosts get a separate secret and are valid return targets', async (t) => {
@@ -253,7 +253,7 @@ t.test('a sign-out at a sibling host also ends the session', async (t) => {
   const cookie = ann.cookiesFor(wiki);
   const link = await call(fronts[0]?.url ?? '', 'GET', '/auth/logout', { headers: { cookie } });
   t.match(link, { status: 200, text: 'action="/auth/logout"' });
-  t.equal(await userOf(ann), 'ann@example.com', 'a link alone ends nothing');
+  t.equal(await userOf(ann), 'ann@example.com', 'a GET does not sign out');
   const headers = { cookie, origin: wiki, 'sec-fetch-site': 'same-origin' };
   const out = await call(fronts[0]?.url ?? '', 'POST', '/auth/logout', { headers });
   t.equal(out.status, 303);
