@@ -1,6 +1,6 @@
 /**
- * Errors passed between actors, threads and callers. Codes cross threads but classes do not: a
- * failure is sent as a plain object and becomes a `CodedError` only within a thread.
+ * Errors passed between actors, threads and callers. Structured cloning loses an error's class, so
+ * it crosses threads as a plain `Failure`, and is a `CodedError` only within a thread.
  */
 
 /** The runtime's own error codes. Other layers add theirs. */

@@ -26,7 +26,7 @@ export interface Problem<Code extends string = string> extends ProblemFacts {
   readonly code: Code;
 }
 
-/** Keyed by code, so that a misspelled code does not compile. */
+/** Problems by code, so that a misspelled code does not compile. */
 export type Problems<Code extends string> = { readonly [Each in Code]: Problem<Each> };
 
 /** Each code may be declared only once in all of Halos. */

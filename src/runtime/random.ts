@@ -1,6 +1,6 @@
 /**
- * Randomness and IDs, injected like the clock. The only module that uses the system's random
- * source.
+ * Randomness and IDs, injected like the clock. Apart from key pair generation, Halos's own code
+ * uses the system's random source only through this file.
  */
 import { randomBytes } from 'node:crypto';
 

@@ -1,4 +1,7 @@
-/** In-memory acknowledgments, for backends whose gateway connections end when they stop. */
+/**
+ * Gateways' kill list acknowledgments, in memory. For single-process backends, where gateway
+ * connections end with the process.
+ */
 import type { GatewayAck, GatewayAckRow } from './store.js';
 
 /** Implements the acknowledgment methods of `Store`. The caller passes the storage time. */

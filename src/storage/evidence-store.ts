@@ -18,7 +18,7 @@ export interface QueuedEvent extends EvidenceEvent {
   /** The writer's random ID. Each writer numbers its events from 1, without gaps. */
   readonly writer: string;
   readonly count: number;
-  /** The ID of the key behind `mac`. */
+  /** The ID of the signing key from which the secret of `mac` is derived. */
   readonly keyId: string;
   readonly mac: string;
   /** The last `count` of this writer that is already in the audit log; 0 if none. */

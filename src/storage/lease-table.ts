@@ -1,6 +1,6 @@
 /**
- * In-memory leases, for backends whose lease holders end when they stop. Uses the same rows and
- * rules as `postgres/tables/leases.ts`.
+ * In-memory leases, for single-process backends, where no holder outlives the table. Uses the same
+ * rows and rules as `postgres/tables/leases.ts`.
  */
 import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../runtime/leases/lease.js';
 
@@ -31,7 +31,7 @@ export class LeaseTable {
         stepDownToken: null,
       };
     }
-    // Based on the time, so that tokens do not repeat after the table is lost in a restart.
+    // Based on the time, so that fencing tokens do not repeat after the table is lost in a restart.
     const token = isLive ? row.token : Math.max((row?.token ?? 0) + 1, Math.floor(nowMs));
     this.rows.set(lease, { lease, holder, token, expiresAtMs: nowMs + ttlMs });
     return { lease, granted: true, holder, token, remainingMs: ttlMs, stepDownToken: null };

@@ -138,7 +138,9 @@ export interface Counted {
   readonly expiresAtMs: number | null;
 }
 
-/** A gateway's connections to one replica, and the lowest version acknowledged on them. */
+/**
+ * A gateway's connections to one replica, and the lowest kill list version acknowledged on them.
+ */
 export interface GatewayAck {
   readonly gateway: string;
   /** At least 1. */
@@ -192,7 +194,7 @@ export interface Locked {
   readonly writeFormat: number;
   /**
    * The used fraction of the capacity for documents and counters, if the backend has a limit.
-   * Storage rejects no write itself: actors that create many rows stop at 1.
+   * Storage does not enforce it: actors that create many rows stop at 1.
    */
   readonly fill?: number;
 }
@@ -325,7 +327,9 @@ export interface Store {
   replaceEpoch(seenEpoch: string): Promise<string>;
   /** Figures for `/metrics` and the status page, such as `dbErrors` and `dbOpenConnections`. */
   facts(): Readonly<Record<string, number>>;
-  /** Idempotent. Pending calls reject with `store_unavailable`. */
+  /**
+   * Idempotent. Pending reads reject with `store_unavailable`. A write in flight may still commit.
+   */
   close(): Promise<void>;
 }
 

@@ -2,7 +2,7 @@
 
 /** The index of the count of enqueued events. */
 export const ENQUEUED = 0;
-/** The index of a flag that is 1 while events may be recorded. */
+/** The index of a flag that is 1 while audit events may be recorded. */
 export const ALLOWED = 1;
 const SHARED_NUMBERS = 2;
 

@@ -56,7 +56,10 @@ export function deviceParty(id: string): Party {
   return { type: 'device', id };
 }
 
-/** An enrollment token is identified by the ref of its creation event. Old tokens have none. */
+/**
+ * An enrollment token is identified by the ref of its creation event. One that was stored without a
+ * ref is `unknown`.
+ */
 export function tokenParty(mintedIn: string | undefined): Party {
   return { type: 'enrollment-token', id: mintedIn ?? 'unknown' };
 }

@@ -46,7 +46,10 @@ export interface EvidenceRecorder {
   isHmac(label: string, text: string, hmac: string): boolean;
   /** AES-256-GCM under a key that is derived for `label`, so any replica can decrypt it. */
   encrypt(label: string, text: string): string;
-  /** Undefined if its signing key is no longer held. Throws if it was altered. */
+  /**
+   * Undefined if the key that encrypted it is no longer in the keyring. Throws if the ciphertext
+   * was altered.
+   */
   decrypt(label: string, encrypted: string): string | undefined;
 }
 

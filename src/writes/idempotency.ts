@@ -14,7 +14,8 @@ import { idempotencyProblems } from './idempotency-problems.js';
 export interface Idempotency {
   /**
    * The caller: `admin:<name>`, `user:<name>`, `enrollment:<token digest>` or `device:<ID in the
-   * path>`. A device's key uses its ID because it must outlive the credential it was sent with.
+   * path>`. A device is named by its ID, because its idempotency key must outlive the credential it
+   * was sent with.
    */
   readonly principal: string;
   /** Method, path and the client's key, joined by a space. */

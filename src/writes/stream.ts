@@ -62,7 +62,8 @@ export type Reads<C extends ActorContract, State> = {
 export type Decide<Draft, Payload, Answer> = (draft: Draft, payload: Payload) => Answer;
 
 /**
- * A write to documents. `rows` lists all that it uses; they are locked even if they do not exist.
+ * A write to documents. `rows` lists every document that it uses; they are locked even if they do
+ * not exist.
  */
 export interface DocumentWrite<Draft, Payload, Answer, Settings> {
   readonly rows: (payload: Payload, settings: Settings) => readonly RowKey[];
@@ -90,7 +91,7 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
     | 'problem'
     | 'inspect'
   > {
-  /** Streams that it appends to; default: those that it follows. */
+  /** The streams that the actor appends to. Default: `follows`. */
   readonly appendsTo?: readonly string[];
   readonly reads: Reads<C, State>;
   /** Called once per batch, so that its locks and its decisions use the same settings. */
@@ -223,7 +224,10 @@ function fenceOf({ calls }: ActorContract, { kind, payload }: WriteAsk): Fence |
   return calls[kind]?.facts.fenced ? (payload as UnderTerm).fence : undefined;
 }
 
-/** Each term gets its own commits, so a deposed leader's write cannot fail any other. */
+/**
+ * The commit group of a write. Each term has its own, so a deposed leader's write cannot fail any
+ * other.
+ */
 function termName(fence: Fence | undefined): string {
   return fence === undefined ? '' : `${fence.lease} ${fence.holder} ${fence.token}`;
 }

@@ -1,6 +1,6 @@
 /**
  * The working set for deciding one batch: the data read under the lock, and all of the batch's
- * changes, which commit atomically. An actor overlays it on its own state with `over`.
+ * changes, which commit atomically. `over` gives an actor overlays of its own maps.
  */
 
 import { OverlaidMap } from '../runtime/collections/overlaid-map.js';

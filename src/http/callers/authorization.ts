@@ -21,7 +21,7 @@ export interface AdminToken {
   readonly digest: string;
 }
 
-/** The current tokens. Replaced as a whole when the token file changes. */
+/** The admin tokens or the SCIM tokens. Replaced as a whole when their file changes. */
 export class AdminTokens {
   private readonly tokens: readonly { token: AdminToken; digest: Buffer }[];
 

@@ -95,7 +95,10 @@ export class UserCallers {
   }
 }
 
-/** The accepted cookies, most secure first. With TLS, a sibling host could set the plain one. */
+/**
+ * The accepted cookie names, most secure first. With https, the unprefixed one is not accepted,
+ * because a sibling host could set it.
+ */
 function sessionCookies(publicOrigin: string | undefined): readonly string[] {
   const isSecure = publicOrigin?.startsWith('https:') === true;
   return isSecure ? [SESSION_COOKIE] : [SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK];

@@ -31,7 +31,8 @@ export const CACHED_MAX_MS = 24_000;
 /** Entries in each of the two generations: about 30 MB. Further credentials are not cached. */
 const GENERATION_MAX = 32_768;
 /**
- * Packed characters per generation, for users in hundreds of groups. Responses take 4 times that.
+ * The total length of packed authentications per generation, which limits memory when users are in
+ * hundreds of groups. The prebuilt responses take 4 times that.
  */
 const GENERATION_LENGTH_MAX = 8_000_000;
 

@@ -35,8 +35,8 @@ import { splitStale } from './stale-reads.js';
 const FULL = failure('overloaded', 'The mailbox is full.', 1);
 
 /**
- * Errors inside the actor reach the affected callers as a `Failure`. Only an exceeded restart limit
- * is reported to the supervisor.
+ * Errors inside the actor reach the affected callers as a `Failure`. The supervisor is notified
+ * only when the actor exceeds its restart limit.
  */
 export class ActorCell {
   private readonly context: ActorContext;
@@ -290,7 +290,9 @@ export class ActorCell {
     }
   }
 
-  /** Handles a bug: fails all pending calls, discards the state and restarts the actor. */
+  /**
+   * Handles a bug: fails the batch and all queued calls, discards the state and restarts the actor.
+   */
   private crashed(cause: unknown, batch: readonly Message[], code = 'actor_restarted'): void {
     const { clock, log, onExhausted } = this.environment;
     log.error({ actor: this.name, error: describe(cause) }, 'An actor crashed and is restarting.');

@@ -1,7 +1,7 @@
 /**
- * An HTTP thread's end of the port to one actor thread. Batches the requests of one event-loop
- * iteration into one message per kind, matches responses to them, and fails requests that the other
- * side does not respond to.
+ * The calling thread's end of the port to one actor thread. Batches the calls of one event-loop
+ * iteration into one message per kind, matches responses to them, and fails calls that get no
+ * response.
  */
 
 import { type Failure, failure } from '../failure.js';

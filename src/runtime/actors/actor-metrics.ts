@@ -5,7 +5,7 @@ import {
   LATENCY_BOUNDS_MS,
 } from '../histogram.js';
 
-/** An actor accepts calls only while `running`. In the other states they fail immediately. */
+/** An actor accepts calls only while `running`. In the other states, calls fail immediately. */
 export type CellState = 'opening' | 'running' | 'restarting' | 'stopped';
 
 /**

@@ -101,7 +101,8 @@ export const BACKGROUND_PERIOD_MS = 1_000;
 
 /**
  * The read queue holds a quarter of a second of work on the fastest machine, and the write queue
- * about as much; both are far below memory limits. The reserve lets an operator end an overload.
+ * about as much; both are far below memory limits. The reserve lets an operator's call, such as a
+ * kill, through a full queue.
  */
 export const ACTOR_BOUNDS: ActorBounds = {
   readLane: { depthMax: 32_768, operatorReserve: 0 },
@@ -111,7 +112,7 @@ export const ACTOR_BOUNDS: ActorBounds = {
   backgroundPeriodMs: BACKGROUND_PERIOD_MS,
 };
 
-/** As long as a catch-up read may take. */
+/** Longer than the 2 s timeout of a catch-up read on PostgreSQL. */
 export const READ_DEADLINE_MS = 2_500;
 /** Longer than the storage lock timeout of 3 s, so that the storage error arrives first. */
 export const WRITE_DEADLINE_MS = 6_000;

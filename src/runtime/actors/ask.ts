@@ -17,7 +17,8 @@ export interface AnswerSink {
 
 export interface AskOptions {
   /**
-   * May use the write queue's reserve. For calls that stop things, such as kills and revocations.
+   * The call may use the write queue's reserve. For calls that must get through an overload, such
+   * as kills and revocations.
    */
   readonly operator?: boolean;
   /**

@@ -29,7 +29,9 @@ export interface Call<Lane extends 'read' | 'write', Payload, Answer> {
   readonly [TYPES]?: (payload: Payload) => Answer;
 }
 
-/** A call served from the actor's state, after a catch-up read that began after the call. */
+/**
+ * A call served from the actor's state, after a catch-up read that began after the call was made.
+ */
 export function read<Payload, Answer>(facts: CallFacts = {}): Call<'read', Payload, Answer> {
   return { lane: 'read', facts };
 }

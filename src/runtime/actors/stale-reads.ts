@@ -2,7 +2,10 @@
 import { CodedError } from '../failure.js';
 import type { ActorHandlers, WriteAsk } from './actor.js';
 
-/** Only a storage failure qualifies: after any other error the view cannot be trusted. */
+/**
+ * Only a `CodedError`, such as a storage failure, allows stale reads: after any other error the
+ * view cannot be trusted.
+ */
 export function splitStale<Ask extends WriteAsk>(
   handlers: ActorHandlers,
   batch: readonly Ask[],

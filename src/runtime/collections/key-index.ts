@@ -1,6 +1,6 @@
 /**
- * Prefix search over a map that never loses a key. The index is built on first use and catches up
- * on each search, so writes and replays pay nothing for it.
+ * Prefix search over a map whose keys are never deleted. The index is built on first use and
+ * catches up on each search, so writes and replays pay nothing for it.
  */
 import type { Clock } from '../time/clock.js';
 

@@ -185,7 +185,10 @@ export class Elector {
     this.states.set(lease, { mode: 'candidate', holder, claimAtMs });
   }
 
-  /** Also applies to a claim in flight, whose response may predate the notification. */
+  /**
+   * Makes every claim due now. A claim in flight is repeated, because its response may predate the
+   * notification.
+   */
   private onNotification(): void {
     const claimAtMs = this.options.clock.monotonicMs();
     this.hintedMs = claimAtMs;
@@ -253,8 +256,8 @@ export class Elector {
       for (const [lease, { holder }] of due) {
         const state = this.states.get(lease);
         if (state?.holder !== holder || state.mode === 'ending') continue;
-        // The claim may have been granted. If it kept its ID, a candidate that loses every response
-        // would keep renewing a lease that it never uses.
+        // The claim may have been granted. If it kept its holder ID, a candidate that loses every
+        // response would keep renewing a lease that it never uses.
         if (state.mode === 'candidate') this.campaign(lease, claimAtMs);
         else this.states.set(lease, { ...state, claimAtMs });
       }
@@ -279,7 +282,8 @@ export class Elector {
     const { timing, board } = this.options;
     if (!renews(state.term, answer)) {
       this.end(state, 'refused');
-      // The lease expired and was granted again under a new token. That term never began here.
+      // The lease expired and was granted again under a new fencing token. No term began under it,
+      // so it is released.
       if (answer.granted) this.releaseInBackground(answer);
       return;
     }

@@ -10,7 +10,10 @@
  * stops before storage can grant the next term, regardless of network delay.
  */
 
-/** Identifies a term. Every write and side effect of a leader carries one. */
+/**
+ * Identifies a term. Storage checks it on a leader's fenced writes, and rejects those of an ended
+ * term.
+ */
 export interface Fence {
   readonly lease: string;
   /** Identifies one candidacy of one process, and is never reused after its term. */
@@ -42,7 +45,7 @@ export interface LeaseClaim {
 /** The result of a claim, with the lease's current holder. */
 export interface ClaimedLease extends LeaseRow {
   readonly granted: boolean;
-  /** The token of the term that an operator asked to end, if any. */
+  /** The fencing token of the term that an operator asked to end, if any. */
   readonly stepDownToken: number | null;
 }
 
@@ -50,10 +53,14 @@ export interface ClaimedLease extends LeaseRow {
 export interface LeaseStore {
   /**
    * Grants each lease that is free, expired or already the claimant's. Renewing a live lease keeps
-   * its token; any other grant increases it. Takes one round trip, and returns results in order.
+   * its fencing token; any other grant increases it. Takes one round trip, and returns results in
+   * order.
    */
   claim(claims: readonly LeaseClaim[], ttlMs: number): Promise<readonly ClaimedLease[]>;
-  /** Frees leases that still match their fence, and notifies other replicas. Keeps the tokens. */
+  /**
+   * Frees leases that still match their fence, and notifies other replicas. Their fencing tokens
+   * are not reset.
+   */
   release(fences: readonly Fence[]): Promise<void>;
   /**
    * Whether this replica is notified when another releases a lease. If not, candidates must poll
@@ -74,7 +81,10 @@ export interface LeaseTiming {
   readonly retryMs: number;
   /** A candidate's polling interval without notifications. */
   readonly campaignEveryMs: number;
-  /** The interval with notifications. A candidate claims sooner if the lease expires sooner. */
+  /**
+   * A candidate's polling interval with notifications. It claims sooner if the lease expires
+   * sooner.
+   */
   readonly hintedCampaignMs: number;
   /** How long an ended term's tasks have to stop before the lease is released. */
   readonly windUpMs: number;

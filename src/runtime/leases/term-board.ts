@@ -10,7 +10,10 @@ import type { Fence, Term } from './lease.js';
 export interface TermBoardData {
   /** Lease names, in slot order. */
   readonly leases: readonly string[];
-  /** Two 64-bit integers per lease: the deadline in µs on the monotonic clock, and the token. */
+  /**
+   * Two 64-bit integers per lease: the deadline in µs on the monotonic clock, and the fencing
+   * token.
+   */
   readonly memory: SharedArrayBuffer;
 }
 

@@ -14,7 +14,7 @@ import type { TermBoard } from './term-board.js';
 export const FENCED = 'fenced';
 
 export interface ActiveTerm {
-  /** Pass it with every write, as `UnitOfWork.fence`. */
+  /** Pass it as `UnitOfWork.fence` with each write that only the leader may make. */
   readonly fence: Fence;
   /** Aborts when the term ends, possibly a little after `isTrusted` turns false. */
   readonly signal: AbortSignal;

@@ -45,7 +45,7 @@ export function openLog(name: string, level: string): Log {
     formatters: { level: (label: string) => ({ level: label }) },
   };
   const terminal = { write: (line: string) => lines.write(terminalLine(line)) };
-  // The descriptor, because `process.stdout` of a worker thread is never a terminal.
+  // Checks descriptor 1, because `process.stdout` of a worker thread is never a terminal.
   const logger = pino(options, isatty(1) ? terminal : lines);
   const warnings = new RepeatLimit(systemClock, (fields, message) => logger.warn(fields, message));
   const errors = new RepeatLimit(systemClock, (fields, message) => logger.error(fields, message));

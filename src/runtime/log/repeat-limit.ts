@@ -8,8 +8,8 @@ type Write = (fields: LogFields, message: string) => void;
 
 const WINDOW_MS = 60_000;
 /**
- * Limits per window: for lines that differ only in numbers and request IDs, and for all lines with
- * the same message.
+ * Limits per window: for lines with the same string fields, apart from request and trace IDs, and
+ * for all lines with the same message.
  */
 const IDENTICAL_MAX = 5;
 const SAME_MESSAGE_MAX = 50;

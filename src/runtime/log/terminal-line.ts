@@ -1,10 +1,16 @@
 /** Text that is unambiguous without quotes. */
 const BARE_VALUE = /^[\w.:/@{}+-]+$/;
-/** Could move the cursor, reorder text or forge a line. JSON escapes only some of them. */
+/**
+ * Characters that could move the cursor, reorder text or forge a line. JSON escapes only some of
+ * them.
+ */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const LEVEL_WIDTH = 'error'.length;
 
-/** Such as `12:00:00.000Z INFO  Ready. thread=main pid=7`. Keeps every field of pino's line. */
+/**
+ * Formats a pino line for a terminal, with all its fields: `12:00:00.000Z INFO  Ready. thread=main
+ * pid=7`.
+ */
 export function terminalLine(jsonLine: string): string {
   const { time, level, msg, ...fields } = JSON.parse(jsonLine) as Record<string, unknown>;
   const text = [

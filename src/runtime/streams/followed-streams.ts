@@ -71,7 +71,10 @@ export class FollowedStreams<State, T extends StoreTypes> {
     return this.views.some((view) => view.isPartial);
   }
 
-  /** Applies what is new. Throws `MustReopen` if the state is no longer usable. */
+  /**
+   * Applies the records that are past the cursors. Throws `MustReopen` if the state is no longer
+   * usable.
+   */
   apply(records: readonly T['record'][], reached: T['position'], more = false): void {
     const { views, behavior } = this;
     if (views.some((view) => view.isBroken))

@@ -36,7 +36,7 @@ export class SharedView<T extends StoreTypes> {
   readonly replayed: Promise<void>;
   /** Empty until `replayed` resolves. */
   position: T['position'] = { epoch: '', cursors: {} };
-  /** The view is unusable: its users have to replay. */
+  /** The view is unusable: the actors that share it have to replay. */
   isBroken = false;
   /**
    * The last page applied was not the final one. The cursor may then have passed a record whose

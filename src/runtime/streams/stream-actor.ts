@@ -37,7 +37,10 @@ const REPLAY_PROGRESS_RECORDS = 100_000;
 const REORDERED_MAX_MS = 10_000;
 /** The page limit of one refresh. A view that is further behind is replayed instead. */
 const CATCH_UP_PAGES_MAX = 1_000;
-/** State older than a second authenticates no caller, so soon after that the replica is unready. */
+/**
+ * How long catch-up reads may fail or hang before the replica is unready. Just over
+ * `FRESHNESS_MAX_MS`, after which its state can authenticate no caller.
+ */
 const SILENCE_MAX_MS = 1_500;
 
 /**
@@ -128,7 +131,8 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     if ((payload as AllowsStale | undefined)?.allowsStale !== true) return undefined;
     if (followed === undefined || followed.isPartial) return undefined;
     const staleMs = this.context.clock.monotonicMs() - this.caughtUpMs;
-    // Time passes in an outage too: what has expired meanwhile is shown as expired.
+    // Advances the storage clock by the outage's duration, so that items that expired meanwhile are
+    // shown as expired.
     const view = { position: followed.position, storeTimeMs: this.storeTimeMs + staleMs, staleMs };
     return Promise.resolve().then(() => this.behavior.read(followed.state, kind, payload, view));
   }

@@ -39,7 +39,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   readonly follows: readonly string[];
   /** The streams that this actor appends to, its own or shared ones. */
   readonly writes: readonly string[];
-  /** Views of further streams, which it shares with the other actors of its thread. */
+  /** Views of further streams, which this actor shares with the others of its thread. */
   readonly shares?: readonly AnySharedStreams<T['record']>[];
   emptyState(views: SharedViews<T['record']>): State;
   /** Must change nothing but `state`. Throws a `CodedError` for an unknown record. */

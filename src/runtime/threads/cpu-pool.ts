@@ -24,7 +24,7 @@ export function openCpuPool(module: URL, threadsMax: number): CpuPool {
   let workers = new Workers(module, threadsMax);
   let isClosed = false;
   const run: CpuPool['run'] = async (task, input, signal) => {
-    // The pool would restart, with a worker that is never stopped.
+    // A closed pool would restart for this task, with a worker that is never stopped.
     if (isClosed) throw new CodedError('actor_restarted', 'The server is shutting down.');
     if (workers.isAbandoned) workers = new Workers(module, threadsMax);
     const used = workers;

@@ -7,8 +7,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { CodedError } from '../failure.js';
 
 /**
- * Stays below Linux's ephemeral port range. An outgoing connection could otherwise take the port in
- * the few hundred milliseconds before the HTTP threads listen.
+ * The candidate ports are below Linux's ephemeral range. An outgoing connection could otherwise
+ * take the port in the few hundred milliseconds before the HTTP threads listen.
  */
 const FIRST_PORT = 10_240;
 const PORTS = 22_528;

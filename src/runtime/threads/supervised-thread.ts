@@ -48,7 +48,8 @@ export interface PingTimeouts {
   readonly loadWithinMs: number;
   readonly pingPeriodMs: number;
   /**
-   * Consecutive periods without a reply. Counted, not timed, so a suspended process misses none.
+   * Consecutive periods without a reply before a thread counts as stuck. Counted, not timed, so
+   * that suspending the process does not trigger it.
    */
   readonly pingsMissedMax: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Starts a process's threads, gives every thread a direct port to every actor thread, restarts
- * failed threads one for one, and stops everything in order.
+ * Starts a process's worker threads, gives each a direct port to every actor thread, restarts a
+ * failed thread without the others, and stops everything in order.
  */
 import type { Remote } from 'comlink';
 import type { ActorSnapshot } from '../actors/actor-metrics.js';
@@ -63,7 +63,9 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     environment: SupervisionEnvironment,
     /** Called when an HTTP thread has started or restarted, to initialize it before it opens. */
     private readonly onFrontStarted: (front: SupervisedThread<FrontControl>) => Promise<void>,
-    /** The current terms, which are sent to an actor thread when it starts or restarts. */
+    /**
+     * The current leadership terms, which are sent to an actor thread when it starts or restarts.
+     */
     private readonly terms: () => readonly Fence[] = () => [],
   ) {
     this.environment = {

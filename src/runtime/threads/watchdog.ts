@@ -15,7 +15,10 @@ const CELLS = 2;
 export interface WatchdogBounds {
   /** The interval of the main thread's heartbeat, and of the watchdog's check. */
   readonly beatPeriodMs: number;
-  /** Consecutive checks without a heartbeat. Counted, so a suspended process misses none. */
+  /**
+   * Consecutive checks without a heartbeat before the kill. Counted, not timed, so that suspending
+   * the process does not trigger it.
+   */
   readonly missedBeatsMax: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The clock abstraction, and the only module that uses real clocks and timers. A simulation injects
- * another `Clock`. Durations use the monotonic clock; leases and expirations use the storage clock,
- * which is never read here.
+ * The clock abstraction, through which the server reads the time and sets timers. A simulation
+ * injects another `Clock`. Durations use the monotonic clock; leases and expirations use the
+ * storage clock, which is never read here.
  */
 import { performance } from 'node:perf_hooks';
 

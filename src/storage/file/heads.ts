@@ -37,7 +37,7 @@ function wordOf(hex: string): bigint {
 /** Counters that change with the epoch and with each commit to a stream; cheap to read. */
 interface Revisions {
   readonly all: Int32Array;
-  /** Ignores commits to streams that are marked as short-lived. */
+  /** A second counter, which ignores commits to streams that are marked as short-lived. */
   readonly quiet: Int32Array;
 }
 

@@ -95,7 +95,8 @@ export class OptimisticCommitter {
     decide: (locked: Locked) => Changes,
   ): Promise<Committed | undefined> {
     const { writeFormat, atMs, storeTimeMs: observedMs } = this.observed as Observed;
-    // Counted from the arrival of the response, so that it is never ahead.
+    // Counted from the arrival of the response, so that the estimate is not ahead of the database's
+    // clock.
     const storeTimeMs = observedMs + Math.floor(this.clock.monotonicMs() - atMs);
     const changes = decide({ ...NOTHING_READ, position, storeTimeMs, writeFormat });
     if (!onlyRecords(changes)) return undefined;

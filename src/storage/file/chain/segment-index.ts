@@ -6,7 +6,7 @@
 import { crc32 } from 'node:zlib';
 import { indexNumber, type Marks, marksOf } from '../../../audit-format/lookup.js';
 
-/** Words per record: line end, time, ref and three marks, or 24 bytes. */
+/** Words per record, 24 bytes in all: line end, time, ref and three marks (search keys). */
 const ROW = 6;
 const TIME = 1;
 const REF = 2;

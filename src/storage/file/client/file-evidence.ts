@@ -1,7 +1,7 @@
 /**
  * An actor thread's access to the file backend's audit log. It reads segments directly, and nothing
- * is ever pending, because each commit appends its own audit records. The thread also decides and
- * commits, so it reads in steps and by index.
+ * is ever pending, because each commit appends its own audit records. Reads are indexed and done in
+ * short steps, so that they do not hold up the thread's actors.
  */
 import { REF_PATTERN } from '../../../audit-format/format.js';
 import { isWanted, type Marks, marksWanted } from '../../../audit-format/lookup.js';

@@ -119,8 +119,7 @@ function valueIn({ bytes, start, end }: ScannedLine): unknown {
 
 /**
  * The header and trailer hold no operations. A row that was deleted and recreated while the
- * snapshot was written appears twice. Records and last-seen times are never deleted, so they appear
- * once.
+ * snapshot was written appears twice. Journal records and last-seen times appear once.
  */
 function* snapshotRows(value: unknown, nowMs: number): Generator<CopiedRow> {
   if (!Array.isArray(value)) return;

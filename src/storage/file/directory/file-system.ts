@@ -1,7 +1,7 @@
 /**
  * The file backend's system calls, injected so that tests can fail or truncate each one, or kill
  * the process at it. All but `syncLater` and `readLater` block: the storage thread has no other
- * work, and its responses depend on their order.
+ * work, and it must respond in the order of its writes.
  */
 import {
   closeSync,

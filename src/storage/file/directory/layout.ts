@@ -43,7 +43,7 @@ export function snapshotPath(dataDir: string, generation: number): string {
   return join(dataDir, `snapshot-${String(generation).padStart(GENERATION_DIGITS, '0')}.jsonl`);
 }
 
-/** The name that a file has until it is durable. */
+/** The temporary name that a file has until it is durable. */
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }

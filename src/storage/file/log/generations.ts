@@ -23,7 +23,7 @@ export interface GenerationOptions extends LoadOptions {
 export const LOG_BYTES_MIN = 64 * 1024 * 1024;
 /**
  * The log is rotated at this fraction of the last snapshot's size, so snapshots write at most three
- * times the committed bytes, however large the data is.
+ * times the committed bytes, however large the data is. Short-lived records rotate it sooner.
  */
 const LOG_PART_OF_SNAPSHOT = 0.5;
 /**

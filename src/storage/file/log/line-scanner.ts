@@ -1,4 +1,6 @@
-/** Reads a file line by line in bounded steps, and checks each line. */
+/**
+ * Reads a file line by line in bounded steps. Callers verify checksums, as with `requireIntact`.
+ */
 import type { FileSystem } from '../directory/file-system.js';
 import { damaged, isIntact } from './line-format.js';
 

@@ -1,6 +1,7 @@
 /**
- * In-memory values, documents, counters and last-seen times. A `Tables` with a parent is a draft:
- * it overlays the parent's rows without modifying them. Rows are never changed in place.
+ * In-memory KV rows, documents, counters and last-seen times. A `Tables` with a parent is a draft:
+ * it overlays the parent's rows without modifying them. One without is the root, and holds the
+ * committed rows. Rows are never changed in place.
  */
 import type { DocumentKey, KvEntry, StoredDocument } from '../../store.js';
 import type { TableOperation } from '../log/line-format.js';

@@ -34,7 +34,10 @@ const BYTES_PER_MIB = 1_048_576;
 /** A cap for any heap size: a Map has at most 2^24 entries, and a small row takes 200 bytes. */
 const DOCUMENT_BYTES_CAP = 3_072 * BYTES_PER_MIB;
 
-/** Half of the old generation, because startup also loads rows that have since expired. */
+/**
+ * The capacity for documents and counters: only half of V8's old generation, because startup also
+ * loads rows that have since expired.
+ */
 function documentBytesMax(): number {
   const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 0) * BYTES_PER_MIB;
   return Math.min((getHeapStatistics().heap_size_limit - youngBytes) / 2, DOCUMENT_BYTES_CAP);
@@ -51,7 +54,7 @@ export class FileDatabase {
   readonly sharedHeads: SharedArrayBuffer;
   readonly units: UnitOfWorkTable;
   readonly tables = new Tables();
-  /** In memory only, because the connections end with this process. */
+  /** In memory only, because gateway connections end with this process. */
   readonly acks = new AckTable();
   readonly leases = new LeaseTable();
   private readonly state: CommitState;

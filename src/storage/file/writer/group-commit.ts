@@ -89,7 +89,7 @@ interface LogKeeper {
   committed(shortLivedBytes: number): void;
 }
 
-/** The only writer of the commit log. */
+/** The only code that appends commits to an open commit log. */
 export class GroupCommit {
   /** Set permanently once writes are disabled. */
   broken: StoreError | undefined;

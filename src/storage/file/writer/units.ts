@@ -1,7 +1,7 @@
 /**
  * Units of work on the storage thread: each waits for its locks, is held while a client decides,
  * and then writes. States: waiting → held → writing → gone. A timeout or a client disconnect ends
- * a unit that is waiting or held, but not one that is writing.
+ * one that is waiting or held, but not one that is writing.
  */
 import type { Clock, Timer } from '../../../runtime/time/clock.js';
 import { documentName } from '../../store.js';

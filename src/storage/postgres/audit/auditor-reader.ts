@@ -32,7 +32,7 @@ export interface OutboxRow {
   readonly isChained: boolean;
 }
 
-/** The head and the last record, from one snapshot. */
+/** The head and the last record's `seq`, from one snapshot. */
 export interface ChainTable {
   readonly head: { readonly seq: number; readonly hash: string };
   /** The highest `seq` in the table; -1 if it is empty. */
@@ -57,7 +57,7 @@ const OUTBOX = `
   ORDER BY o.writer, o.writer_count LIMIT ${PAGE_ROWS}`;
 /**
  * Index: the primary key. Each page starts with the previous page's last row, so a duplicate `seq`
- * is not skipped if the key has been dropped.
+ * is not skipped if the primary key has been dropped.
  */
 const PAGE = `
   SELECT seq, ref, prev_hash, hash, record FROM halo_audit

@@ -32,8 +32,8 @@ export interface OutboxSeal {
 }
 
 /**
- * Row IDs follow the order of the events, unless the table's ID sequence is altered. If the writer
- * has a previous event that is neither in the outbox nor the last one it had appended to the log,
+ * Row IDs follow the order of the events, unless the table's ID sequence is altered. The writer's
+ * previous event must be in the outbox, or be its last one in the audit log. Otherwise
  * `writer_count` is NULL, which fails the insert.
  */
 export const ENQUEUE_ROWS = `

@@ -1,6 +1,6 @@
 /**
- * Reads the audit log on PostgreSQL, by ref and by page. The database enforces a byte limit per
- * page, because the reader shares its thread.
+ * Reads the audit log on PostgreSQL, by ref and by page. The query limits the bytes per page, so
+ * that parsing one does not hold up the thread's actors.
  */
 import {
   type ChainedRecord,

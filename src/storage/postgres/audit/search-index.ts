@@ -1,6 +1,6 @@
 /**
- * Searches audit records by content (`audit-format/lookup.ts`). An index over blocks of a thousand
- * records narrows the search. It is written after the log, whichever replica appends, and does not
+ * Searches audit records by content (`audit-format/lookup.ts`). An index of marks (search keys)
+ * over blocks of a thousand records narrows the search. It is written separately, so it does not
  * slow appends; the database scans records that are not indexed yet.
  */
 import {

@@ -76,9 +76,9 @@ interface Target {
 }
 
 /**
- * Settings for every statement. Each statement has one correct plan, using the index that its
- * comment names, regardless of table statistics. With `row_security=off`, a statement fails instead
- * of skipping hidden rows, which would look absent.
+ * Planner and safety settings for the store's statements. Each has one correct plan, using the
+ * index that its comment names, regardless of table statistics. With `row_security=off`, a
+ * statement fails instead of skipping hidden rows, which would look absent.
  */
 const STATEMENT_SETTINGS = [
   'plan_cache_mode=force_generic_plan',

@@ -42,7 +42,7 @@ export interface ConnectionsOptions {
   readonly current: CurrentServer;
 }
 
-/** The pool for everything except catch-up reads. */
+/** The store's pool, for everything except catch-up reads, which have a dedicated connection. */
 export class Connections {
   private pool: pg.Pool;
   /** The server that was current when the pool was created. */

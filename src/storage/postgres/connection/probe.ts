@@ -164,8 +164,8 @@ export class PostgresProbe {
   }
 
   /**
-   * Gives up early: an old primary without its standby hangs on writes, and a new connection finds
-   * the new primary.
+   * Runs the query on the reused connection, with a short timeout: an old primary without its
+   * standby hangs on writes, and a new connection finds the new primary.
    */
   private async tryKept(
     kept: DedicatedConnection,

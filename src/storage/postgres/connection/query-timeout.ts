@@ -10,15 +10,15 @@ export interface InFlight {
   readonly sentMs: number;
   readonly deadlineMs: number;
   /**
-   * Was overdue at the last check. It gets one more period, because after a process pause its
-   * response may be waiting unread.
+   * The query was overdue at the last check. It gets one more period, because after a process pause
+   * its response may be waiting unread.
    */
   late: boolean;
   /** Destroys the connection, which fails its queries. */
   readonly abandon: () => void;
 }
 
-/** Timeouts fire up to two periods late, for eight wake-ups a second under load. */
+/** A timeout fires up to two periods late; in return, the timer wakes only eight times a second. */
 const CHECK_PERIOD_MS = 125;
 
 /** One per store. It keeps no timer while nothing is in flight. */

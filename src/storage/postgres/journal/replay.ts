@@ -15,7 +15,10 @@ import {
   parseCatchUp,
 } from './journal.js';
 
-/** About 1 MB of bodies, so that pages are collected young. Two are in memory at a time. */
+/**
+ * About 1 MB of bodies, so that pages are garbage collected in the young generation. Two are in
+ * memory at a time.
+ */
 const REPLAY_PAGE_MAX = 4_000;
 
 /** An exception from `onRecords` ends the replay and is rethrown. */

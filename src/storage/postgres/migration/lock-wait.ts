@@ -8,7 +8,10 @@ import { DatabaseError, serverError } from '../database-error.js';
 
 /** After this the migration fails, and its orchestrator retries it. */
 export const WAIT_MAX_MS = 300_000;
-/** Reads queue behind the migration, and authentication fails on state older than a second. */
+/**
+ * Short, because reads queue behind the waiting migration, and authentication fails on state older
+ * than a second.
+ */
 const TABLE_LOCK_MS = 250;
 /** Autovacuum cancels itself for a session that has waited for a second. */
 const VACUUM_LOCK_MS = 1_200;

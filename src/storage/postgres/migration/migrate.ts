@@ -279,7 +279,7 @@ export async function locked<T>(
   }
 }
 
-/** For reads that wait for no lock, and can therefore have a timeout. */
+/** For reads that do not wait for the migration lock, and can therefore have a timeout. */
 function connectedToRead<T>(
   access: DatabaseAccess,
   work: (client: pg.Client) => Promise<T>,

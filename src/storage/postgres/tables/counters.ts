@@ -1,4 +1,7 @@
-/** Counters and last-seen times: rows whose values only increase. Index: the primary keys. */
+/**
+ * Counters, which change by a delta, and last-seen times, which only advance. Index: the primary
+ * keys.
+ */
 import type { Count, Counted, CounterChange } from '../../store.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
 import { integer, integerOrNull, text } from '../row.js';

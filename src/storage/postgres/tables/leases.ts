@@ -28,7 +28,7 @@ import { toStoreError } from '../database-error.js';
 import { flag, integer, integerOrNull, type Row, text } from '../row.js';
 
 /**
- * A new token is at least the current time in milliseconds, so tokens never repeat, even if a
+ * A new fencing token is at least the current time in milliseconds, so none repeats, even if a
  * failover lost the row or a restore brought back an old one. The times are read in `SET`, after
  * any wait for a fenced write that holds the row.
  */
@@ -60,7 +60,7 @@ const CLAIM = `
   LEFT JOIN halo_kv s ON s.key = '${STEP_DOWN_PREFIX}' || a.name
     AND (s.expires_at IS NULL OR s.expires_at > clock_timestamp())`;
 
-/** Keeps the row, so that the next token is greater than this one. */
+/** Keeps the row, so that the next fencing token is greater than this one. */
 const RELEASE = `
   WITH released AS (
     UPDATE halo_leases l SET expires_at = clock_timestamp()

@@ -36,9 +36,9 @@ export class Epochs {
   ) {}
 
   /**
-   * For a view that had records. A completely empty journal more likely means an accident or an
-   * unfinished restore, so nothing is served until the records return or an operator sets a new
-   * epoch.
+   * Replaces the epoch for a view that had records, unless the journal is now empty. That more
+   * likely means an accident or an unfinished restore, so nothing is served until the records
+   * return or an operator sets a new epoch.
    */
   async replaceUnlessEmpty(seenEpoch: string): Promise<string> {
     const [row] = await this.connections.read(HAS_RECORDS, []);
@@ -60,8 +60,8 @@ export class Epochs {
 }
 
 /**
- * Skips locked rows, so it never waits. Indexes: the partial ones on expires_at, which need the
- * stable `statement_timestamp()`. Acknowledgments are few, and have no such index.
+ * Skips locked rows instead of waiting for them. Indexes: the partial ones on expires_at, which
+ * need the stable `statement_timestamp()`. Gateway acknowledgments are few, and have no such index.
  */
 const SWEEP: Statement = {
   name: 'halo_sweep',
