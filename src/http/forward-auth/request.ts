@@ -5,7 +5,9 @@ import { announcesBody } from '../request/incoming-body.js';
 export const currentHeaders = {
   authorization: '',
   authorizations: 0,
-  /** HTTP/2 clients may send several (RFC 9113 §8.2.3). They are joined into one. */
+  /**
+   * HTTP/2 clients may send several `Cookie` headers (RFC 9113 §8.2.3). They are joined into one.
+   */
   cookie: '',
   accept: '',
   lengths: 0,

@@ -13,7 +13,9 @@ export class CachedClock {
     };
   }
 
-  /** Reads the clock now (65 ns). The process may have been suspended within this iteration. */
+  /**
+   * Bypasses the cache (65 ns), because the process may have been suspended within this iteration.
+   */
   preciselyMs(): number {
     this.nowMs();
     this.readMs = this.clock.monotonicMs();

@@ -13,7 +13,7 @@ export interface HttpRequest {
   /** As received, without the query. */
   getUrl(): string;
   getQuery(): string;
-  /** '' when it is absent. */
+  /** Returns '' if the header is absent. */
   getHeader(lowerCaseName: string): string;
   forEach(each: (name: string, value: string) => void): void;
 }

@@ -26,11 +26,15 @@ import { httpProblems } from '../problems/problems.js';
 import { isValidRequestId, type RequestIds } from '../request/request-id.js';
 import type { HttpResponse } from './front-library.js';
 
-/** How long an iteration accepts requests; it shrinks in proportion with the allowance. */
+/**
+ * How long an iteration keeps accepting requests even beyond its allowance. It shrinks in
+ * proportion to the allowance.
+ */
 export const ACCEPT_WINDOW_MS = 1;
 /**
- * The full allowance, in authentications: 3 to 4 ms of work. An iteration that is slow with fewer
- * requests was delayed by something else, such as a busy machine.
+ * The largest allowance (the work that one iteration accepts), in forward authentications: 3 to 4
+ * ms. An iteration that is slow with fewer requests was delayed by something else, such as a busy
+ * machine.
  */
 export const ALLOWANCE_MAX = 384;
 /** The smallest allowance: a dozen API requests. */
@@ -53,7 +57,9 @@ export const CALM_MS = 500;
  * may still be keeping up.
  */
 const BUSY_COUNTED_MAX_MS = 100;
-/** The largest body of a frequent gateway call that is never shed: a dozen holds. */
+/**
+ * The largest body of a frequent gateway call that is never shed: enough for a dozen budget holds.
+ */
 export const NEVER_SHED_BYTES_MAX = 2_048;
 /** A rejection takes 10 to 20 µs; a longer gap between two of them is other work. */
 const REJECTION_MAX_MS = 0.05;

@@ -1,6 +1,6 @@
 /**
  * Errors that the HTTP layer raises on any route, and those that it maps from the runtime and
- * storage. A stream declares its own errors in its folder and lists them in its routes.
+ * storage. A module declares its own errors in its folder and lists them in its routes.
  */
 
 import type { RuntimeCode } from '../../runtime/failure.js';
@@ -14,12 +14,12 @@ export const INTERNAL_CODES = {
   history_changed: 'store_unavailable',
   /** This replica needs an upgrade, but another one may be able to respond. */
   incompatible: 'store_unavailable',
-  /**
-   * These stop a server at startup, so a caller sees them only from a replica that is going down.
-   */
+  /** These need an operator, and usually stop a server at startup. Callers see a storage outage. */
   damaged: 'store_unavailable',
   directory_held: 'store_unavailable',
-  /** A statement failed that never should. This is a bug, and the log has the cause. */
+  /**
+   * Storage rejected a statement that should be valid. This is a bug, and the log has the cause.
+   */
   write_refused: 'internal_error',
   fenced: 'internal_error',
 } as const satisfies Partial<Record<StoreCode, RuntimeCode | StoreCode>>;
@@ -32,7 +32,10 @@ type LowerLayerCode = Exclude<RuntimeCode | StoreCode | EvidenceCode, keyof type
  * add their own jitter.
  */
 const RETRY_AFTER_SECONDS = 1;
-/** The documented value is a full block. The limiter supplies the actual remaining time. */
+/**
+ * The documented `Retry-After` is a block's full duration. The limiter supplies the actual
+ * remaining time.
+ */
 const BLOCK_SECONDS = 60;
 
 export const httpProblems = problems({

@@ -13,7 +13,7 @@ export function raiseHeadLimit(): void {
   process.env[VARIABLE] ??= String(HEAD_BYTES_MAX);
 }
 
-/** The same limit, for the portable front end. */
+/** The same limit as the native library's, for the portable front end. */
 export function headBytesMax(): number {
   return Number(process.env[VARIABLE] ?? HEAD_BYTES_MAX);
 }

@@ -1,6 +1,6 @@
 /**
- * CSRF protection. Browsers attach cookies to requests that other sites trigger, so a request with
- * a session cookie must come from this origin. See Fetch Metadata Request Headers (W3C), §2.3.
+ * CSRF protection. Browsers attach cookies to requests that other sites trigger, so a write with a
+ * session cookie must come from this origin. See Fetch Metadata Request Headers (W3C), §2.3.
  */
 
 export interface OriginHeaders {

@@ -21,7 +21,10 @@ export const PAGE_STYLE = [
 
 const STYLE_SOURCE = `'sha256-${hash('sha256', PAGE_STYLE, 'base64')}'`;
 
-/** Forbids loading, scripts and framing. No referrer is sent, because the URL may hold a code. */
+/**
+ * Forbids external resources, scripts and framing. No referrer is sent, because the URL may hold an
+ * authorization code.
+ */
 export const PAGE_HEADERS = {
   'content-type': 'text/html; charset=utf-8',
   'content-security-policy': [

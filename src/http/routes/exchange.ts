@@ -65,7 +65,7 @@ const CONTROL = /[^\t -~\xa0-\uffff]/;
 const START_PAGE: PageLink = { href: '/', text: 'Go to the start page' };
 const NO_HEADERS: ResponseHeaders = {};
 
-/** The creator must eventually call `answer`, `stream` or `reject`. */
+/** The creator must eventually call `answer`, `stream`, `reject` or `markUpgraded`. */
 export class Exchange {
   readonly method: string;
   /** As received, still percent-encoded, without the query. */
@@ -100,7 +100,7 @@ export class Exchange {
   private readonly address: ArrayBuffer;
   private ended = false;
   private settled = false;
-  /** Shed requests are not logged, because a log line costs as much as serving one. */
+  /** Shed requests are not logged individually, because a log line costs as much as serving one. */
   private shed = false;
   private sending: ResponseStream | undefined;
 

@@ -16,7 +16,8 @@ export interface CursorFormat<Position> {
 }
 
 export const BY_KEY: CursorFormat<string> = {
-  // Fits a full-length name in base64url. NFC can expand a character to three of four bytes each.
+  // Fits a full-length name in base64url. NFC can expand one character into three, of four bytes
+  // each.
   lengthMax: 4_096,
   write: (key) => Buffer.from(key).toString('base64url'),
   read: (text) => {

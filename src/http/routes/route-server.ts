@@ -74,8 +74,8 @@ export class RouteServer {
   }
 
   /**
-   * Handles a GET under `/api/`. Unlike kills and revocations, reads are never exempt from load
-   * shedding, so they are shed before parsing, which is much cheaper. Never throws.
+   * Handles a GET under `/api/`. Unlike kills and revocations, these reads are not exempt from load
+   * shedding, so one without a body is shed before parsing, which is much cheaper. Never throws.
    */
   serveRead(res: HttpResponse, req: HttpRequest): void {
     const { shedding, draining } = this.options.host;
@@ -214,7 +214,10 @@ export class RouteServer {
   }
 }
 
-/** A small, frequent call of a known gateway costs about as much to reject as to serve. */
+/**
+ * A small, frequent call of a known gateway costs about as much to reject as to serve, so only the
+ * actor's queue limits it.
+ */
 function isBoundedByMailbox({ call: { route, exchange }, bearer }: AcceptedCall): boolean {
   const isKnownGateway = typeof bearer === 'object' && bearer.kind === 'gateway';
   const isSmall = exchange.contentLength <= NEVER_SHED_BYTES_MAX && !exchange.isChunked;

@@ -248,7 +248,7 @@ export function onlyUser(caller: RouteCaller): string | undefined {
   return caller.kind === 'person' && !mayActAs(caller.roles, 'admin') ? caller.user : undefined;
 }
 
-/** The owner of an `Idempotency-Key`. A token and a user with the same name are distinct. */
+/** The owner of an `Idempotency-Key`. An admin token and a user with the same name are distinct. */
 export function principalOf({ type, id }: Party): string {
   return `${type}:${id}`;
 }

@@ -25,7 +25,7 @@ export interface Matched {
 
 /** A template that ends in this matches every deeper path that no other template matches. */
 const WILDCARD = '{rest}';
-/** Far more than the number of budgets, whose paths fill this cache. */
+/** Far more than the number of budgets, whose frequent routes have one path each. */
 const CACHED_MAX = 1_024;
 
 export class Router {

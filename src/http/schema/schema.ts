@@ -161,7 +161,7 @@ export function userName(): Struct<string, Leaf> {
   );
 }
 
-/** For bodies only. */
+/** For bodies only: a query's text is not converted to a boolean. */
 export function yesOrNo(description: string): Struct<boolean, Leaf> {
   const json = { type: 'boolean', description };
   return leaf('boolean', json, 'true or false', (value) => typeof value === 'boolean');

@@ -2,7 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import type { HttpRequest } from '../front-library.js';
 
 /**
- * Unlike a native request, it stays readable after its handler, but callers must not rely on that.
+ * Adapts a request of Node's `http`. Unlike a native request, it stays readable after its handler,
+ * but callers must not rely on that.
  */
 export class PortableRequest implements HttpRequest {
   private readonly url: string;

@@ -169,7 +169,7 @@ function bytesOf(text: Text): Buffer {
   return text instanceof ArrayBuffer ? Buffer.from(text) : Buffer.from(text);
 }
 
-/** Copies into a separate ArrayBuffer, as the native library provides. */
+/** Copies into a separate ArrayBuffer, which is the type that the native library passes. */
 function copied(bytes: Buffer): ArrayBuffer {
   return bytes.buffer.slice(bytes.byteOffset, bytes.byteOffset + bytes.length) as ArrayBuffer;
 }
