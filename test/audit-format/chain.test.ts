@@ -120,7 +120,7 @@ t.test('a checkpoint is due after 1,000 records, or an hour with new records', a
   t.equal(due(CHECKPOINT_RECORDS_MAX, 0), true);
   t.equal(due(1, CHECKPOINT_AGE_MAX_MS - 1), false);
   t.equal(due(1, CHECKPOINT_AGE_MAX_MS), true);
-  t.equal(due(0, CHECKPOINT_AGE_MAX_MS * 9), false, 'a chain that stands still makes none');
+  t.equal(due(0, CHECKPOINT_AGE_MAX_MS * 9), false, 'an idle chain needs no checkpoint');
 });
 
 t.test('a checkpoint of size n covers records 0 to n − 1 and becomes record n', async (t) => {

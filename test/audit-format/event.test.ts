@@ -72,7 +72,7 @@ t.test('a malformed event is rejected without echoing its values', async (t) => 
     }
   }
   const statement = () => encodeStatement(draftOf(), TEST_MASKING);
-  t.throws(statement, { code: 'evidence_invalid' }, 'nor is an event a statement');
+  t.throws(statement, { code: 'evidence_invalid' }, 'an event is not a statement');
 });
 
 t.test('a stored event round-trips to exactly the same text', async (t) => {
@@ -87,7 +87,7 @@ t.test('a stored event round-trips to exactly the same text', async (t) => {
   t.same(
     pieces.slice(2),
     ['"kind":"device.revoked","masked":["/data/password"],', `"ref":"${refOf(1)}",`, '"v":1}'],
-    'cut before its own fields, whatever names there are in its data',
+    'split at top-level fields, not at names in data',
   );
 });
 
@@ -143,7 +143,7 @@ t.test('a MAC binds an event to its writer and sequence number', async (t) => {
   t.notOk(isOutboxMac(secret!, { ...place, writer: 'w2' }, text, mac), 'another writer');
   t.notOk(isOutboxMac(secret!, place, text.replace('alice', 'malice'), mac), 'another event');
   t.notOk(isOutboxMac(other!, place, text, mac), 'another key');
-  t.notOk(isOutboxMac(secret!, place, text, mac.slice(1)), 'a part of it');
+  t.notOk(isOutboxMac(secret!, place, text, mac.slice(1)), 'a truncated MAC');
   t.not(
     outboxMac(secret!, { writer: 'w1', count: 12 }, text),
     outboxMac(secret!, { writer: 'w11', count: 2 }, text),

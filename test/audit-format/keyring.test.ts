@@ -51,7 +51,7 @@ t.test('a file may hold several keys, and the chain chooses among them', async (
   const keyring = parseKeyring(`old key\n${one}\nnew key\n${two}`);
   const second = parseKeyring(two).current;
   t.equal(keyring.keys.length, 2);
-  t.equal(keyring.current.id, parseKeyring(one).current.id, 'the first until told otherwise');
+  t.equal(keyring.current.id, parseKeyring(one).current.id, 'the first key is the default');
   const selected = keyring.select(second.id);
   t.equal(selected.current.id, second.id);
   t.same(selected.derive('x').secret, second.derive('x'));
@@ -105,7 +105,7 @@ t.test('an invalid key file is reported by block, without revealing its contents
       parseKeyring(text);
     } catch (error) {
       t.notMatch(String(error), new RegExp(body.slice(0, 12).replaceAll('+', '\\+')), name);
-      t.equal((error as Error).cause, undefined, 'nor does a cause');
+      t.equal((error as Error).cause, undefined, 'no cause is attached');
     }
   }
 });

@@ -103,7 +103,7 @@ t.test('an external signer produces the same records, with one request per batch
   });
   t.same(await linker.link(EMPTY, events), wanted);
   t.same(asked, [[one.current.id, 6]]);
-  t.same(await linker.link(tailOf(wanted), []), [], 'nothing is signed for nothing');
+  t.same(await linker.link(tailOf(wanted), []), [], 'an empty batch signs nothing');
   t.equal(asked.length, 1);
   const failing = pooledLinker(here, () => Promise.reject(new Error('the pool is closed')));
   await t.rejects(async () => failing.link(EMPTY, events), { message: 'the pool is closed' });
@@ -126,7 +126,7 @@ t.test('the newest record determines the next signing key', async (t) => {
   for (const pem of [pems[0], pems[2]]) {
     const other = directLinker(optionsOf(parseKeyring(pem)));
     const linking = () => other.link(tailOf([...rotated, ...after]), eventsOf(options, 1));
-    t.equal(await codeOf(linking), 'signing_key_missing', 'nobody else can go on');
+    t.equal(await codeOf(linking), 'signing_key_missing', 'another key cannot continue');
   }
 });
 
@@ -163,7 +163,7 @@ t.test('each outbox entry is chained once, in order and unchanged', async (t) =>
     t.throws(
       () => linker.link(tailOf(linker.link(EMPTY, [])), rows),
       { code, message },
-      `${name}, behind a record`,
+      `${name}, after a record`,
     );
   }
 });

@@ -65,7 +65,7 @@ t.test('pattern matches are masked in values, keys and the actor', async (t) => 
   t.notMatch(text, credential);
   const { by, data: stored, masked } = JSON.parse(text);
   t.match(stored.note, /^key \[hmac-sha256:[0-9a-f]{32}:[0-9a-f]{32}\]!$/);
-  t.equal(by.id, stored.note.slice(4, -1), 'the same value can be recognised');
+  t.equal(by.id, stored.note.slice(4, -1), 'equal values mask identically');
   const name = Object.keys(stored).find((key) => key.startsWith('['));
   t.same(masked, ['/by/id', '/data/note', `/data/${name}`, `/data/${name}/list/0`]);
 });

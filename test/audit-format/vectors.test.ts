@@ -41,7 +41,7 @@ function expectedOf({ status, pinned, records, firstBad, endBad, unchecked, rest
 
 t.test('the vectors in the folder are those that the generator writes', async (t) => {
   const named = cases.map(({ name }) => name);
-  t.equal(new Set(named).size, named.length, 'every name once');
+  t.equal(new Set(named).size, named.length, 'names are unique');
   t.equal(readFileSync(join(folder, 'cases.jsonl'), 'utf8'), cases.map(caseLine).join(''));
   for (const { files } of cases) {
     for (const [path, content] of files) {
@@ -66,7 +66,7 @@ t.test('halo-verify returns the expected result for every vector', async (t) => 
     if (key !== undefined) args.push('--key', join(keys, name));
     if (checkpoint !== undefined) args.push('--checkpoint', join(folder, checkpoint));
     const { exitCode, result } = await runVerify(...args);
-    t.equal(exitCode, exitCodes[wanted.status], `${name} ends as it must`);
+    t.equal(exitCode, exitCodes[wanted.status], `exit code of ${name}`);
     t.same(result === undefined ? REFUSED : expectedOf(result), wanted, name);
   }
 });

@@ -86,10 +86,10 @@ t.test('a stalled process measures how long it was stalled', async (t) => {
   const stalls = new StallMeter(() => nowMs);
   t.teardown(() => stalls.stop());
   nowMs += 40;
-  t.equal(stalls.since(1_000), 0, 'a busy machine is late all the time');
+  t.equal(stalls.since(1_000), 0, 'minor delays are not stalls');
   nowMs += 510;
   t.equal(stalls.since(1_000), 500);
-  t.equal(stalls.since(1_450), 100, 'no more than there was time');
+  t.equal(stalls.since(1_450), 100, 'capped at the elapsed time');
   t.equal(stalls.since(nowMs), 0);
 });
 
@@ -127,14 +127,14 @@ t.test("a deposed leader's deliveries are detected, except one in flight", async
   const evaluate = (deliveries: Delivery[], continued: { replica: string; atMs: number }[] = []) =>
     deposedDeliveries(deliveries, samples, 'l', replicaOf, continued);
   t.same(evaluate([by('r1', 900), by('r2', 1_900)]), [], 'each in its term');
-  t.same(evaluate([by('r1', 1_100)]), [], 'it had it a moment ago');
-  t.same(evaluate([by('r2', 999.5)]), [], 'it has it before anybody has looked');
+  t.same(evaluate([by('r1', 1_100)]), [], 'just after the term');
+  t.same(evaluate([by('r2', 999.5)]), [], 'before the first sample');
   t.same(evaluate([by('r1', 1_900)]), ['r1 delivered 1 to 2 while r2 led']);
-  t.same(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]), [], 'it was under way');
+  t.same(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]), [], 'already in flight');
   t.equal(
     evaluate([by('r1', 1_900), by('r1', 1_910)], [{ replica: 'r1', atMs: 1_890 }]).length,
     1,
-    'only one can have been',
+    'only one was in flight',
   );
   t.equal(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_200 }]).length, 1, 'long after');
   t.same(
@@ -146,6 +146,6 @@ t.test("a deposed leader's deliveries are detected, except one in flight", async
       [],
     ),
     [],
-    'nobody is known to lead',
+    'no known leader',
   );
 });

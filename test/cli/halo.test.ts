@@ -225,7 +225,7 @@ t.test('status shows every field that the server reports', async (t) => {
       'kill-list  actor-2  -      -              -               -         newer a 1',
       '',
     ].join('\n'),
-    'what only one actor has is told on its line, also what a newer server says',
+    'actor-specific and unknown fields are shown on the actor’s line',
   );
   t.equal(calls[0]?.path, '/v1/status');
   t.same(JSON.parse((await halo('status', '--json')).out), status);

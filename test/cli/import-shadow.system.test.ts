@@ -20,7 +20,11 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
   const dataDir = join(shadow.folder, 'data');
   const worker = await shadow.start(['--data-dir', dataDir]);
   for (const id of ['a', 'b', 'c']) await sendJob(worker, id);
-  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(
+    async () => (await shadowBudgetOf(worker))[1] === 0,
+    30_000,
+    'all holds settled',
+  );
   await worker.stop();
 
   const seen = async (...place: string[]): Promise<RanInProcess[]> => {

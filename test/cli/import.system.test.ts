@@ -67,7 +67,7 @@ t.test('all data from files reads the same after an import into a database', asy
   t.teardown(() => after.stop());
   const sinkResumed = async (): Promise<boolean> =>
     (await after.admin('GET', '/api/v1/audit/sinks')).json.items[0].cursor > lastSeq;
-  await eventually(sinkResumed, 20_000, 'a sink that goes on');
+  await eventually(sinkResumed, 20_000, 'the sink resuming');
   for (const [path, answer] of await readEverything(after, made)) {
     const expected = answers.get(path);
     t.equal(answer.status, 200, path);

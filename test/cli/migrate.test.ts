@@ -86,7 +86,7 @@ t.test('finish names the replica that is too old, and otherwise raises the forma
   await database.sql('UPDATE halo_store SET write_format = 1');
   const serving = urlFileOf(database.url);
   const finished = await run('--database-url-file', serving, '--finish');
-  t.match(finished, { exitCode: 0, out: /previously 1/ }, 'as the role that serves can');
+  t.match(finished, { exitCode: 0, out: /previously 1/ }, 'works with the serving role');
 });
 
 t.test('--new-epoch changes the epoch, even with the serving role', async (t) => {

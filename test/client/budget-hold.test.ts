@@ -47,7 +47,7 @@ t.test('a hold whose response was lost is retried and created once', async (t) =
   server.fault = (_, attempt) => (attempt < 5 ? 'cut' : undefined);
   const mixedUp = await budgets.hold([other], { id: hold.id });
   t.match(mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
-  t.equal(budgets.counts.waiting, 0, 'the other hold is left alone');
+  t.equal(budgets.counts.waiting, 0, 'the other hold is unaffected');
 });
 
 t.test('without a response, whenAway decides within the timeout', async (t) => {
@@ -68,7 +68,7 @@ t.test('without a response, whenAway decides within the timeout', async (t) => {
     { status: 404 },
   ] as const) {
     server.fault = () => fault;
-    t.same(await hold(), [false, true], 'it refuses unless told otherwise');
+    t.same(await hold(), [false, true], 'fails closed by default');
     t.same(await hold('refuse'), [false, true]);
     t.same(await hold('allow'), [true, true]);
   }
@@ -76,7 +76,7 @@ t.test('without a response, whenAway decides within the timeout', async (t) => {
   const { waiting } = budgets.counts;
   t.same(await hold('allow'), [true, true]);
   t.same(await hold(), [false, true]);
-  t.equal(budgets.counts.waiting, waiting, 'what was never sent need not be given back');
+  t.equal(budgets.counts.waiting, waiting, 'an unsent hold needs no release');
 });
 
 t.test('a hold that was denied for lack of a response is released', async (t) => {
@@ -163,7 +163,7 @@ t.test('holds are sent singly if the server lacks or rejects batches', async (t)
     t.same(paths(), ['hold-batches', 'holds', 'holds', 'holds']);
   }
   t.ok((await three()).every(({ allowed }) => allowed));
-  t.same(paths(), ['holds', 'holds', 'holds'], 'an older server is left alone with batches');
+  t.same(paths(), ['holds', 'holds', 'holds'], 'no more batches go to an older server');
 });
 
 t.test('a rate-limited batch is not retried hold by hold', async (t) => {
@@ -181,7 +181,7 @@ t.test('a malformed 200 leaves holds in doubt', async (t) => {
     server.fault = () => ({ status: 200, body });
     const holds = await Promise.all([budgets.hold(ITEMS), budgets.hold(ITEMS)]);
     t.ok(holds.every(({ allowed, isAway }) => isAway && !allowed));
-    t.equal(budgets.counts.waiting, 2, 'they are given back');
+    t.equal(budgets.counts.waiting, 2, 'the holds are released');
   }
 });
 
@@ -200,11 +200,11 @@ t.test('a release affects only its own hold', async (t) => {
   const item = { ...ITEMS[0]! };
   const hold = await budgets.hold([item], { id: 'one' });
   budgets.release(await budgets.hold([{ ...item, amount: 6 }], { id: 'one' }));
-  t.equal(budgets.counts.waiting, 0, 'not the one that had the id first');
+  t.equal(budgets.counts.waiting, 0, 'the original hold is not released');
   item.subject = 'bob';
   budgets.release(hold);
   await budgets.flush();
-  t.equal([...server.batches.values()].flat().at(-1)?.subject, 'ann', 'as it was asked for');
+  t.equal([...server.batches.values()].flat().at(-1)?.subject, 'ann', 'the original subject');
 });
 
 t.test('an ID that was released for lack of a response allows nothing', async (t) => {

@@ -73,7 +73,7 @@ t.test('every hold is settled or released, and counts once', async (t) => {
   await eventually(() => seen.has('allowed'), 20_000, 'a hold');
   await pause(1_500);
   await server.stop('SIGKILL');
-  await eventually(() => seen.size === 3, 20_000, 'holds without an answer');
+  await eventually(() => seen.size === 3, 20_000, 'unanswered holds');
   server = await HaloServer.start(installation, storage);
   proxy.retarget(targetOf(server));
   await Promise.all(calls);

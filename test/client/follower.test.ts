@@ -41,7 +41,7 @@ t.test('it sends the protocol and its token, and acknowledges each version', asy
   const first = await server.connection(0);
   t.equal(first.request.headers.authorization, 'Bearer secret');
   t.equal(first.request.headers['sec-websocket-protocol'], 'halo.kill-list.v1');
-  t.equal(first.since, null, 'it holds nothing');
+  t.equal(first.since, null, 'no list yet');
   first.send(snapshot(1, ['a'], true));
   first.send(snapshot(1, ['b']));
   first.send(delta(1, 2, ['c']));
@@ -50,7 +50,7 @@ t.test('it sends the protocol and its token, and acknowledges each version', asy
   first.send(heartbeat(2));
   await until(() => types().length >= 5);
   await until(() => first.acked.length >= 2);
-  t.same(first.acked, [1, 2], 'each version once, no half list');
+  t.same(first.acked, [1, 2], 'once per complete version');
   t.same(types(), ['connected', 'list', 'change', 'heartbeat', 'heartbeat']);
   t.equal(follower.copy.version, 2);
 });
@@ -84,7 +84,7 @@ for (const [what, frames] of [
     for (const frame of frames) first.send(frame);
     first.send(delta(7, 8, ['after']));
     const second = await server.connection(1);
-    t.equal(second.since, `${EPOCH}.7`, 'and nothing that came later was taken');
+    t.equal(second.since, `${EPOCH}.7`, 'later frames were not applied');
     await until(() => first.closed() !== undefined);
     t.equal(first.closed(), 4000);
     t.equal(types().includes('gap'), what !== 'what is no frame');
@@ -121,7 +121,7 @@ t.test('the reconnect delay depends on the close code', async (t) => {
     return { type: event?.type, ms: event && 'retryInMs' in event ? event.retryInMs : -1 };
   };
   const restart = await paused(0, 1012, '{"retryAfterMs":5000}');
-  t.ok(restart.ms >= 5_000 && restart.ms <= 5_250, `1012 when it was told: ${restart.ms}`);
+  t.ok(restart.ms >= 5_000 && restart.ms <= 5_250, `delay after 1012: ${restart.ms}`);
   for (const [index, code] of [1012, 1013, 4408, 1008].entries()) {
     const { type, ms } = await paused(index + 1, code);
     t.equal(type, 'disconnected');
@@ -131,7 +131,7 @@ t.test('the reconnect delay depends on the close code', async (t) => {
   t.equal(out.type, 'refused');
   t.ok(out.ms >= 60_000 && out.ms <= 90_000, `4403 rarely: ${out.ms}`);
   const odd = await paused(6, 1013, '{"retryAfterMs":1e12}');
-  t.ok(odd.ms <= 61_000, 'nobody is sent away for ever');
+  t.ok(odd.ms <= 61_000, 'the retry delay is capped');
 });
 
 t.test('a rejected upgrade is retried, and a rejected token rarely', async (t) => {
@@ -148,7 +148,7 @@ t.test('a rejected upgrade is retried, and a rejected token rarely', async (t) =
   server.refusal = { status: 401 };
   await until(() => last('refused') !== undefined);
   t.ok((last('refused') as { retryInMs: number }).retryInMs >= 60_000);
-  t.ok(follower.copy.find('agent', 'a', 0, 0), 'what is killed stays killed');
+  t.ok(follower.copy.find('agent', 'a', 0, 0), 'kills stay active');
   server.refusal = undefined;
   t.equal((await server.connection(1)).since, `${EPOCH}.7`);
 });
@@ -169,14 +169,14 @@ t.test('a new token is tried immediately, despite the old one’s backoff', asyn
   const second = await server.connection(1);
   t.equal(second.request.headers.authorization, 'Bearer rotated');
   const refused = events.find(({ type }) => type === 'refused') as { retryInMs: number };
-  t.ok(refused.retryInMs >= 60_000, 'the old one much later');
+  t.ok(refused.retryInMs >= 60_000, 'the old token backs off');
   server.refusal = { status: 429, headers: { 'retry-after': '60' } };
   second.socket.terminate();
   await until(() => server.refused > 0);
   server.refusal = undefined;
   token = 'again';
   const third = await server.connection(2);
-  t.equal(third.request.headers.authorization, 'Bearer again', 'too many refusals hold up none');
+  t.equal(third.request.headers.authorization, 'Bearer again', 'a new token is not delayed');
 });
 
 t.test('after a system sleep it reconnects immediately, despite any backoff', async (t) => {
@@ -193,10 +193,7 @@ t.test('after a system sleep it reconnects immediately, despite any backoff', as
   await until(() => first.acked.length > 0);
   first.socket.pause();
   sleptMs += 3_600_000;
-  t.ok(
-    (follower.copy.ageMs(currentMoment(clock)) ?? 0) >= 3_600_000,
-    'the list is as old as it is',
-  );
+  t.ok((follower.copy.ageMs(currentMoment(clock)) ?? 0) >= 3_600_000, 'the list keeps aging');
   const second = await server.connection(1);
   const event = events.find(({ type }) => type === 'disconnected');
   t.match(event, { reason: 'the machine resumed from sleep', retryInMs: 0 });
@@ -237,7 +234,7 @@ t.test('it disconnects from a silent server, but not from a slow one', async (t)
     first.socket.ping();
     await answered;
   }
-  t.equal(server.connections.length, 1, 'any bytes are a sign of life');
+  t.equal(server.connections.length, 1, 'any bytes count as liveness');
   first.socket.pause();
   clock.advance(14_000);
   t.equal(follower.isConnected, true);
@@ -265,7 +262,7 @@ t.test('servers are tried in turn, and the token is read for each attempt', asyn
   const first = await servers[0]!.connection(0);
   first.socket.terminate();
   const second = await servers[0]!.connection(1);
-  t.equal(second.request.headers.authorization, 'Bearer token-3', 'a token that cannot be read');
+  t.equal(second.request.headers.authorization, 'Bearer token-3', 'an unreadable token');
   second.socket.terminate();
   const third = await servers[1]!.connection(0);
   t.equal(third.request.headers.authorization, 'Bearer token-4');

@@ -24,7 +24,7 @@ t.test('a snapshot applies with its last page, and deltas build on it', async (t
   const copy = new KillListCopy();
   t.equal(copy.since, undefined);
   t.equal(take(copy, snapshot(7, ['a'], true)), 'part');
-  t.same(ids(copy), [], 'half a list is none');
+  t.same(ids(copy), [], 'a partial list is not applied');
   t.equal(take(copy, snapshot(7, ['b'])), 'changed');
   t.equal(copy.since, '0123456789abcdef.7');
   t.equal(take(copy, delta(7, 9, ['c'], ['a', 'never there'])), 'changed');
@@ -32,14 +32,14 @@ t.test('a snapshot applies with its last page, and deltas build on it', async (t
   t.equal(copy.version, 9);
   t.equal(take(copy, heartbeat(9)), 'current');
   t.ok(copy.find('agent', 'b', NOW, WALL));
-  t.ok(copy.find('agent', ' b ', NOW, WALL), 'blanks are no way past a kill');
+  t.ok(copy.find('agent', ' b ', NOW, WALL), 'whitespace does not bypass a kill');
   t.notOk(copy.find('model', 'b', NOW, WALL));
 });
 
 t.test('an out-of-sequence frame is a gap and changes nothing', async (t) => {
   const copy = new KillListCopy();
-  t.equal(take(copy, delta(0, 1, ['x'])), 'gap', 'a delta on nothing');
-  t.equal(take(copy, heartbeat(0)), 'gap', 'nor is a heartbeat a list');
+  t.equal(take(copy, delta(0, 1, ['x'])), 'gap', 'a delta before a snapshot');
+  t.equal(take(copy, heartbeat(0)), 'gap', 'a heartbeat before a snapshot');
   take(copy, snapshot(7, ['a']));
   for (const frame of [delta(8, 9, ['x']), delta(6, 8, ['x']), heartbeat(8), heartbeat(6)]) {
     t.equal(take(copy, frame), 'gap', JSON.stringify(frame));
@@ -56,7 +56,7 @@ t.test('the version never decreases within an epoch, and resets with a new one',
   const copy = new KillListCopy();
   take(copy, snapshot(7, ['a']));
   t.equal(take(copy, snapshot(6, ['old'])), 'gap');
-  t.equal(take(copy, delta(6, 7, ['old'])), 'known', 'a delta that came twice');
+  t.equal(take(copy, delta(6, 7, ['old'])), 'known', 'a duplicate delta');
   t.equal(take(copy, delta(3, 5, [], ['a'])), 'known');
   t.same([ids(copy), copy.version], [['a'], 7]);
   t.equal(take(copy, snapshot(7, ['a'])), 'current');
@@ -69,11 +69,11 @@ t.test('entries expire by the server’s clock, even without a frame', async (t)
   const endMs = WALL + 60_000;
   const end = new Date(endMs).toISOString();
   take(copy, { ...snapshot(1, []), entries: [entry('a', end), entry('b')] });
-  t.same(ids(copy, NOW, endMs - 1), ['a', 'b'], 'by the machine’s until a heartbeat came');
+  t.same(ids(copy, NOW, endMs - 1), ['a', 'b'], 'local clock until the first heartbeat');
   t.same(ids(copy, NOW, endMs), ['b']);
   take(copy, heartbeat(1, new Date(WALL).toISOString()));
-  t.same(ids(copy, NOW + 59_999, endMs + 1e9), ['a', 'b'], 'a machine’s clock that is ahead');
-  t.same(ids(copy, NOW + 60_000, 0), ['b'], 'or behind');
+  t.same(ids(copy, NOW + 59_999, endMs + 1e9), ['a', 'b'], 'local clock ahead');
+  t.same(ids(copy, NOW + 60_000, 0), ['b'], 'local clock behind');
   t.equal(copy.find('agent', 'a', NOW + 60_000, 0), undefined);
 });
 
@@ -83,18 +83,22 @@ t.test('the age counts from the server’s last proven read', async (t) => {
   t.equal(age(NOW), undefined);
   take(copy, snapshot(1, []), NOW);
   copy.answered(at(NOW - 200));
-  t.equal(age(NOW + 300), 500, 'from the question on: the answer may have been on its way since');
+  t.equal(age(NOW + 300), 500, 'age is measured from the request');
   copy.answered(at(NOW + 5_000));
-  t.equal(age(NOW + 5_000), 5_000, 'an answer is no word on the list');
+  t.equal(age(NOW + 5_000), 5_000, 'a response does not refresh the list');
   take(copy, { ...heartbeat(1, '2026-01-31T12:00:05.000Z'), ageMs: 70 }, NOW + 5_000);
   t.equal(age(NOW + 5_000), 70);
   copy.answered(at(NOW + 10_000));
   take(copy, heartbeat(1, '2026-01-31T12:00:05.000Z'), NOW + 10_000);
-  t.equal(age(NOW + 10_000), 5_070, 'a server that repeats itself knows nothing new');
+  t.equal(age(NOW + 10_000), 5_070, 'a repeated timestamp does not refresh it');
   take(copy, heartbeat(1, '2026-01-31T11:00:00.000Z'), NOW + 10_000);
-  t.equal(age(NOW + 10_000), 0, 'a clock that was put back is no reason to distrust');
-  t.equal(age(NOW + 10_000, WALL + NOW + 10_000 + 3_600_000), 3_600_000, 'it slept for an hour');
-  t.equal(age(NOW + 10_500, WALL), 500, 'the clock of the machine was put back');
+  t.equal(age(NOW + 10_000), 0, 'a clock set back adds no age');
+  t.equal(
+    age(NOW + 10_000, WALL + NOW + 10_000 + 3_600_000),
+    3_600_000,
+    'after a one-hour suspend',
+  );
+  t.equal(age(NOW + 10_500, WALL), 500, 'local clock set back');
 });
 
 t.test('invalid frames are rejected', async (t) => {

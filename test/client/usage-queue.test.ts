@@ -56,7 +56,7 @@ t.test('usage batches are retried under the same ID until counted', async (t) =>
   t.equal(server.batches.size, 1);
   const sent = server.requests.map(({ body }) => JSON.stringify(body));
   t.ok(sent.length >= faults.length, `${sent.length} requests`);
-  t.equal(new Set(sent).size, 1, 'the same each time');
+  t.equal(new Set(sent).size, 1, 'retries are identical');
   t.same(budgets.counts, { waiting: 0, counted: 100, refused: 0, lost: 0 });
   t.ok(events.every(({ type }) => type === 'delayed'));
 });
@@ -77,7 +77,7 @@ t.test('a full batch is sent immediately, and the rest after a second', async (t
   await budgets.flush();
   t.equal(server.used(long), 1_000);
   const bytes = server.requests.map(({ body }) => Buffer.byteLength(JSON.stringify(body)));
-  t.ok(Math.max(...bytes) < 1024 * 1024, 'a batch has an end in bytes, too');
+  t.ok(Math.max(...bytes) < 1024 * 1024, 'batches have a byte limit');
 });
 
 t.test('flush waits for earlier usage, but not for usage reported meanwhile', async (t) => {
@@ -90,19 +90,19 @@ t.test('flush waits for earlier usage, but not for usage reported meanwhile', as
   const [first, second] = [budgets.flush(options), budgets.flush(options)];
   budgets.report([use(4)]);
   t.same([await first, await second].length, 2);
-  t.ok(server.used() >= 3, 'both at once wait for all');
+  t.ok(server.used() >= 3, 'concurrent flushes wait for all');
   await until(() => server.used() === 7);
-  t.equal(await budgets.flush(), 0, 'nothing to wait for');
+  t.equal(await budgets.flush(), 0);
   server.fault = () => ({ status: 503 });
   budgets.report([use(8)]);
-  t.equal(await budgets.flush({ timeoutMs: 500 }), 1, 'it ends, and says what waits');
+  t.equal(await budgets.flush({ timeoutMs: 500 }), 1, 'returns the pending count on timeout');
 });
 
 t.test('usage of a budget unknown to a replica is retried for 10 minutes', async (t) => {
   const { server, budgets, events, clock } = await open(t);
   budgets.report([use(1), use(2, 'ann', 'new'), use(4)]);
   budgets.settle({ id: 'h' }, [use(8, 'bob', 'never')]);
-  t.equal(await budgets.flush(), 2, 'both wait, and nobody for them');
+  t.equal(await budgets.flush(), 2, 'both remain pending');
   t.equal(server.used(), 5);
   server.known.add('new');
   await until(() => server.used() === 7);
@@ -171,7 +171,7 @@ t.test('the queue is bounded, and overflow is reported and counted', async (t) =
   await budgets.flush();
   budgets.report([use(1)]);
   await budgets.flush();
-  t.equal(server.used(), waiting + 1, 'there is room again');
+  t.equal(server.used(), waiting + 1, 'capacity is available again');
 });
 
 t.test('a permanently failing batch blocks no other', async (t) => {
@@ -262,6 +262,6 @@ t.test('a record with an object as its subject is rejected before batching', asy
   const { server, budgets } = await open(t);
   budgets.report([use(1), use(2, JSON.parse('{"__proto__":1}'))]);
   await budgets.flush();
-  t.equal(server.requests[0]!.body.records.length, 1, 'a server refuses all of such a body');
+  t.equal(server.requests[0]!.body.records.length, 1, 'a server would reject the whole body');
   t.match(budgets.counts, { counted: 1, refused: 1 });
 });

@@ -63,7 +63,7 @@ t.test('unsent usage is sent by the next process that opens the spool', async (t
   t.equal(await first.budgets.close({ timeoutMs: 500 }), 4);
   t.equal(first.budgets.counts.lost, 0);
   server.fault = () => undefined;
-  t.equal(await open(t, server.url, folder).budgets.close(), 1, 'however short it is open');
+  t.equal(await open(t, server.url, folder).budgets.close(), 1, 'even if closed immediately');
   t.equal(server.used(), 7);
   server.known.add('new');
   t.equal(await open(t, server.url, folder).budgets.close(), 0);
@@ -85,7 +85,7 @@ t.test('running processes that share a spool do not take each other’s batches'
   await clients[0]!.budgets.close({ timeoutMs: 0 });
   server.fault = () => undefined;
   await until(() => filesIn(folder).length === 0);
-  t.equal(server.used(), 3, 'those that live on look for what others have left');
+  t.equal(server.used(), 3, 'running processes adopt orphaned files');
 });
 
 t.test('a torn line, a damaged file or a newer format affects nothing else', async (t) => {
@@ -113,7 +113,7 @@ t.test('a torn line, a damaged file or a newer format affects nothing else', asy
   await budgets.close();
   t.same(events, []);
   const left = readdirSync(folder, { recursive: true }).map(String);
-  t.equal(left.filter((name) => name.endsWith('.jsonl')).length, 1, 'the later version’s');
+  t.equal(left.filter((name) => name.endsWith('.jsonl')).length, 1, 'the newer version’s file');
   t.ok(left.some((name) => name.endsWith('notes.txt')));
 });
 
@@ -158,7 +158,7 @@ t.test('rejected records count once after a crash while they are requeued', asyn
   first.budgets.report([use(1, 'new')]);
   t.equal(await first.budgets.close(), 1);
   const [name = ''] = filesIn(folder);
-  t.match(name, /\.1\.jsonl$/, 'they have a batch of their own');
+  t.match(name, /\.1\.jsonl$/, 'a separate batch');
   const whole = name.replace('.1.jsonl', '.jsonl');
   writeFileSync(join(folder, whole), readFileSync(join(folder, name)));
   server.known.add('new');
@@ -188,7 +188,7 @@ t.test('leftover batches are adopted only up to the queue’s capacity', async (
   const { budgets, clock } = open(t, server.url, `${folder}/all`, { waitingBytesMax: 1_000 });
   await until(() => budgets.counts.waiting > 0);
   await until(() => server.requests.length > 1);
-  t.equal(budgets.counts.waiting, 20, 'with the batch that fills it');
+  t.equal(budgets.counts.waiting, 20);
   server.fault = () => undefined;
   clock.advance(60_000);
   await until(() => server.used() === 30);
@@ -243,10 +243,10 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
     return `${code} ${out.trim()}`;
   };
   t.equal(await runs('budgets.report([use]);'), '0 ');
-  t.equal(server.requests.length, 0, 'it did not stay for that');
+  t.equal(server.requests.length, 0, 'exit was not delayed');
   server.fault = (_, attempt) => (attempt < 3 ? { status: 503 } : undefined);
   const wait = 'console.log(await budgets.close());';
-  t.equal(await runs('budgets.report([use]);', wait), '0 0', 'who waits is waited for');
+  t.equal(await runs('budgets.report([use]);', wait), '0 0', 'an explicit wait completes');
   t.equal(server.used(), 2);
   server.fault = () => ({ status: 503 });
   t.equal(await runs('console.log((await budgets.hold([use])).isAway);'), '0 true');
@@ -257,7 +257,7 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
   writeFileSync(join(folder, 'cluster.mjs'), `${begin}${primary}`);
   const cluster = spawn(process.execPath, [join(folder, 'cluster.mjs')], { stdio: 'inherit' });
   t.same(await once(cluster, 'exit'), [0, null]);
-  t.equal(server.used(), 3, 'a worker of a cluster has a part of its own');
+  t.equal(server.used(), 3, 'a cluster worker has its own spool');
 });
 
 t.test('a gateway that is killed repeatedly loses nothing and counts once', async (t) => {
@@ -296,7 +296,7 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
     all.filter((subject) => !counted.has(subject)),
     [],
   );
-  t.ok(uses.length - printedCount <= 4, 'at most the one that was being said, each time');
+  t.ok(uses.length - printedCount <= 4, 'at most one unprinted record per kill');
 });
 
 t.test('a batch is reloaded from disk as sent, including its invalid records', async (t) => {

@@ -94,10 +94,10 @@ t.test('the image is based on a Node 24 tag and runs as an unprivileged user', a
   t.equal(dockerfileStages().length, 2);
   t.match(build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
   t.match(final[0], { name: 'FROM', text: 'node:24-trixie-slim' });
-  t.match(instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a number that is not root');
+  t.match(instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a numeric non-root user');
   t.same(instructions('STOPSIGNAL'), ['SIGTERM']);
-  t.same(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`], 'and nothing else');
-  t.equal(instructions('RUN').length, 1, 'nothing is installed into it');
+  t.same(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`]);
+  t.equal(instructions('RUN').length, 1, 'no extra install step');
   const health = /^(?:--\S+ )*CMD (\[.*\])$/.exec(instructions('HEALTHCHECK')[0] ?? '')?.[1];
   const forms = [health, ...instructions('ENTRYPOINT'), ...instructions('CMD')];
   for (const form of forms) {
@@ -133,7 +133,7 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
   for (const name of ['LICENSE', 'docs/reference/errors.md', 'migrations/0001_init.sql']) {
     t.ok(files.includes(name), name);
   }
-  t.ok(files.includes('dist/src/native/LICENSE'), 'licences go with what they are for');
+  t.ok(files.includes('dist/src/native/LICENSE'), 'licenses ship with the code');
   t.same(
     files.filter((file) => /^dist\/(?!src\/)|^(src|test|load)\//.test(file)),
     [],
@@ -181,11 +181,11 @@ t.test('the installed server writes only to its data directory', async (t) => {
   const port = await freePort();
   const data = newDataFolder();
   const before = listFiles(installed).map((file) => [file, statSync(file).mtimeMs]);
-  t.notOk(isHealthy(port), 'nobody answers yet');
+  t.notOk(isHealthy(port), 'not listening yet');
   const { child, url } = await startInstalled(t, port, data);
   t.ok(isHealthy(port));
   const enrolled = await enrollWithProof(url, readFileSync(join(data, 'admin-token'), 'utf8'));
-  t.equal(enrolled.status, 201, 'a proof is verified, in a thread of the pool');
+  t.equal(enrolled.status, 201, 'a pool thread verifies the proof');
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
   const ended = once(child, 'exit');
@@ -195,7 +195,7 @@ t.test('the installed server writes only to its data directory', async (t) => {
   t.same(
     listFiles(installed).map((file) => [file, statSync(file).mtimeMs]),
     before,
-    'nothing was written beside the program',
+    'the install directory is unchanged',
   );
 });
 
@@ -242,7 +242,7 @@ t.test('--front native without that library is a one-sentence usage error', asyn
   );
   t.equal(status, 2);
   t.equal(stderr, `--front native is unavailable: ${WITHOUT_NATIVE}.\n`);
-  t.same(readdirSync(data), [], 'nothing was begun');
+  t.same(readdirSync(data), [], 'no data was written');
 });
 
 /** Starts the image's process 1 in a PID namespace of its own, with the server as its child. */

@@ -52,8 +52,8 @@ for (const [heading, wanted] of [
     );
     for (const [name, purpose = '', license = '', reason = ''] of rows) {
       const stated = readPackage(`node_modules/${nameIn(name)}/package.json`).license;
-      t.equal(license, CORRECTED_LICENSES[nameIn(name)] ?? stated, `${name} has that licence`);
-      t.ok(purpose.length > 10 && reason.length > 10, `${name} says what for and why`);
+      t.equal(license, CORRECTED_LICENSES[nameIn(name)] ?? stated, `license of ${name}`);
+      t.ok(purpose.length > 10 && reason.length > 10, `${name} has a purpose and reason`);
     }
   });
 }
@@ -87,7 +87,7 @@ t.test('the npm package contains only the native libraries that it needs', async
   );
   t.ok(files.some(({ path }) => path === 'dist/src/native/LICENSE'));
   t.ok(unpackedSize < PACKED_BYTES_MAX, `${Math.round(unpackedSize / 1e6)} MB`);
-  t.notOk(root.dependencies?.['uWebSockets.js'], 'which would bring all of them');
+  t.notOk(root.dependencies?.['uWebSockets.js'], 'it would install every binary');
 });
 
 t.test('no dependency requires a newer Node than the project does', async (t) => {

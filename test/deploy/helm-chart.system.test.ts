@@ -97,7 +97,7 @@ function testManifests(charts: ChartRenderer): void {
     t.same(faultsOf(all.filter(isTyped)), []);
     t.notOk(all.some(({ kind }) => kind === 'Secret'));
     const wrong = { ...only(rendered[0]!.manifests, 'StatefulSet'), spec: { replica: 1 } };
-    t.match(faultsOf([wrong]), [/"replica"' does not exist/], 'and a slip would be found');
+    t.match(faultsOf([wrong]), [/"replica"' does not exist/], 'a typo is detected');
   });
 
   t.test('the shipped alerts match the pods’ job label', async (t) => {
@@ -110,7 +110,7 @@ function testManifests(charts: ChartRenderer): void {
       .filter(({ kind }) => kind === 'Service')
       .flatMap((service) => service.spec.ports)
       .filter(({ name }: any) => name === spec.endpoints[0].port);
-    t.equal(ports.length, 1, 'each pod is asked once');
+    t.equal(ports.length, 1, 'each pod is scraped once');
 
     const [, command = ''] = /\n( *\{ printf [\s\S]*?\}) \| kubectl apply/.exec(PAGE) ?? [];
     const rule = spawnSync('/bin/sh', ['-c', command], { cwd: ROOT, encoding: 'utf8' });
@@ -151,7 +151,7 @@ function testInvalidValues(charts: ChartRenderer): void {
     };
     const { manifests } = charts.render(IMAGE, scaled);
     const { spec } = only(manifests, 'StatefulSet');
-    t.notOk('replicas' in spec, 'the number is an autoscaler’s');
+    t.notOk('replicas' in spec, 'the autoscaler sets replicas');
     t.same(Object.keys(spec.template.spec.securityContext), [
       'fsGroupChangePolicy',
       'runAsNonRoot',
@@ -203,7 +203,7 @@ function testPods(charts: ChartRenderer): void {
       const { spec } = only(manifests, kind).spec.template;
       const { command } = spec.containers[0].lifecycle.preStop.exec;
       const seconds = Number(command[1]) + options.shutdownGraceMs / 1_000;
-      t.equal(spec.terminationGracePeriodSeconds, seconds + 10, 'Kubernetes waits for its end');
+      t.equal(spec.terminationGracePeriodSeconds, seconds + 10, 'the grace period covers shutdown');
     }
   });
 }
@@ -304,7 +304,7 @@ function testLabels(charts: ChartRenderer): void {
       labels: { team: 'platform' },
       annotations: { [main]: 'git-sync' },
     });
-    t.match(spec.template.metadata.labels, spec.selector.matchLabels, 'Kubernetes demands it');
+    t.match(spec.template.metadata.labels, spec.selector.matchLabels, 'required by Kubernetes');
     t.equal(only(manifests, 'ServiceMonitor').metadata['labels'].team, 'monitoring');
     t.equal(only(manifests, 'PersistentVolumeClaim').metadata['annotations'][keep], 'delete');
   });
@@ -332,7 +332,7 @@ function testUpgrades(charts: ChartRenderer): void {
     t.equal(kept['helm.sh/resource-policy'], 'keep');
     const job = only(between.manifests, 'Job');
     t.match(job.metadata['annotations'], { 'helm.sh/hook': 'pre-install,pre-upgrade' });
-    t.notOk(job.spec.template.spec.serviceAccountName, 'it runs before there is one');
+    t.notOk(job.spec.template.spec.serviceAccountName, 'runs before the account exists');
   });
 
   t.test('the documented cluster takes over the documented claims', async (t) => {

@@ -74,7 +74,7 @@ t.test('every metric is documented, and every documented metric exists', async (
     scrape = await (await fetch(`${server.metricsUrl}/metrics`)).text();
     return scrape.includes('halo_fleet_devices');
   };
-  await eventually(isCounted, 30_000, 'the first count of the fleet');
+  await eventually(isCounted, 30_000, 'the first fleet count');
   const types = new Map(
     [...scrape.matchAll(/^# TYPE (halo_\S+) (\S+)$/gm)].map(([, a, b]) => [a, b]),
   );

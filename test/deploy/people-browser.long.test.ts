@@ -72,7 +72,7 @@ if (!hasChromium() || !hasNginx()) {
     const context = await chromium.fresh();
     const page = await signedIn(context, `${APPLICATION}/reports?of=may&page=2`);
     const [one, two] = halo.servers as [HaloServer, HaloServer];
-    t.equal(page.url(), `${APPLICATION}/reports?of=may&page=2`, 'back where they wanted to go');
+    t.equal(page.url(), `${APPLICATION}/reports?of=may&page=2`, 'redirected to the original URL');
     t.equal(await userOn(page), USER);
     await page.click('a');
     t.equal(page.url(), `${APPLICATION}/next`);
@@ -84,19 +84,19 @@ if (!hasChromium() || !hasNginx()) {
     const callCount = application.noted.length;
     for (const _ of halo.servers) {
       await page.goto(`${APPLICATION}/next`);
-      t.match(page.url(), `${HOME}/auth/callback`, 'the provider still knows them');
+      t.match(page.url(), `${HOME}/auth/callback`, 'the provider session remains');
       t.match(await page.textContent('body'), /user_inactive/);
     }
-    t.equal(application.noted.length, callCount, 'the application hears nothing');
+    t.equal(application.noted.length, callCount, 'the application is not called');
     provider.account = 'bob';
     await page.click('text=another account');
     await page.waitForURL(`${APPLICATION}/next`);
-    t.equal(await userOn(page), 'bob@example.com', 'whoever has another account can use it');
+    t.equal(await userOn(page), 'bob@example.com', 'another account can sign in');
     provider.account = 'ann';
     await context.clearCookies();
     await one.admin('POST', `${path}/reinstate`, reason);
     await page.goto(`${APPLICATION}/`);
-    t.equal(await userOn(page), USER, 'and they sign in again');
+    t.equal(await userOn(page), USER, 'signed in again');
     await context.close();
   });
 
@@ -110,7 +110,7 @@ if (!hasChromium() || !hasNginx()) {
     const posted = other.waitForRequest(`${HOME}/auth/logout`);
     await other.click('button');
     const { origin } = await (await posted).allHeaders();
-    t.equal(origin, HOME, 'older browsers say only by this where the button is');
+    t.equal(origin, HOME, 'older browsers send only Origin');
     await other.waitForURL(`${provider.issuer}/**`);
     t.equal(await sessionsOf(halo.servers[0]), held - 1);
     const names = (await context.cookies([HOME, APPLICATION])).map(({ name }) => name);
@@ -118,7 +118,7 @@ if (!hasChromium() || !hasNginx()) {
     provider.account = undefined;
     await context.clearCookies({ domain: '127.0.0.1' });
     await page.click('a');
-    t.match(await page.textContent('body'), /sign_in_refused/, 'a sign-in is asked for');
+    t.match(await page.textContent('body'), /sign_in_refused/, 'sign-in is required');
     provider.account = 'ann';
     await context.close();
   });
@@ -149,7 +149,7 @@ if (!hasChromium() || !hasNginx()) {
         await page.unrouteAll();
       }
     }
-    t.equal(await sessionsOf(halo.servers[1]), held, 'nothing has ended');
+    t.equal(await sessionsOf(halo.servers[1]), held, 'no session ended');
     await page.goto(`${HOME}/`);
     t.match(await page.textContent('body'), `Signed in as ${USER}`);
     await context.close();
@@ -171,7 +171,7 @@ if (!hasChromium() || !hasNginx()) {
       if (status === 401) location.href = '/auth/login?return=/three';
       return status;
     })`);
-    t.equal(status, 401, 'a script is told, and not redirected');
+    t.equal(status, 401, 'a script gets 401, not a redirect');
     await page.waitForURL(`${APPLICATION}/three`);
     t.equal(await userOn(page), USER);
     await context.close();

@@ -33,7 +33,7 @@ if (!hasHaproxy()) {
     const many = (count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, index) => [`x-${index}`, 'a']));
     t.equal((await getDevice(many(80))).status, 200);
-    t.equal((await getDevice(many(120))).status, 400, 'and not for ever without an answer');
+    t.equal((await getDevice(many(120))).status, 400, 'rejected instead of hanging');
     const old = await rawRequest(proxy.port, 'GET /healthz HTTP/1.0\r\n\r\n');
     t.match(old.text, /^HTTP\/1\.1 400 /, 'Halos cannot parse HTTP/1.0');
     const forged = { 'x-forwarded-for': '10.9.9.9', forwarded: 'for=10.9.9.9' };

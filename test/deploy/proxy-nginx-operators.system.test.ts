@@ -49,7 +49,7 @@ if (!hasNginx()) {
     const { id: value } = (await scim('Users', { userName: 'ann' })).json;
     const members = Array(20_000).fill({ value, display: 'Somebody with a name of their own' });
     const group = await scim('Groups', { displayName: 'Everybody', members });
-    t.equal(group.status, 201, 'a large group of a directory service');
+    t.equal(group.status, 201, 'a large SCIM group');
 
     const url = `wss://127.0.0.1:${nginx.port}/api/v1/kill-list/stream`;
     const stream = new WebSocket(url, SUBPROTOCOL, {

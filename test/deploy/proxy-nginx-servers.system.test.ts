@@ -143,7 +143,7 @@ if (!hasNginx()) {
       json: { retryable: true },
     });
     await halo.cluster.server.restart();
-    await eventually(async () => (await status()) === 200, 15_000, 'the store is back');
+    await eventually(async () => (await status()) === 200, 15_000, 'storage recovery');
   });
 
   t.test('a rolling restart of both replicas under load fails no request', async (t) => {
@@ -171,7 +171,7 @@ if (!hasNginx()) {
       const before = allowedCount;
       ended.push(halo.servers[index]!);
       t.equal(await replace(site, index), 0);
-      await eventually(() => allowedCount > before + 100, 60_000, 'load on the new one');
+      await eventually(() => allowedCount > before + 100, 60_000, 'load on the new replica');
     }
     isRunning = false;
     await Promise.all(clients);

@@ -94,9 +94,9 @@ if (!hasNginx()) {
     for (const bad of ['x'.repeat(129), 'with space', 'a"b']) {
       await visit(nginx, '/', { headers: { 'x-request-id': bad, traceparent: bad } });
       const [id = ''] = halos[0]!.last('x-request-id');
-      t.match(id, /^[0-9a-f]{32}$/, 'nginx makes one of its own');
+      t.match(id, /^[0-9a-f]{32}$/, 'nginx generates its own id');
       t.same(halos[0]?.last('traceparent'), []);
-      t.same(application.last('x-request-id'), [id], 'the application has the same');
+      t.same(application.last('x-request-id'), [id], 'the application gets the same id');
     }
   });
 
@@ -119,7 +119,7 @@ if (!hasNginx()) {
     t.same(application.last('authorization'), [], 'and never sees the credential');
     halos[0]!.behaviour = answering(200);
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
-    t.same(identityHeaders(), [], 'what Halos does not say is not there');
+    t.same(identityHeaders(), [], 'no identity header is forged');
     const hiding = { connection: 'keep-alive, X-Halo-User' };
     t.equal((await visit(nginx, '/', { bearer: 'credential', headers: hiding })).status, 400);
   });
@@ -173,7 +173,7 @@ if (!hasNginx()) {
         t.equal(response.json.retryable, status === 429 || status === 503, label);
       }
     }
-    t.same(application.noted, [], 'the application was never asked');
+    t.same(application.noted, [], 'the application was not called');
   });
 
   t.test('the application’s responses pass unchanged, whatever their status', async (t) => {
@@ -194,10 +194,14 @@ if (!hasNginx()) {
         t.equal((await visit(nginx, '/', { bearer: 'credential' })).status, 200);
       }
     }
-    t.ok(halos[0]!.noted.length >= 10, 'it was asked all the time, so that it is back at once');
+    t.ok(halos[0]!.noted.length >= 10, 'the failing replica is still tried');
     await halos[0]!.stop();
     for (let index = 0; index < 10; index += 1) {
-      t.equal((await visit(nginx, '/', { bearer: 'credential' })).status, 200, 'it is gone');
+      t.equal(
+        (await visit(nginx, '/', { bearer: 'credential' })).status,
+        200,
+        'with a replica down',
+      );
     }
   });
 
@@ -213,12 +217,12 @@ if (!hasNginx()) {
       );
     }
     for (const one of halos) one.behaviour = allowing;
-    t.equal((await visit(nginx, '/')).status, 200, 'and none was left out for a while');
+    t.equal((await visit(nginx, '/')).status, 200, 'no replica was marked down');
     for (const one of halos) one.behaviour = answering(429, { 'retry-after': '5' });
     const before = halos[0]!.noted.length + halos[1]!.noted.length;
     t.equal((await visit(nginx, '/')).status, 429);
     const after = halos[0]!.noted.length + halos[1]!.noted.length;
-    t.equal(after, before + 1, 'a client that is to slow down is not tried elsewhere');
+    t.equal(after, before + 1, 'a rate-limited request is not retried');
   });
 
   t.test('a silent replica times out, and the client gets 503', async (t) => {
@@ -242,7 +246,7 @@ if (!hasNginx()) {
     for (let index = 0; index < 40; index += 1) await visit(nginx, '/', { bearer: 'credential' });
     const [halo] = halos;
     t.equal(halo?.noted.length, 40);
-    t.ok(halo!.connections <= 2, 'one for each of two workers');
+    t.ok(halo!.connections <= 2, 'one per worker');
     const idleSinceMs = Date.now();
     await until(() => halo?.open.size === 0, 20_000);
     const idleMs = Date.now() - idleSinceMs;
@@ -288,7 +292,7 @@ if (!hasNginx()) {
     t.equal((await visit(nginx, path, { bearer: 'one', headers: { cookie } })).status, 200);
     t.match(application.noted, [{ url: path }]);
     t.match(halos[0]?.noted, [{ url: '/api/v1/auth/device' }]);
-    t.equal((await visit(nginx, path + path)).status, 414, 'there is an end to it');
+    t.equal((await visit(nginx, path + path)).status, 414, 'URL length is limited');
   });
 
   t.test('a duplicate credential is rejected, and an oversized one is not forwarded', async (t) => {
@@ -301,7 +305,7 @@ if (!hasNginx()) {
     await visit(nginx, '/', { bearer: 'x'.repeat(1_000) });
     t.same(halos[0]?.last('authorization'), [`Bearer ${'x'.repeat(1_000)}`]);
     await visit(nginx, '/');
-    t.same(halos[0]?.last('authorization'), [], 'none is none');
+    t.same(halos[0]?.last('authorization'), [], 'no header is added');
   });
 
   t.test('the internal location and Halos’ other routes are not exposed', async (t) => {
@@ -314,7 +318,7 @@ if (!hasNginx()) {
       '/api/v1/enroll/',
       '/api/v1/enrollment-tokens',
     ]) {
-      t.equal((await visit(nginx, path)).status, 401, `${path} is a page like any other`);
+      t.equal((await visit(nginx, path)).status, 401, `${path} is protected`);
       t.match(halos[0]?.noted.at(-1), { url: '/api/v1/auth/device' });
     }
   });

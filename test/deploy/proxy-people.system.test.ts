@@ -61,7 +61,7 @@ async function checkSite(
     ]);
     const [passed = ''] = application.last('cookie');
     t.match(passed, /^a=1; .*b=2; .*c=3+$/, 'the application has its own cookies');
-    t.equal(passed.includes(secret), !hidesSession, 'and the session only behind Traefik');
+    t.equal(passed.includes(secret), !hidesSession, 'the session passes only with Traefik');
   }
   // An application can set a cookie of the same name, which browsers then send as well.
   for (const copies of [1, 5]) {
@@ -75,7 +75,7 @@ async function checkSite(
   }
   const departments = Array.from({ length: 1_000 }, (_, at) => `/会社/営業部/第${at}課`);
   const busy = `__Host-halo_session=${sessions.signIn({ groups: departments })}`;
-  t.equal((await get('/page', { cookie: busy })).status, 200, 'more groups than a header takes');
+  t.equal((await get('/page', { cookie: busy })).status, 200, 'groups exceed the header limit');
   const some = application.last('x-halo-groups')[0]?.split(',').map(decodeURIComponent) ?? [];
   t.ok(some.length > 300, `${some.length} groups`);
   t.same(some, departments.slice(0, some.length));
@@ -95,7 +95,7 @@ async function checkSite(
   t.match(posted, { status: 401, text: PAGE_STYLE }, 'a browser gets an error page');
   const signIn = await get('/auth/nothing-here', { cookie, ...NAVIGATING });
   t.match(signIn, { status: 404, json: { code: 'route_unknown' } }, 'Halos serves /auth/');
-  t.equal(application.noted.length, seen, 'nobody else got to the application');
+  t.equal(application.noted.length, seen, 'no other request was forwarded');
 }
 
 if (!hasNginx()) {
@@ -110,7 +110,7 @@ if (!hasNginx()) {
     await checkSite(t, site, get, `https://${HOST}`);
     const many = Object.fromEntries(Array.from({ length: 120 }, (_, at) => [`x-${at}`, 'a']));
     const signIn = await visit(nginx, '/auth/nothing-here', { headers: many });
-    t.equal(signIn.json.code, 'route_unknown', 'also with more headers than Halos reads');
+    t.equal(signIn.json.code, 'route_unknown', 'also with excess headers');
   });
 
   t.test('an nginx location can be restricted to groups', async (t) => {
@@ -205,7 +205,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const address = `${origin}/a%20page?of=x&and=y`;
     const page = await browser.open(address);
     t.match(page, { status: 200, text: 'page', url: address });
-    t.ok(page.trail.length > 3, 'by way of the identity provider');
+    t.ok(page.trail.length > 3, 'via the identity provider');
     t.same(application.last('x-halo-user'), ['ann@example.com']);
     t.match(application.noted, [{ url: '/a%20page?of=x&and=y' }]);
     t.same((await browser.open(address)).trail, [address], 'the next one needs no sign-in');

@@ -84,7 +84,7 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
     t.ok(exposure <= EXPOSURE_MAX, `exposure ${exposure}`);
   }
   const wrong = installUnit(t, { 'postgres.conf': '[Service]\nLoadCredentials=a:/b\n' });
-  t.match(analyze('verify', wrong).said, /Unknown key/, 'and would say what it does not take');
+  t.match(analyze('verify', wrong).said, /Unknown key/, 'an unknown key is reported');
 });
 
 t.test('the device daemon runs as its user, and stays stopped once revoked', async (t) => {

@@ -42,7 +42,7 @@ onEachBackend(
     const first = await two.ask(labels).set(again);
     t.match(first, { label: 'bar', setAtMs: Number });
     await one.ask(labels).set(set);
-    t.same(await one.ask(labels).set(again), first, 'the first answer is repeated');
+    t.same(await one.ask(labels).set(again), first, 'the first response is replayed');
     const reserved = { ...set, label: 'halos:own' };
     t.equal(await codeOf(() => one.ask(labels).set(reserved)), 'label_reserved');
     t.equal(await labelOf(one), 'kiosk');

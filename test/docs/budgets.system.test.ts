@@ -121,32 +121,32 @@ t.test('the documented gateway stays correct during a control plane outage', asy
   const answers = [first.ask('one'), model.answer(0)];
   t.match(await answers[0], /^200 \{"usage"/);
   t.equal(model.calls[0]!.prompt, 'one');
-  await eventually(async () => (await used(server)) === 3_000, 20_000, 'what it did cost');
+  await eventually(async () => (await used(server)) === 3_000, 20_000, 'the actual cost');
   const refused = first.ask('two');
   await model.answer(1, 400);
   t.match(await refused, /^400 /);
-  await eventually(async () => (await used(server)) === 3_000, 20_000, 'what was given back');
+  await eventually(async () => (await used(server)) === 3_000, 20_000, 'the hold’s release');
   await model.away(async () => t.match(await first.ask('nobody there'), /^502 /));
-  await eventually(async () => (await used(server)) === 3_000, 20_000, 'nobody was paid');
+  await eventually(async () => (await used(server)) === 3_000, 20_000, 'no charge');
   const result = first.ask('three');
   await until(() => model.calls.length === 3);
   t.match(
     await first.ask('four'),
     /^429 .*"subject":"ann","limit":26000,"used":23000/,
-    'what is in flight counts',
+    'in-flight holds count',
   );
   await server.stop('SIGKILL');
   t.match(await first.ask('five'), /^503 .*Halos is unavailable/);
   await model.answer(2);
-  t.match(await result, /^200 /, 'what was let through is finished');
-  t.equal(model.calls.length, 3, 'nothing was paid for without a hold');
+  t.match(await result, /^200 /, 'an admitted call completes');
+  t.equal(model.calls.length, 3, 'no model call without a hold');
   first.gateway.kill('SIGKILL');
   const again = await startServer(t, installation);
   const second = await start(again);
   const exited = once(second.gateway, 'exit');
   second.gateway.kill('SIGTERM');
   t.same(await exited, [0, null]);
-  t.equal(await used(again), 6_000, 'what was used while it was away');
+  t.equal(await used(again), 6_000, 'usage during the outage');
 });
 
 t.test('one hold limits a user, a team and a tree, and a denial gives the reason', async (t) => {
@@ -168,7 +168,7 @@ t.test('one hold limits a user, a team and a tree, and a denial gives the reason
     '429 {"refusedBy":[{"budget":"tree","subject":"run-1","limit":39999,"used":20000}]}',
   );
   t.match(await ask('nobody', {}), /^400 /);
-  t.match(await ask('no team'), /^500 \{"problem":"\w+"/, 'a wrong question is no full budget');
+  t.match(await ask('no team'), /^500 \{"problem":"\w+"/, 'a bad request is not a 429');
   const exited = once(gateway, 'exit');
   gateway.kill('SIGINT');
   await model.answer(0);
@@ -211,5 +211,5 @@ t.test('the documented commands create a token and show the usage', async (t) =>
   t.match((await answered).stdout, /^HTTP\/1\.1 200 [\s\S]*"total_tokens": 1000/);
   const isSettled = async (): Promise<boolean> =>
     /used +\$0\.003,/.test((await run('sh', ['-c', explain], { cwd: folder, env })).stdout);
-  await eventually(isSettled, 30_000, 'what it did cost');
+  await eventually(isSettled, 30_000, 'the actual cost');
 });

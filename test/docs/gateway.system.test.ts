@@ -52,7 +52,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   });
   const stream = await server.connection(0);
   t.equal(stream.request.headers.authorization, 'Bearer halo_gateway_x');
-  t.equal(out, '', 'it lets nobody in before it has a list');
+  t.equal(out, '', 'not serving before the first list');
   stream.send(snapshot(1, ['evil']));
   await until(() => out !== '', 10_000);
   const send = async (agent: string) => {
@@ -69,7 +69,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   server.refusal = { status: 503 };
   stream.socket.terminate();
   await until(() => server.refused > 0);
-  t.equal(await send('good'), '403 killed: r', 'the last list stays in force');
+  t.equal(await send('good'), '403 killed: r', 'the last list stays active');
   t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
   const exited = once(gateway, 'exit');
   gateway.kill('SIGTERM');

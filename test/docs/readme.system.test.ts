@@ -100,7 +100,7 @@ t.test(
     const { commands, printed } = blocksOf('Authorize an agent action');
     const [policy = '', calling = '', approving = '', proving = ''] = commands;
     const checked = await run('sh', ['-ec', policy], { cwd, env });
-    t.equal(checked.stdout, printed[0], 'the digest of the page is that of its policy');
+    t.equal(checked.stdout, printed[0], 'the documented digest matches the policy');
     const program = join(COMPILED, 'src/cli/halo-server.js');
     const listen = ['--listen', '127.0.0.1:0'];
     const args = ['node', program, 'serve', '--dev', ...listen, '--policy-dir', 'policy'];
@@ -213,8 +213,8 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
   const again = setInterval(() => cluster.child.kill('SIGINT'), 1);
   await once(cluster.child, 'exit');
   clearInterval(again);
-  t.equal(cluster.child.signalCode, null, 'it ended by itself');
-  t.notOk(existsSync(files), 'nothing is left');
+  t.equal(cluster.child.signalCode, null, 'it exited normally');
+  t.notOk(existsSync(files), 'the files are removed');
 });
 
 t.test('npx in a checkout runs its commands as they are, and does not build first', async (t) => {

@@ -104,7 +104,7 @@ async function playRound(round: number): Promise<Attempt[]> {
   const held = users.slice(0, 4);
   for (const user of held) paused.set(user, killed);
   const attempts = held.map((_, index) => attempt(index));
-  await eventually(() => held.every((user) => reached.has(user)), WITHIN_MS, 'the first streams');
+  await eventually(() => held.every((user) => reached.has(user)), WITHIN_MS, 'the first responses');
   for (let index = held.length; index < users.length; index += 1) {
     attempts.push(pause(dice.between(0, 400)).then(() => attempt(index)));
   }

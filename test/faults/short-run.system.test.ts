@@ -48,5 +48,5 @@ t.test('the fault schedule is determined by the seed', async (t) => {
   t.same(draw(5), draw(5));
   t.not(JSON.stringify(draw(5)), JSON.stringify(draw(6)));
   const faults = new Set(draw(5).flatMap(({ strikes }) => strikes.map(({ fault }) => fault)));
-  t.ok(faults.size >= 8, 'and most kinds of fault are among them');
+  t.ok(faults.size >= 8, 'most fault kinds occurred');
 });

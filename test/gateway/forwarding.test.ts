@@ -278,7 +278,7 @@ t.test('a stream with another content type is still relayed and priced as one', 
   }
   const whole = JSON.stringify(bodyFor(PATHS.chat));
   void provider.next().then(({ response }) => response.end(whole));
-  t.equal((await gateway.call(credential, streamOf('chat'))).text, whole, 'JSON is no stream');
+  t.equal((await gateway.call(credential, streamOf('chat'))).text, whole, 'JSON is not streamed');
 });
 
 t.test('a stream that ends before every choice has finished ends with an error', async (t) => {

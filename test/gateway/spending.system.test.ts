@@ -182,7 +182,11 @@ t.test('each budget is charged in its unit, to its subject', async (t) => {
   t.same([outcome, headers['x-should-retry']], ['429 rate_limit_exceeded', 'true']);
   t.ok(Number(headers['retry-after']) >= 1 && Number(headers['retry-after']) <= 60);
   await site.setLimit('all', 0, 'burst');
-  t.equal((await several.call(token)).outcome, '429 insufficient_quota', 'it could never fit');
+  t.equal(
+    (await several.call(token)).outcome,
+    '429 insufficient_quota',
+    'it exceeds the whole limit',
+  );
 });
 
 t.test('a budget that the server lacks, or has in another unit, rejects calls', async (t) => {

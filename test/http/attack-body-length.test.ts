@@ -62,7 +62,7 @@ for (const [line, headers] of REQUESTS) {
       ] as const) {
         const { text, closed } = await inTwoPieces(front.port, together, later);
         t.ok(closed, `${first} and ${second}: closed`);
-        t.notMatch(text, /hidden/, 'what is hidden is never answered');
+        t.notMatch(text, /hidden/, 'the smuggled request is ignored');
         t.ok(text === '' || text.startsWith('HTTP/1.1 400'), text.slice(0, 12));
       }
     }

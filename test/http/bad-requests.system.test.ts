@@ -117,7 +117,7 @@ t.test('authenticated routes distinguish missing from wrong credentials', async 
     assertDocumented(t, route, await withHeader(`Basic ${admin}`), 'token_unknown');
     assertDocumented(t, route, await withHeader(`Bearer ${admin} ${admin}`), 'token_unknown');
   }
-  t.equal(front.actor.asked.length, 0, 'no actor was asked');
+  t.equal(front.actor.asked.length, 0, 'no actor was called');
 });
 
 t.test('a duplicate of a single-valued header is rejected', async (t) => {

@@ -67,12 +67,12 @@ t.test('at the limit it stops accepting until there is capacity, and logs once',
   for (const pauses of [1, 2]) {
     const sockets = await idle(t, front, CONNECTIONS_MAX + 10);
     await until(() => connections(front).pauses === pauses);
-    t.ok(connections(front).open <= CONNECTIONS_MAX, 'no place beyond the limit is taken');
+    t.ok(connections(front).open <= CONNECTIONS_MAX, 'the connection limit holds');
     await t.rejects(call(front.url, 'GET', '/healthz'), 'others may have room');
     const first = sockets[0] as Socket;
     const answer = new Promise((resolve) => first.once('data', resolve));
     first.write(HEALTH);
-    t.match(String(await answer), /^HTTP\/1.1 200/, 'who is there is served');
+    t.match(String(await answer), /^HTTP\/1.1 200/, 'open connections are served');
     for (const socket of sockets) socket.destroy();
     const isServed = (): Promise<boolean> =>
       call(front.url, 'GET', '/healthz').then(
@@ -112,6 +112,6 @@ t.test('the limit is divided among threads, and logged if it is low', async (t) 
   const postgres = { backend: { ...database, urlFile: '', directUrlFile: null } };
   const options = postgres as unknown as Parameters<typeof connectionShare>[0];
   t.equal(connectionShare(options, threads, log, 1_024), 414);
-  t.equal(connectionShare(file, threads, log, 10), 16, 'somebody has to be served');
+  t.equal(connectionShare(file, threads, log, 10), 16, 'the minimum share');
   t.equal(connectionShare(file, threads, log, Number.POSITIVE_INFINITY), Infinity);
 });

@@ -178,7 +178,7 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
   await silent.clock.advance(49);
   t.same(silent.events, []);
   await silent.clock.advance(1);
-  t.same(silent.events, ['status 404', 'sent'], 'who sends nothing is answered at once');
+  t.same(silent.events, ['status 404', 'sent'], 'no body: immediate response');
   await silent.clock.advance(9_999);
   t.equal(silent.events.length, 2);
   await silent.clock.advance(1);
@@ -189,14 +189,14 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
     endless.receive(1_000_000);
     await endless.clock.advance(10);
   }
-  t.same(endless.events, [], 'who sends a lot is answered when that is over, or after two seconds');
+  t.same(endless.events, [], 'a large body delays the response until it ends, or for two seconds');
   await endless.clock.advance(10);
   t.same(endless.events, ['status 404', 'sent']);
   endless.receive(64 * 1024 * 1024);
   await endless.clock.advance(1);
   t.equal(endless.events.length, 2);
   endless.receive(1);
-  t.equal(endless.events.length, 2, 'nothing is closed within a call of the library');
+  t.equal(endless.events.length, 2, 'no close inside a library callback');
   await endless.clock.advance(0);
   t.equal(endless.events.at(-1), 'close');
 
@@ -204,5 +204,5 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
   await late.clock.advance(50);
   late.receive(5, true);
   await late.clock.advance(0);
-  t.same(late.events, ['status 404', 'sent', 'close'], 'it is closed when all has come');
+  t.same(late.events, ['status 404', 'sent', 'close'], 'closed after the whole body');
 });

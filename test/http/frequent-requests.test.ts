@@ -75,7 +75,7 @@ t.test('a second check skips the token lookup and gets the same response', async
   const tokenFields = { gatewayToken: digestOf(GATEWAY_TOKEN) };
   t.strictSame(again, { ...(firstPayload as object), gateway: GATEWAY_ID, ...tokenFields });
   t.match(counted(front), { requests: [{ status: 200, count: 2 }], inFlight: 0 });
-  t.strictSame(front.log.lines, [], 'successes are in the log at debug only');
+  t.strictSame(front.log.lines, [], 'successes log at debug only');
 });
 
 t.test('a slow first call is not stale, since its actor verifies the token', async (t) => {

@@ -133,13 +133,13 @@ t.test('a long iteration with many requests rejects the rest immediately', async
     'x-request-id': rejected.json.requestId,
   });
   const taken = front.actor.asked.length - callCount;
-  t.ok(taken >= ALLOWANCE_MAX && taken < ALLOWANCE_MAX + 20, `${taken} were taken`);
+  t.ok(taken >= ALLOWANCE_MAX && taken < ALLOWANCE_MAX + 20, `${taken} were accepted`);
   const own = await authenticate(front, { 'x-request-id': 'mine-1' });
   t.same([own.status, own.json.requestId], [503, 'mine-1'], 'the caller’s own id is repeated');
   const odd = await authenticate(front, { 'x-request-id': 'a b"c' });
-  t.not(odd.json.requestId, 'a b"c', 'unless it is not sane');
+  t.not(odd.json.requestId, 'a b"c', 'an invalid id is replaced');
   clock.endTurn();
-  t.equal((await authenticate(front)).status, 200, 'the next turn takes requests again');
+  t.equal((await authenticate(front)).status, 200, 'the next iteration accepts requests');
 });
 
 t.test('accepted requests are flushed to actors before shedding, once per iteration', async (t) => {
@@ -152,7 +152,7 @@ t.test('accepted requests are flushed to actors before shedding, once per iterat
   t.teardown(() => front.close());
   sent = 0;
   await take(front, 3);
-  t.equal(sent, 0, 'a turn that refuses nothing sends at its end');
+  t.equal(sent, 0, 'without shedding, sends are deferred');
   await spend(front, clock);
   await authenticate(front);
   t.equal(sent, 1);
@@ -166,7 +166,7 @@ t.test('a few requests are never rejected, however long the iteration', async (t
   await take(front, 1);
   // Short enough that the actor's responses do not become stale.
   clock.pass(500);
-  t.ok(ALLOWANCE_MAX >= 256, 'a client with many connections is never refused');
+  t.ok(ALLOWANCE_MAX >= 256, 'many connections are not shed');
   const responses = await take(front, ALLOWANCE_MAX - 1);
   t.ok(responses.every(({ status }) => status === 200));
 });
@@ -192,14 +192,14 @@ t.test('requests that can end an overload, and health checks, are not shed', asy
   const cookie = `${SESSION_COOKIE}=${SESSIONS.get('admin')}`;
   const headers = { cookie, 'sec-fetch-site': 'same-origin' };
   const lifted = await call(front.url, 'DELETE', '/api/v1/kill-list/agent/a', { headers });
-  t.equal(lifted.status, 200, 'somebody who is signed in');
+  t.equal(lifted.status, 200, 'a signed-in user');
   for (const path of ['/healthz', '/readyz', '/openapi.json']) {
     t.equal((await call(front.url, 'GET', path)).status, 200, path);
   }
   const listed = await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  t.match(listed, { status: 503, json: { code: 'overloaded' } }, 'but not who only looks');
+  t.match(listed, { status: 503, json: { code: 'overloaded' } }, 'reads are shed');
   const head = await call(front.url, 'HEAD', AUTH, { bearer: CREDENTIAL });
-  t.match(head, { status: 200, text: '' }, 'a HEAD has no short way');
+  t.match(head, { status: 200, text: '' }, 'HEAD has no fast path');
 });
 
 t.test('shed requests are counted individually and logged in aggregate', async (t) => {
@@ -210,7 +210,7 @@ t.test('shed requests are counted individually and logged in aggregate', async (
   await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   const body = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
   const enrolling = await call(front.url, 'POST', '/api/v1/enroll', { body });
-  t.match(enrolling, { status: 503, json: { code: 'overloaded' } }, 'who may come later waits');
+  t.match(enrolling, { status: 503, json: { code: 'overloaded' } }, 'enrollment is shed');
   const { requests, failures, inFlight } = front.server.snapshot();
   const shed = requests.filter(({ status }) => status === 503);
   t.equal(
@@ -223,11 +223,11 @@ t.test('shed requests are counted individually and logged in aggregate', async (
   );
   t.equal(inFlight, 0);
   const lines = (): unknown[] => front.log.lines.filter(({ level }) => level === 'warn');
-  t.match(lines(), [{ refused: 1 }], 'the first one at once');
+  t.match(lines(), [{ refused: 1 }], 'logged immediately');
   clock.move(1_500);
   await authenticate(front);
   t.match(lines(), [{ refused: 1 }, { refused: 23 }], 'the others a second later');
-  t.equal(front.log.lines.filter(({ status }) => status === 503).length, 0, 'no line for each');
+  t.equal(front.log.lines.filter(({ status }) => status === 503).length, 0, 'no per-request log');
 });
 
 t.test('a request costlier than an authentication has a higher weight', async (t) => {
@@ -236,11 +236,11 @@ t.test('a request costlier than an authentication has a higher weight', async (t
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   for (let at = 0; at < ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) {
-    if ((await getDevice()).status !== 200) t.fail('taken within the share of such requests');
+    if ((await getDevice()).status !== 200) t.fail('accepted within the reserved share');
   }
   clock.move(ACCEPT_WINDOW_MS + 1);
   const statuses = [(await getDevice()).status, (await getDevice()).status];
-  t.same(statuses.at(-1), 503, 'and no more than that');
+  t.same(statuses.at(-1), 503, 'the excess is shed');
 });
 
 /** Simulates one iteration of `requests`. Serving takes `servingMs`, each rejection `refusalMs`. */
@@ -272,10 +272,7 @@ t.test('a burst is served however long it takes', async (t) => {
   const runIteration = turn(clock, false);
   const taken = Array.from({ length: 10 }, () => runIteration(BURST / 10, BURST_MS));
   t.strictSame(taken, Array(10).fill(BURST / 10));
-  t.ok(
-    runIteration(BURST / 10, BURST_MS) < BURST / 10,
-    'but not the load that follows without a pause',
-  );
+  t.ok(runIteration(BURST / 10, BURST_MS) < BURST / 10, 'sustained load is shed');
 });
 
 t.test('a short burst is served however large it is', async (t) => {
@@ -335,11 +332,11 @@ t.test('the allowance shrinks while shedding iterations stay slow', async (t) =>
   const taken = Array.from({ length: 12 }, () => runIteration(many, longMs));
   t.ok(taken[0]! >= ALLOWANCE_MAX && taken[0]! > taken[1]! && taken[1]! > taken[2]!, `${taken}`);
   const least = runIteration(many, longMs);
-  t.ok(least >= ALLOWANCE_MIN && least < ALLOWANCE_MIN + 20, `at the least ${least}`);
+  t.ok(least >= ALLOWANCE_MIN && least < ALLOWANCE_MIN + 20, `minimum ${least}`);
   for (let turns = 0; turns < 30; turns += 1) runIteration(1, 0);
-  t.ok(runIteration(many, longMs) >= ALLOWANCE_MAX, 'and as many as ever once it is over');
+  t.ok(runIteration(many, longMs) >= ALLOWANCE_MAX, 'the allowance recovers');
   for (let turns = 0; turns < 12; turns += 1) runIteration(many, longMs);
-  t.equal(runIteration(ALLOWANCE_MIN, longMs), ALLOWANCE_MIN, 'few are taken all the same');
+  t.equal(runIteration(ALLOWANCE_MIN, longMs), ALLOWANCE_MIN, 'the minimum is accepted');
 });
 
 t.test('time spent rejecting does not reduce the allowance', async (t) => {
@@ -385,9 +382,9 @@ t.test('small holds of a known gateway are all served and displace no other requ
   t.same([...statuses], [200]);
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  t.equal((await getDevice()).status, 200, 'the turn has room for others');
+  t.equal((await getDevice()).status, 200, 'other requests are accepted');
   for (let at = 0; at < ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) await getDevice();
-  t.equal(await hold(3), 200, 'also in a turn that refuses');
-  t.equal(await hold(32), 503, 'but not a large one');
-  t.equal(await hold(3, freshSecret('gateway')), 503, 'nor that of a stranger');
+  t.equal(await hold(3), 200, 'also while shedding');
+  t.equal(await hold(32), 503, 'a large batch is shed');
+  t.equal(await hold(3, freshSecret('gateway')), 503, 'an unknown token is shed');
 });

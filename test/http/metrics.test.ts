@@ -21,13 +21,13 @@ function parsed(text: string): Map<string, Metric> {
     const type = /^# TYPE (\w+) (counter|gauge|histogram|summary)$/.exec(line);
     const sample = /^(\w+(?:\{[^}]*\})?) ([-+]?(?:\d[\d.e+-]*|Inf|NaN|Nan))$/.exec(line);
     if (type !== null) {
-      t.notOk(metrics.has(type[1] as string), `${type[1]} is there once`);
+      t.notOk(metrics.has(type[1] as string), `${type[1]} is unique`);
       current = { type: type[2] as string, values: new Map() };
       metrics.set(type[1] as string, current);
     } else if (sample !== null) {
       current.values.set(sample[1] as string, Number(sample[2]));
     } else if (!line.startsWith('# HELP ')) {
-      t.fail(`not of the text format: ${line}`);
+      t.fail(`invalid text format: ${line}`);
     }
   }
   return metrics;
@@ -146,7 +146,7 @@ t.test('a scrape sums the HTTP threads and labels actors by name', async (t) => 
   t.equal(value(batch, `${batch}_bucket{actor="devices",lane="read",le="4"}`), 0);
   t.equal(value(batch, `${batch}_bucket{actor="devices",lane="read",le="16"}`), 1);
   t.equal(value('halo_leader', 'halo_leader{lease="controller"}'), 1);
-  t.ok(metrics.has('process_cpu_seconds_total'), 'Node’s own are there');
+  t.ok(metrics.has('process_cpu_seconds_total'), 'includes Node’s metrics');
   t.ok(metrics.has('nodejs_eventloop_lag_seconds'));
 });
 

@@ -37,7 +37,7 @@ t.test('a half-closed client gets a delayed response only on the portable server
   };
   const response = await responseTo(front, `${HEAD}\r\n`);
   if (IS_PORTABLE) t.match(response, /^HTTP\/1\.1 200 /);
-  else t.equal(response, '', 'of what takes a moment it hears nothing');
+  else t.equal(response, '', 'no response from an async route');
   t.match(await responseTo(front, 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n'), /^HTTP\/1\.1 200 /);
 });
 

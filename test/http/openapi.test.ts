@@ -118,7 +118,7 @@ t.test('the document has the structure of OpenAPI 3.1', (t) => {
     t.match(path, /^\/[\w{}/.-]*$/, 'a path begins with a slash');
     for (const [method, operation] of Object.entries<Json>(item)) {
       t.match(method, /^(get|put|post|delete|options|head|patch)$/);
-      t.notOk(operationIds.has(operation.operationId), `${operation.operationId} is there once`);
+      t.notOk(operationIds.has(operation.operationId), `${operation.operationId} is unique`);
       operationIds.add(operation.operationId);
       t.type(operation.summary, 'string');
       const named = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
@@ -136,7 +136,7 @@ t.test('the document has the structure of OpenAPI 3.1', (t) => {
       }
       for (const [status, response] of Object.entries<Json>(operation.responses)) {
         t.match(status, /^(?:101|[2-5]\d\d)$/);
-        t.type(response.description, 'string', 'OpenAPI wants a description');
+        t.type(response.description, 'string', 'OpenAPI requires a description');
         for (const media of Object.values<Json>(response.content ?? {})) {
           checkSchema(t, media.schema, `${path} ${status}`);
         }
@@ -191,7 +191,7 @@ t.test('every route and each of its error codes is documented', (t) => {
   }
   const inTable = new Set(ROUTES.map(({ path }) => path));
   const inAll = inTable.size + 2 * AUTHENTICATIONS.length;
-  t.equal(Object.keys(document.paths).length, inAll, 'and nothing else');
+  t.equal(Object.keys(document.paths).length, inAll, 'no extra paths');
   t.end();
 });
 
@@ -239,7 +239,7 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
   t.teardown(() => front.close());
   const served = await call(front.url, 'GET', '/openapi.json');
   t.match(served.json, { openapi: /^3\.1/, info: { version: '0.0.0' } });
-  t.same(served.json.paths, JSON.parse(JSON.stringify(document.paths)), 'the served one is it');
+  t.same(served.json.paths, JSON.parse(JSON.stringify(document.paths)), 'the served paths match');
   const isJson = ({ answers: [first] }: Route): boolean =>
     first?.body !== undefined && first.mediaType === undefined;
   for (const route of ROUTES.filter(isJson)) {

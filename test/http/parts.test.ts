@@ -103,7 +103,7 @@ t.test('behind trusted proxies, the client is the rightmost untrusted hop', (t) 
   }
   const mapped = new ClientAddresses(['::ffff:10.0.0.0/104', '::ffff:192.0.2.7']);
   const xForwardedFor = '203.0.113.7, 192.0.2.7';
-  t.equal(mapped.of(PROXY, { ...none, xForwardedFor }), '203.0.113.7', 'as IPv6 writes IPv4');
+  t.equal(mapped.of(PROXY, { ...none, xForwardedFor }), '203.0.113.7', 'IPv4-mapped IPv6');
   const many = `203.0.113.7${', 10.1.1.1'.repeat(40)}`;
   t.equal(addresses.of(PROXY, { ...none, xForwardedFor: many }), '10.1.1.1', 'bounded');
   for (const wrong of ['x', '10.0.0.0/33', '::/129', '10.0.0.0/-1', '', '300.1.1.1']) {
@@ -220,7 +220,7 @@ t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) 
     '{"a":"a","b":"\\"a\\":"}',
   ]) {
     t.same(parseJsonBody(Buffer.from(text)), JSON.parse(text));
-    t.same(parseJsonBody(Buffer.from(`\ufeff${text}\r\n`)), JSON.parse(text), 'as Windows saves');
+    t.same(parseJsonBody(Buffer.from(`\ufeff${text}\r\n`)), JSON.parse(text), 'with BOM and CRLF');
   }
   for (const text of ['{"a":1,"a":1}', '[[{"x":[],"x":[]}]]', '{"a":1 , "\\u0061" : 2}']) {
     t.throws(() => parseJsonBody(Buffer.from(text)), { message: 'body_invalid_json' }, text);
@@ -297,7 +297,7 @@ t.test('the cached clock is read once per iteration, or on demand', async (t) =>
   t.equal(reads, 1);
   const precise = clock.preciselyMs();
   t.equal(precise, 2);
-  t.equal(clock.nowMs(), 2, 'never behind what was read');
+  t.equal(clock.nowMs(), 2, 'never goes backward');
   await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
   t.equal(clock.nowMs(), 3);
 });

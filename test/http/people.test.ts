@@ -162,7 +162,7 @@ t.test('Sec-Fetch-Site and Origin decide whether a cookie authorizes a change', 
     for (const method of ['GET', 'HEAD']) {
       const headers = { cookie: cookieOf('viewer'), ...site(value) };
       const readResponse = await call(known.url, method, '/api/v1/devices', { headers });
-      t.equal(readResponse.status, 200, `${method} only looks, whoever made the link: ${value}`);
+      t.equal(readResponse.status, 200, `${method} is safe from any origin: ${value}`);
     }
   }
 });
@@ -183,7 +183,7 @@ t.test('with TLS only the __Host- cookie counts, and a token takes precedence', 
     }
     const viewer = { cookie: cookieOf('viewer') };
     const byToken = { ...viewer, authorization: `Bearer ${ADMIN_TOKEN}` };
-    t.equal((await revoke(front, byToken)).status, 200, 'a token needs no page');
+    t.equal((await revoke(front, byToken)).status, 200, 'tokens skip the origin check');
     for (const authorization of ['Bearer x', 'Basic YTpi', 'Bearer']) {
       t.equal((await revoke(front, { ...OWN_PAGE, authorization })).status, 401, authorization);
     }
@@ -200,15 +200,15 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   };
   const good = SESSIONS.get('admin') ?? '';
   const over = { status: 401, json: { code: 'session_over', detail: /Sign in again/ } };
-  t.match(await getDevice(freshSecret('session')), over, 'an ended one');
-  t.match(await getDevice(NEIGHBOR_SECRET), over, 'one for neighbours');
+  t.match(await getDevice(freshSecret('session')), over, 'an ended session');
+  t.match(await getDevice(NEIGHBOR_SECRET), over, 'a sibling-host secret');
   t.match(
     await getDevice(''),
     { status: 401, json: { code: 'credential_missing' } },
-    'a cleared one',
+    'a cleared cookie',
   );
   for (const odd of ['x', good.slice(0, -1), freshSecret('access'), ADMIN_TOKEN]) {
-    t.match(await getDevice(odd), over, 'what cannot be one');
+    t.match(await getDevice(odd), over, 'a malformed cookie');
   }
   const fails = [
     ['user_killed', 403],
@@ -225,7 +225,7 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   const person = { id: 'ses_1', user: USER, groups: [], roles: ROLES, isNeighbor: false };
   answer = { answer: packPerson(person), freshSinceMs: systemClock.monotonicMs() - 1_100 };
   t.match(await getDevice(good), { status: 503, json: { code: 'stale' } });
-  t.equal(front.limiter.asked.length, 0, 'nothing of this counts as a failed attempt');
+  t.equal(front.limiter.asked.length, 0, 'no failed attempt is counted');
 });
 
 t.test('a completed write is reported as successful, however long it took', async (t) => {
@@ -261,7 +261,7 @@ t.test('an actor can distinguish a user from an admin token of the same name', a
   const headers = { ...OWN_PAGE, ...keyed, cookie: cookieOf('admin') };
   const shutOut = { headers, body: { reason: 'left' } };
   const out = await call(front.url, 'POST', '/api/v1/users/bob/deprovision', shutOut);
-  t.match(out, { status: 200, json: { by: USER } }, 'answers have the name alone');
+  t.match(out, { status: 200, json: { by: USER } }, 'responses have only the name');
   await call(front.url, 'POST', rotate, { headers });
   t.match(front.actor.last('rotate')?.payload, {
     caller: { kind: 'admin', by: person },

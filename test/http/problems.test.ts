@@ -59,7 +59,7 @@ t.test('actors reject callers only with declared problems', (t) => {
   for (const file of actorFiles.filter((name) => name.endsWith('.ts'))) {
     for (const [, code = ''] of readFileSync(`src/actors/${file}`, 'utf8').matchAll(errorPattern)) {
       const isInternal = code in INTERNAL_CODES || NEVER_RETURNED.includes(code);
-      t.ok(isInternal, `${file}: ${code} is no declared problem`);
+      t.ok(isInternal, `${file}: ${code} is not in the catalog`);
     }
   }
   t.end();
@@ -68,10 +68,10 @@ t.test('actors reject callers only with declared problems', (t) => {
 t.test('every runtime and storage code maps to a problem', (t) => {
   for (const code of [...RUNTIME_CODES, ...STORE_CODES]) {
     const answered = problemFor(code, catalog).code;
-    t.equal(answered !== code, code in INTERNAL_CODES, `${code} is answered as itself or mapped`);
+    t.equal(answered !== code, code in INTERNAL_CODES, `${code} is returned as is or mapped`);
   }
   t.equal(problemFor('a code from a newer binary', catalog).code, 'internal_error');
-  t.equal(problemFor('toString', catalog).code, 'internal_error', 'nothing inherited is a code');
+  t.equal(problemFor('toString', catalog).code, 'internal_error', 'inherited keys are not codes');
   t.end();
 });
 

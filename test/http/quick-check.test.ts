@@ -35,8 +35,8 @@ t.test('superstruct accepts unchanged every value that the quick check accepts',
         t.fail(`${operationId}: ${JSON.stringify(sent)}`);
       }
     }
-    if (operationId === 'makeDecision') t.ok(check(good), 'the dearest route is quick');
+    if (operationId === 'makeDecision') t.ok(check(good), 'the costliest route is fast');
   }
-  t.ok(quick > 300, `${quick} were quick`);
+  t.ok(quick > 300, `${quick} took the fast path`);
   t.end();
 });

@@ -96,7 +96,7 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
     t.equal(result.failed, false, fc.defaultReportMessage(result) ?? 'none failed');
     t.equal(result.numRuns, BODIES_PER_ROUTE);
     t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
-    t.equal(front.server.snapshot().inFlight, 0, 'nothing is left over');
+    t.equal(front.server.snapshot().inFlight, 0, 'nothing is in flight');
     t.comment(JSON.stringify(Object.fromEntries(seen)));
   });
 }

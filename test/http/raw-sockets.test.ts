@@ -70,8 +70,8 @@ t.test('malformed requests are rejected or time out, and the server survives', a
     const response = await rawRequest(front.port, bytes, () => false, IDLE_MAX_MS);
     t.ok(response.closed, `${what}: the connection is closed`);
     if (SERVED.includes(what)) t.match(response.text, /^HTTP\/1\.1 200 /, what);
-    else t.notMatch(response.text, /HTTP\/1\.1 [23]/, `${what}: nobody is let in`);
-    t.equal((await call(front.url, 'GET', '/healthz')).status, 200, `${what}: the server lives`);
+    else t.notMatch(response.text, /HTTP\/1\.1 [23]/, `${what}: not accepted`);
+    t.equal((await call(front.url, 'GET', '/healthz')).status, 200, `${what}: still healthy`);
   });
   await Promise.all(waiting);
   t.match(front.server.snapshot(), { inFlight: 0 });
@@ -146,8 +146,8 @@ t.test('pipelined requests never get each other’s responses', async (t) => {
     const response = await rawRequest(front.port, bytes, (text) => statusesOf(text).length === 2);
     const statuses = statusesOf(response.text);
     const expected = [first, second].map((one) => (one === refused ? '401' : '200'));
-    t.same(statuses, expected.slice(0, statuses.length), 'in order, as far as answered');
-    t.ok(statuses.length === 2 || response.closed, 'what is not answered is closed');
+    t.same(statuses, expected.slice(0, statuses.length), 'responses are in order');
+    t.ok(statuses.length === 2 || response.closed, 'responded or closed');
   }
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
   t.equal(front.server.snapshot().inFlight, 0);

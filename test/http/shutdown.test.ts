@@ -77,7 +77,7 @@ t.test('a client that stays connected after its response does not delay the drai
   front.actor.asked[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
   const answeredMs = Date.now();
   await draining;
-  t.ok(Date.now() - answeredMs < 10_000, 'only as long as a request may be on its way');
+  t.ok(Date.now() - answeredMs < 10_000, 'waits only for requests in transit');
 });
 
 t.test('requests in flight complete before their connections close', async (t) => {
@@ -100,15 +100,15 @@ t.test('requests in flight complete before their connections close', async (t) =
     drained = true;
   });
   await until(() => pausesMs.length > 3);
-  t.equal(drained, false, 'it waits for what is in flight');
-  t.ok(Math.min(...pausesMs) >= 50, `without looking again and again: ${pausesMs}`);
+  t.equal(drained, false, 'waits for in-flight requests');
+  t.ok(Math.min(...pausesMs) >= 50, `no busy polling: ${pausesMs}`);
   for (const { kind, sink } of front.actor.asked) {
     const view = { items: [], epoch: '0123456789abcdef' };
     sink.answered(kind === 'list' ? view : packAllowed(DEVICE_ID, 'ann'), 0);
   }
   const answeredMs = Date.now();
   await draining;
-  t.ok(Date.now() - answeredMs < 10_000, 'and for nothing else');
+  t.ok(Date.now() - answeredMs < 10_000, 'no further delay');
   await until(() => waiting.every(({ text }) => text().includes('\r\n\r\n')));
   for (const connection of waiting) {
     t.match(connection.text(), /^HTTP\/1\.1 200 OK/);
@@ -152,7 +152,7 @@ t.test('a request that races the start of a drain is served before closing', asy
   t.notMatch(
     kept[2]?.text().toLowerCase(),
     'connection: close',
-    'who asked nothing waits for nobody',
+    'an idle connection gets no close header',
   );
 });
 

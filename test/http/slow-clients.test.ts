@@ -94,7 +94,7 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   // Serializing the list blocks this thread, so it must finish before latencies are measured.
   await until(() => front.kills.last('list') !== undefined, CLOSED_WITHIN_MS);
   await call(front.url, 'GET', '/healthz');
-  t.equal(front.server.snapshot().inFlight, 1, 'the unread response holds up no other');
+  t.equal(front.server.snapshot().inFlight, 1, 'an unread response blocks no other');
   const clients = Array.from({ length: CLIENTS_OF_EACH }, () => [
     new SlowClient(front, 'a header').drip(get('/api/v1/auth/device'), 'X-Slow: aaaaaaaaaaaaaaaa'),
     new SlowClient(front, 'a request line').drip('G', 'ET /aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa'),
@@ -113,7 +113,7 @@ t.test('clients that send or read slowly are closed, and others are served', asy
     const sentMs = performance.now();
     const response = await call(front.url, 'GET', '/api/v1/auth/device', { bearer: CREDENTIAL });
     waitedMs.push(performance.now() - sentMs);
-    if (response.status !== 200) t.fail(`another client was answered ${response.status}`);
+    if (response.status !== 200) t.fail(`another client got ${response.status}`);
     await pause(50);
   }
   const tookMs = Math.round(performance.now() - startMs);
@@ -122,9 +122,9 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   const [medianMs = 0, slowestMs = 0] = [waitedMs[waitedMs.length >> 1], waitedMs.at(-1)];
   const message = `${waitedMs.length} served, the slowest in ${slowestMs.toFixed()} ms`;
   t.ok(slowestMs < SERVED_WITHIN_MS, message);
-  t.ok(medianMs < MEDIAN_MAX_MS, `half of them in ${medianMs.toFixed(1)} ms`);
-  t.ok(tookMs > OPEN_FOR_MS, 'a client may take its time for a while');
+  t.ok(medianMs < MEDIAN_MAX_MS, `median ${medianMs.toFixed(1)} ms`);
+  t.ok(tookMs > OPEN_FOR_MS, 'slow clients get a grace period');
   t.equal(front.actor.last('mintToken'), undefined);
   await until(() => front.server.snapshot().inFlight === 0, CLOSED_WITHIN_MS);
-  t.equal(nonReading.text, '', 'and who never reads is closed too');
+  t.equal(nonReading.text, '', 'a non-reading client is closed');
 });

@@ -50,7 +50,7 @@ t.test('bare uWebSockets.js returns the constant response with only its headers'
   ]);
   t.same(await answerHeaders(server.url, device!), headers);
   const usage = server.usage();
-  t.ok(usage.cpuMs > 0 && usage.rssBytes > 1e6, 'its cost can be seen from outside');
+  t.ok(usage.cpuMs > 0 && usage.rssBytes > 1e6, 'resource usage is measurable');
   await server.stop();
   t.throws(() => server.usage(), 'it is gone');
 });
@@ -82,7 +82,7 @@ t.test('the lookup baseline recognizes each device and responds like Halos', asy
     'x-request-id',
   ]);
   const [one, other] = await Promise.all([0, 1].map(() => answerHeaders(server.url, first!)));
-  t.not(one!.at(-1)?.[1], other!.at(-1)?.[1], 'each answer has a request id of its own');
+  t.not(one!.at(-1)?.[1], other!.at(-1)?.[1], 'request ids are unique');
   for (const authorization of ['', `Bearer ${mintSecret('device', systemRandom)}`]) {
     const answer = await fetch(server.url + DEVICE_AUTH_PATH, { headers: { authorization } });
     t.equal(answer.status, 401);
@@ -116,7 +116,7 @@ t.test('Fastify looks up each credential in its table and rejects unknown ones',
   for (let round = 0; round < 5_000 && databases.cpuMs() === before; round += 1) {
     await checkedResponses(server.url, devices);
   }
-  t.ok(databases.cpuMs() > before, 'what the queries cost the database is seen');
+  t.ok(databases.cpuMs() > before, 'database CPU time is measured');
   await server.stop();
 });
 

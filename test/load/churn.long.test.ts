@@ -24,16 +24,16 @@ t.test('an acknowledged change applies to all later requests', async (t) => {
   const known = fleet.pick(0)!;
   const yes = allowed(known.device);
   t.equal(faultOf(known, known.standing, yes), '');
-  t.not(faultOf(known, known.standing, refused), '', 'nobody is refused who was not revoked');
-  t.not(faultOf(known, 'live', allowed(devices[5]!)), '', 'nor taken for somebody else');
+  t.not(faultOf(known, known.standing, refused), '', 'rejecting a live device is a fault');
+  t.not(faultOf(known, 'live', allowed(devices[5]!)), '', 'a wrong identity is a fault');
   fleet.revoking(known);
   for (const sentAs of ['live', 'being-revoked'] as const) {
-    t.equal(faultOf(known, sentAs, yes), '', 'while it is revoked it may still be let in');
-    t.equal(faultOf(known, sentAs, refused), '', 'or not any more');
+    t.equal(faultOf(known, sentAs, yes), '', 'may be allowed during revocation');
+    t.equal(faultOf(known, sentAs, refused), '', 'or rejected');
     t.not(faultOf(known, sentAs, { status: 401, body: '{"code":"device_unknown"}' }), '');
   }
   fleet.wasRevoked(known);
-  t.equal(faultOf(known, 'being-revoked', yes), '', 'sent before the answer');
+  t.equal(faultOf(known, 'being-revoked', yes), '', 'sent before the response');
   t.not(faultOf(known, 'revoked', yes), '', 'sent after it');
   t.equal(faultOf(known, 'revoked', refused), '');
 });
@@ -43,7 +43,7 @@ t.test('every replica is checked for changes that another has acknowledged', asy
   t.equal(fleet.nextPendingCheck(), undefined);
   const known = fleet.pick(0.99)!;
   fleet.revoking(known);
-  t.same(fleet.liveDevices, [devices[0]], 'nobody else is revoked');
+  t.same(fleet.liveDevices, [devices[0]], 'no other device is revoked');
   fleet.wasRevoked(known);
   t.match(fleet.nextPendingCheck(), { known, replica: 0 });
   t.match(fleet.nextPendingCheck(), { known, replica: 1 });

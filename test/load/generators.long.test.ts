@@ -149,8 +149,8 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     t.ok(elapsedMs > 0.8 * durationMs && elapsedMs < durationMs + 5_000, `took ${elapsedMs} ms`);
     t.ok(result.generatorCpuMs > 0);
     const sent = left.requests + right.requests;
-    t.ok(sent >= result.answered && sent <= result.answered + CONNECTIONS, 'no more, no fewer');
-    t.ok(left.requests > 0 && right.requests > 0, 'both servers were asked');
+    t.ok(sent >= result.answered && sent <= result.answered + CONNECTIONS);
+    t.ok(left.requests > 0 && right.requests > 0, 'both servers got requests');
     t.equal(new Set([...left.credentials, ...right.credentials]).size, answers.length);
     t.ok(latencyOf(result).count >= result.answered);
     const again = await generator.run(job((await serve(t)).url));
@@ -211,7 +211,7 @@ t.test('autocannon applies its rate across all connections', async (t) => {
   const all = seconds * ratePerSecond;
   // A per-connection rate would give eight times as many, and a twice-divided rate an eighth.
   const isKept = result.answered >= all / 4 && result.answered <= 3 * all;
-  t.ok(isKept, `${result.answered} answers in ${seconds} s`);
+  t.ok(isKept, `${result.answered} responses in ${seconds} s`);
 });
 
 t.test('at a fixed rate, a slow response also counts for the requests it delayed', async (t) => {

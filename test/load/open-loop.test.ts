@@ -24,10 +24,10 @@ t.test('requests are due at even intervals despite timer resolution', async (t) 
   const startedMs = nowMs();
   await loop.run(300);
   t.equal(due.length, 300);
-  t.ok(nowMs() - startedMs >= 299, 'it takes as long as it should');
+  t.ok(nowMs() - startedMs >= 299, 'runs for the full duration');
   const first = due[0]!;
   t.ok(due.every((dueMs, index) => Math.abs(dueMs - first - index) < 1e-3));
-  t.equal(loop.late.count, 300, 'how late it was itself is known of each');
+  t.equal(loop.late.count, 300, 'lateness is recorded per request');
   const slow = new OpenLoop(100, () => {
     const endMs = nowMs() + 30;
     while (nowMs() < endMs);
@@ -83,7 +83,7 @@ t.test('a fragmented response is reassembled, and the connection is reused', asy
   for (let index = 0; index < 3; index += 1) {
     connections.send({ text: () => GET, answered: ({ body }) => bodies.push(body) });
   }
-  t.equal(connections.inLine, 2, 'one is out, the others wait');
+  t.equal(connections.inLine, 2, 'one in flight, two queued');
   await allAnswered(() => 3 - bodies.length);
   t.same(bodies, ['0123456789', '0123456789', '0123456789']);
   t.equal(ports.size, 1);

@@ -116,7 +116,7 @@ t.test('load help lists every option and is not an error', async (t) => {
 t.test('help, --list and the unknown-profile error name every profile', async (t) => {
   const list = silently(() => parseLoadOptions(['--list']));
   t.same(list.result, { kind: 'help' });
-  t.equal(list.output.trimEnd().split('\n').length, PROFILES.length, 'a line each');
+  t.equal(list.output.trimEnd().split('\n').length, PROFILES.length, 'one line per profile');
   const help = silently(() => parseLoadOptions(['--help'])).output;
   const wrong = silently(() => parseLoadOptions(['device-typo'])).output;
   for (const { name, summary } of PROFILES) {

@@ -48,11 +48,11 @@ t.test('a process that used 300 ms of CPU time is measured accurately', async (t
   await once(child.stdout!, 'data');
   const { cpuMs, rssBytes, rssPeakBytes } = usageOf(child.pid!);
   t.ok(cpuMs >= 280 && cpuMs < 600, `measured ${cpuMs} ms`);
-  t.ok(rssBytes > 10e6 && rssPeakBytes >= rssBytes, `${rssBytes} of at most ${rssPeakBytes}`);
+  t.ok(rssBytes > 10e6 && rssPeakBytes >= rssBytes, `RSS ${rssBytes}, peak ${rssPeakBytes}`);
   t.ok(treeCpuMs(process.pid) >= usageOf(process.pid).cpuMs + 280, 'its parent counts it');
   child.kill('SIGKILL');
   await once(child, 'exit');
-  t.ok(endedChildrenCpuMs() >= 280, 'and still does when it has ended');
+  t.ok(endedChildrenCpuMs() >= 280, 'also after the child exits');
 });
 
 t.test('measuring an exited process throws', async (t) => {

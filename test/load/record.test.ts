@@ -73,7 +73,7 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
   t.same(
     headings,
     ['# Performance', '### Load shedding', '### Idle gateway connections'],
-    'as --list has them',
+    'in --list order',
   );
   const columns = again.split('\n').filter((line) => line.startsWith('|'));
   t.same([...new Set(columns.slice(-4).map((line) => line.split('|').length))], [8]);

@@ -79,7 +79,7 @@ t.test('a p95 of 50 ms, an incorrect response and an error each fail the run', a
     measured('bare-look-up', 7),
     measured('fastify-pg', 60),
   ];
-  t.notOk(isOk(deviceAuthVerdicts(all, options), false), 'a wrong baseline compares nothing');
+  t.notOk(isOk(deviceAuthVerdicts(all, options), false), 'a faulty baseline fails');
 });
 
 t.test('a run without responses fails', async (t) => {
@@ -125,7 +125,7 @@ t.test('a missed target fails a run only when it is enforced', async (t) => {
   t.ok(isOk(verdicts, false));
   t.notOk(isOk(verdicts, true));
   t.notOk(isOk([verdict('b', 3, ['at most', 2, ''], true)], false));
-  t.notOk(isOk([verdict('b', Number.NaN, ['at least', 2, ''], true)], false), 'no figure, no pass');
+  t.notOk(isOk([verdict('b', Number.NaN, ['at least', 2, ''], true)], false), 'NaN fails');
 });
 
 t.test('a ratio is the median of the rounds’ ratios, so that drift cancels out', async (t) => {

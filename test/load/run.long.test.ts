@@ -30,7 +30,7 @@ t.test('a short file backend run measures all four servers and cleans up', async
     t.ok(answered > 0 && serverCpuUs > 1 && p95Ms > 0 && rssBytes > 1e6, `${name} was measured`);
     t.match(ended.stdout, name);
   }
-  t.ok(report.facts['requestsPerCatchUp']! >= 1, 'the server said how many shared a catch-up');
+  t.ok(report.facts['requestsPerCatchUp']! >= 1, 'the server reports requests per catch-up');
   t.ok(report.machine.fsync.p99Ms > 0 && report.machine.postgresFsync!.p99Ms > 0);
   t.same(
     readdirSync(directory).filter((name) => name.startsWith('halos-load')),

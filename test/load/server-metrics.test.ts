@@ -12,8 +12,8 @@ t.test('a sample is read by its whole name and labels', async (t) => {
   ].join('\n');
   t.equal(sampleOf(text, 'halo_x_sum{actor="devices",lane="read"}'), 120);
   t.equal(sampleOf(text, 'halo_x_sum'), 2.5);
-  t.equal(sumOf('a{b="1"} 2\na{b="x y"} 3\nab{} 4\n', 'a'), 5, 'whatever the labels are');
-  t.ok(Number.isNaN(sampleOf(text, 'halo_y')), 'absent is no number');
+  t.equal(sumOf('a{b="1"} 2\na{b="x y"} 3\nab{} 4\n', 'a'), 5, 'regardless of labels');
+  t.ok(Number.isNaN(sampleOf(text, 'halo_y')), 'a missing metric is NaN');
 });
 
 t.test('the mean batch size covers all replicas between two readings', async (t) => {

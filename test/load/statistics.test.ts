@@ -5,7 +5,7 @@ t.test('a percentile is the value below which that share of the latencies lies',
   const histogram = new LatencyHistogram();
   for (let latencyMs = 1; latencyMs <= 1000; latencyMs += 1) histogram.record(latencyMs * 1000);
   t.equal(histogram.count, 1000);
-  t.ok(Math.abs(histogram.percentile(50) - 500_000) <= 10, 'the median, to a bucket');
+  t.ok(Math.abs(histogram.percentile(50) - 500_000) <= 10, 'the median, within a bucket');
   t.ok(Math.abs(histogram.percentile(95) - 950_000) <= 10);
   t.ok(Math.abs(histogram.percentile(99) - 990_000) <= 10);
   t.equal(histogram.percentile(100), 1_000_000);
@@ -49,7 +49,7 @@ t.test('a response that took 5 intervals also counts for the requests it delayed
   t.equal(histogram.percentile(20), 10_010);
   const uncorrected = new LatencyHistogram();
   uncorrected.recordCorrected(50_000, 0);
-  t.equal(uncorrected.count, 1, 'without a rate nothing waited');
+  t.equal(uncorrected.count, 1, 'no correction without a rate');
 });
 
 t.test('the median of an even number of values is between the middle ones', async (t) => {

@@ -261,8 +261,8 @@ t.test('a class gives each request the decision that it would get alone', async 
     alone += perRequest.asked();
   }
   t.comment(JSON.stringify({ all, alone, refused, ...Object.fromEntries(kinds) }));
-  t.ok(kinds.size >= 4, 'each kind of answer was compared');
-  t.ok(all < alone * 0.9, `the engine was asked ${all} instead of ${alone} times`);
+  t.ok(kinds.size >= 4, 'each decision kind was compared');
+  t.ok(all < alone * 0.9, `${all} engine calls instead of ${alone}`);
 });
 
 t.test('one request’s error is not reused for another', async (t) => {
@@ -399,10 +399,10 @@ t.test('the cache of request kinds does not grow with undeclared IDs', async (t)
   t.equal(classOf('Plan', 'none'), undefined, 'an id that its enumeration does not have');
   t.equal(lookups, 0);
   t.strictSame(classOf('Agent', 'a'), classOf('Agent', 'b'));
-  t.equal(lookups, 1, 'agents whom nobody names are of one kind');
+  t.equal(lookups, 1, 'unnamed agents share a class');
   classOf('Agent', 'declared');
   classOf('Agent', 'a');
-  t.equal(lookups, 2, 'and one who is named is another');
+  t.equal(lookups, 2, 'a named agent has its own');
 });
 
 t.test('policies with too many comparisons are evaluated for each request', async (t) => {

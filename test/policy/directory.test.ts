@@ -49,7 +49,7 @@ t.test('CR line endings are normalized, and invalid UTF-8 is reported', async (t
   const { issues, ready } = checkPolicy(files);
   t.equal(ready, undefined);
   t.match(issues, [{ severity: 'error', code: 'file_invalid', file, line: 2, message: /UTF-8/ }]);
-  t.equal(issues.length, 1, 'nothing that only follows from it');
+  t.equal(issues.length, 1, 'no follow-on errors');
 });
 
 t.test('a misnamed policy file is reported with the right name', async (t) => {

@@ -115,7 +115,7 @@ t.test('a request that crashes the engine is denied, and the next is decided', a
   ]);
   const restricted = { decision: 'deny', reasons: ['restricted-tools'] };
   t.strictSame(verdicts, [ALLOWED, DIED, ALLOWED, restricted, DIED]);
-  t.equal(deaths, 1, 'the same request ends no other engine');
+  t.equal(deaths, 1, 'the request crashes only one engine');
 });
 
 t.test('replacing a crashed engine is rate limited', async (t) => {

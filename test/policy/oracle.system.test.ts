@@ -213,6 +213,6 @@ t.test('Halos decides like an engine that is given every entity', async (t) => {
     }
   }
   t.comment(JSON.stringify({ ...Object.fromEntries(kinds), apart }));
-  t.ok(kinds.size >= 4, 'several kinds of answers were compared');
+  t.ok(kinds.size >= 4, 'several decision kinds were compared');
   t.ok(apart > 0, 'some depend on more than principal and resource');
 });

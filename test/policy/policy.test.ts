@@ -414,7 +414,7 @@ t.test('each error has its file, line and column', async (t) => {
   for (const [what, changes, expected] of FAULTS) {
     const found = errors(changes);
     t.ok(found.includes(expected), `${what}: ${found.join(', ')}`);
-    t.equal(acceptPolicy(policyFiles(changes)).policy, undefined, `${what} is refused`);
+    t.equal(acceptPolicy(policyFiles(changes)).policy, undefined, `${what} is rejected`);
   }
 });
 
@@ -570,7 +570,7 @@ t.test('a policy that would crash the engine is rejected without affecting other
   ]) {
     const found = errors({ 'x.cedar': `\n${permit(condition)}` });
     t.match(found, [/^too_deep x\.cedar:[12]:1$/]);
-    t.equal(one.decide(request(), gateway).decision, 'allow', 'what was accepted goes on');
+    t.equal(one.decide(request(), gateway).decision, 'allow', 'the accepted policy still works');
   }
   const deepSchema = `entity Tool { a: ${many('Set<')}Long${many('>')} };`;
   t.match(errors({ 'schema.cedarschema': deepSchema }), [/^too_deep schema/]);

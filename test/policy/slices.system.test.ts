@@ -150,7 +150,7 @@ t.test('a slice decides like the full policy set for any request', async (t) => 
   }
   t.comment(JSON.stringify(Object.fromEntries(kinds)));
   const expected = ['allow', 'deny', 'evaluation_failed', 'no_policy_permits', 'request_invalid'];
-  t.strictSame([...kinds.keys()].sort(), expected, 'each kind of answer was compared');
+  t.strictSame([...kinds.keys()].sort(), expected, 'each decision kind was compared');
 });
 
 const COMMON = 4;
@@ -210,10 +210,10 @@ t.test('with 10,000 per-agent policies, few are evaluated and the cache is bound
     wrong.push(...[agent, 0].filter((one) => !isRight(one)));
     most = Math.max(most, size());
   }
-  t.equal(made(), 10_000, 'what is asked for all the time is made once');
+  t.equal(made(), 10_000, 'hot slices are built once');
   wrong.push(...[1, 9_999, 2].filter((one) => !isRight(one)));
-  t.strictSame(wrong, [], 'those that were forgotten too');
-  t.ok(most <= CACHED_POLICIES_MAX && most > CACHED_POLICIES_MAX / 2, `${most} policies held`);
+  t.strictSame(wrong, [], 'including evicted slices');
+  t.ok(most <= CACHED_POLICIES_MAX && most > CACHED_POLICIES_MAX / 2, `${most} policies cached`);
   t.ok(held.size <= CACHED_POLICIES_MAX / (COMMON + 2), `under ${held.size} names`);
 });
 
@@ -223,7 +223,7 @@ t.test('with many large slices, the full policy set is evaluated instead', async
   for (let agent = 0; agent < 100; agent += 1) {
     t.equal(ask(agent)?.length, agent < slicesMax ? 1_001 : 7_000, `agent ${agent}`);
   }
-  t.equal(ask(0)?.length, 1_001, 'what is held goes on');
+  t.equal(ask(0)?.length, 1_001, 'cached slices still work');
   t.equal(made(), slicesMax + 1);
   t.ok(size() <= CACHED_POLICIES_MAX + 7_000);
 });

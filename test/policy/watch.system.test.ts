@@ -87,18 +87,18 @@ t.test('validating 10,000 entities does not block the deciding thread', async (t
 t.test('files are loaded only after they and any temporary copies stop changing', async (t) => {
   const { path, lookAfter: pollAfter, write } = watched(t, policyPool());
   write(policyFiles({ 'halos.yaml': undefined }));
-  t.equal(await pollAfter(0), undefined, 'they were not there before');
+  t.equal(await pollAfter(0), undefined, 'the files are new');
   t.equal(await pollAfter(REST_MS - 1), undefined, 'too early');
   const copy = join(path, '.halos.yaml.x7Yz');
   writeFileSync(copy, 'version: 1\n');
-  t.equal(await pollAfter(1), undefined, 'rsync has begun another one');
+  t.equal(await pollAfter(1), undefined, 'rsync starts another file');
   writeFileSync(copy, 'version: 1\nresources: []\n');
-  t.equal(await pollAfter(REST_MS), undefined, 'and goes on');
+  t.equal(await pollAfter(REST_MS), undefined, 'rsync continues');
   rmSync(copy);
   write(policyFiles());
-  t.equal(await pollAfter(REST_MS), undefined, 'and has given it its name');
-  t.equal((await pollAfter(REST_MS))?.policy?.approvalTtlMs, 1_800_000, 'all of it is there');
-  t.equal(await pollAfter(REST_MS), undefined, 'it is told once');
+  t.equal(await pollAfter(REST_MS), undefined, 'rsync renames the file');
+  t.equal((await pollAfter(REST_MS))?.policy?.approvalTtlMs, 1_800_000, 'the copy is complete');
+  t.equal(await pollAfter(REST_MS), undefined, 'reported once');
   writeFileSync(join(path, 'agents.cedar'), '');
   t.equal(await pollAfter(0), undefined);
   t.match(await pollAfter(REST_MS), {
@@ -107,7 +107,7 @@ t.test('files are loaded only after they and any temporary copies stop changing'
   });
   write(policyFiles());
   t.equal(await pollAfter(0), undefined);
-  t.ok((await pollAfter(REST_MS))?.policy, 'the same as before is accepted again');
+  t.ok((await pollAfter(REST_MS))?.policy, 'the previous policy is accepted again');
   write([{ name: 'forbids.CEDAR', text: 'forbid (principal, action, resource);' }]);
   t.equal(await pollAfter(0), undefined);
   t.match(await pollAfter(REST_MS), {

@@ -110,9 +110,9 @@ t.test('scheduled work runs serially in the write queue and reports failures', a
   Object.assign(faults, { commit: undefined, slowMs: 2_500 });
   await clock.advance(5_000);
   t.same(await ask('all', 0), ['due']);
-  t.equal(commits(), 6, 'not while one is under way, and not again');
+  t.equal(commits(), 6, 'no overlapping or repeated commit');
   const [snapshot] = host.snapshots();
-  t.equal(snapshot?.commits, 6, 'counted as all writes are');
+  t.equal(snapshot?.commits, 6, 'counted like other writes');
 });
 
 t.test('a drain waits for an asynchronous read', async (t) => {

@@ -65,7 +65,7 @@ t.test('identical queries in one iteration are sent once and share the response'
   t.same(
     messages.map(({ payloads }) => payloads),
     [[{}], [1], [{}]],
-    'whoever asks after it has left is answered by the next, which waits for its answer',
+    'a later caller waits for the next request, sent after the first response',
   );
   t.equal(answers[0], answers[1]);
   t.equal(answers[2], answers[3]);
@@ -148,8 +148,12 @@ t.test('a closed port fails reads, and leaves sent writes with an unknown outcom
   channel.detach();
   t.match(await read, { failure: 'actor_restarted' });
   t.match(await write, { failure: 'outcome_unknown' });
-  t.match(await unsent, { failure: 'actor_restarted' }, 'it never left');
-  t.match(await callActor(ref, 'read', 2), { failure: 'actor_restarted' }, 'and none is taken now');
+  t.match(await unsent, { failure: 'actor_restarted' }, 'never sent');
+  t.match(
+    await callActor(ref, 'read', 2),
+    { failure: 'actor_restarted' },
+    'new calls are rejected',
+  );
   t.equal(channel.pendingCount, 0);
   gate.open();
 });
@@ -165,7 +169,7 @@ t.test('a request to an unresponsive actor thread fails at its deadline', async 
     void callActor(ref, kind, 1).then((answer) => answers.push(answer));
   }
   await clock.runUntil(() => false, READ_DEADLINE_MS);
-  t.same(answers, [], 'not before');
+  t.same(answers, []);
   await clock.runUntil(() => answers.length === 2, WRITE_DEADLINE_MS);
   t.match(answers, [{ failure: 'deadline_exceeded' }, { failure: 'outcome_unknown' }]);
 });
@@ -204,7 +208,7 @@ t.test('a request that cannot be sent fails asynchronously', async (t) => {
   fill(1_024, { operator: true });
   const operator = sendAndObserve(ref, { operator: true });
   await until(() => operator.answer !== undefined);
-  t.match(operator, { early: false, answer: { failure: 'overloaded' } }, 'the reserve ends too');
+  t.match(operator, { early: false, answer: { failure: 'overloaded' } }, 'the reserve is limited');
   t.equal(channel.pendingCount, 131_072 + 1_024, 'operators had their reserve');
 });
 

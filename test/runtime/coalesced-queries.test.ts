@@ -18,7 +18,7 @@ t.test('only one query per name is in flight at a time', async (t: Test) => {
   t.ok(questions.trySend('b', 1));
   questions.settled('a');
   t.equal(freed(), 1);
-  t.ok(questions.trySend('a', 1), 'few who ask never wait for the clock');
+  t.ok(questions.trySend('a', 1), 'a few callers are never delayed');
 });
 
 t.test(
@@ -28,12 +28,12 @@ t.test(
     t.ok(questions.trySend('a', 100));
     questions.settled('a');
     t.equal(freed(), 0);
-    t.notOk(questions.trySend('a', 1), 'however few wait now');
+    t.notOk(questions.trySend('a', 1), 'even with few waiting');
     await clock.advance(1);
     t.equal(freed(), 1);
     t.ok(questions.trySend('a', 100));
     await clock.advance(5);
-    t.equal(freed(), 1, 'its answer is late');
+    t.equal(freed(), 1, 'the response is late');
     t.notOk(questions.trySend('a', 100));
     questions.settled('a');
     t.equal(freed(), 2);

@@ -87,9 +87,9 @@ t.test('lease timings stay ordered, and an out-of-range TTL is rejected', async 
   for (const ttlMs of [LEASE_TTL_MIN_MS, 1_500, 15_000, LEASE_TTL_MAX_MS]) {
     const timing = leaseTiming(ttlMs);
     t.ok(timing.renewEveryMs * 2 <= timing.trustMs + 1e-9, 'one lost renewal ends no term');
-    t.ok(timing.trustMs + timing.windUpMs < ttlMs, 'work has stopped before others may lead');
+    t.ok(timing.trustMs + timing.windUpMs < ttlMs, 'work stops before a takeover');
     t.ok(timing.retryMs * 1.5 < timing.renewEveryMs);
-    t.ok(timing.hintedCampaignMs > 1_000, 'an idle candidate asks less than once a second');
+    t.ok(timing.hintedCampaignMs > 1_000, 'an idle candidate polls less than once a second');
   }
   for (const ttlMs of [0, 999, 300_001, Number.NaN]) {
     t.throws(() => leaseTiming(ttlMs), RangeError, String(ttlMs));
@@ -178,7 +178,7 @@ t.test('a partition at any step of a renewal ends the term in time, and no other
         t.equal(world.processes[1]?.begun.length, 1, `the other leads: ${text}`);
         first.hooks = {};
         await world.pass(TTL_MS);
-        t.equal(first.trusted().length, 0, `and goes on leading: ${text}`);
+        t.equal(first.trusted().length, 0, `it does not lead again: ${text}`);
       }
     }
   }
@@ -239,7 +239,7 @@ t.test('a denied, fenced or stepped-down leader never resumes that term', async 
   t.same(
     tokens,
     [...new Set(tokens)].sort((a, b) => a - b),
-    'tokens grow, a lost row included',
+    'tokens grow, even after a lost row',
   );
 });
 
@@ -258,7 +258,7 @@ t.test('a leader that steps down on request lets other candidates go first', asy
   t.equal(second.begun.length, 1);
   await world.pass(3 * TTL_MS);
   t.equal(first.begun.length, 1);
-  t.equal(second.ended.length, 0, 'the wish was for one term and not for the next');
+  t.equal(second.ended.length, 0, 'a step-down applies to one term');
 });
 
 t.test('a lease granted too late to be trusted is released unused', async (t) => {
@@ -269,7 +269,7 @@ t.test('a lease granted too late to be trusted is released unused', async (t) =>
   const other = world.add();
   await world.pass(3 * TTL_MS);
   t.equal(late.begun.length, 0);
-  t.ok(other.begun.length > 0, 'and the other need not wait for long');
+  t.ok(other.begun.length > 0, 'the other takes over promptly');
 });
 
 t.test('a term’s work stops before the lease is released', async (t) => {
@@ -297,7 +297,7 @@ t.test('fifty leases are requested in one claim, and each has its own term', asy
   await world.pass(10 * TTL_MS);
   t.ok(process.claims < 40, `${process.claims} claims for fifty leases`);
   process.elector.fenced(process.begun[7]?.fence ?? missing());
-  t.equal(process.trusted().length, 49, 'one that ends takes no other with it');
+  t.equal(process.trusted().length, 49, 'the other leases are unaffected');
 });
 
 t.test('under random faults no process trusts a term that storage does not have', async (t) => {
@@ -329,7 +329,7 @@ t.test('under random faults no process trusts a term that storage does not have'
     for (const process of world.processes) process.hooks = {};
     await world.pass(4 * TTL_MS, CHECK_EVERY_MS);
     const leading = world.processes.filter((one) => one.trusted().length > 0);
-    t.equal(leading.length, 1, `SEED=${seed}: exactly one leads when the weather is good`);
+    t.equal(leading.length, 1, `SEED=${seed}: exactly one leader without faults`);
     const begun = world.processes.flatMap((one) => one.begun);
     const tokens = begun.sort((a, b) => a.atMs - b.atMs).map(({ fence }) => fence.token);
     t.same(

@@ -10,5 +10,5 @@ t.test('a wait ends with its work, or with the first reason that ended the lifet
   lifetime.end(new Error('first'));
   lifetime.end(new Error('second'));
   await t.rejects(before, { message: 'first' });
-  await t.rejects(lifetime.within(never), { message: 'first' }, 'also one that begins afterwards');
+  await t.rejects(lifetime.within(never), { message: 'first' }, 'also for a later call');
 });

@@ -41,7 +41,7 @@ t.test('lines are buffered intact and in order for a stalled reader', async (t) 
   const { lines, counts } = open(reader);
   reader.room = 4;
   for (const line of ['first\n', 'second\n', 'third\n']) lines.write(line);
-  t.equal(reader.text, 'firs', 'what there was room for');
+  t.equal(reader.text, 'firs', 'only what fit');
   reader.room = 5;
   await until(() => reader.room === 0);
   reader.room = 100;
@@ -61,7 +61,7 @@ t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) 
   t.same(counts, { dropped: 6, told: [6] });
   t.equal(reader.text.length, 1_048_576);
   lines.write('again\n');
-  t.match(reader.text, /again\n$/, 'and there is room again');
+  t.match(reader.text, /again\n$/, 'writing resumes');
 });
 
 t.test('a closed reader loses the lines but causes no other failure', async (t) => {

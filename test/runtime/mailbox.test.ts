@@ -46,7 +46,7 @@ t.test('writes that arrive during a commit share the next one; reads do not wait
   const first = callActor(toy.ref, 'write', 1);
   await until(() => toy.events.includes('write 1'));
   const rest = Promise.all([2, 3, 4].map((payload) => callActor(toy.ref, 'write', payload)));
-  t.equal(await callActor(toy.ref, 'read', 'r'), 'r', 'answered while the commit runs');
+  t.equal(await callActor(toy.ref, 'read', 'r'), 'r', 'served during the commit');
   gate.open();
   t.equal(await first, 1);
   t.same(await rest, [2, 3, 4]);
@@ -120,21 +120,21 @@ t.test('a request that would wait too long at the current pace is rejected early
   };
   ask(200);
   await clock.runUntil(() => answers.length === 200, 5_000);
-  t.notOk(answers.some(isFailure), 'a burst is served while nobody knows better');
+  t.notOk(answers.some(isFailure), 'a burst is served before any estimate');
   const before = commits;
   ask(1);
   await clock.runUntil(() => commits > before, 100);
   ask(110);
   ask(1, { operator: true });
   await clock.runUntil(() => answers.length >= 209, 1);
-  t.equal(answers.filter(isFailure).length, 9, 'ten milliseconds each, a second at the most');
+  t.equal(answers.filter(isFailure).length, 9, '10 ms each, 1 s at most');
   await clock.runUntil(() => answers.length === 312, 5_000);
-  t.equal(answers.filter(isFailure).length, 9, 'the operator is not among them');
+  t.equal(answers.filter(isFailure).length, 9, 'the operator is not shed');
   ask(1);
   await clock.runUntil(() => answers.length === 313, 5_000);
   ask(500);
   await clock.runUntil(() => answers.length === 813, 20_000);
-  t.equal(answers.filter(isFailure).length, 9, 'one that is alone says nothing of many');
+  t.equal(answers.filter(isFailure).length, 9, 'a lone call does not skew the estimate');
 });
 
 t.test('a request that expires in the queue fails and never runs', async (t) => {
@@ -193,7 +193,7 @@ t.test('a bug in a handler fails pending requests and restarts the actor', async
     },
   };
   const answers = await Promise.all(['a', 'bug', 'b'].map((p) => callActor(toy.ref, 'read', p)));
-  t.equal(answers[0], 'a', 'answered before the bug');
+  t.equal(answers[0], 'a', 'responded before the bug');
   t.match(answers[1], { failure: 'actor_restarted' });
   t.match(answers[2], { failure: 'actor_restarted' });
   await until(() => toy.events.filter((event) => event === 'open').length === 2);

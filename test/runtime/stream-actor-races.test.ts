@@ -87,7 +87,7 @@ t.test('a catch-up does not count as done between two pages of another', async (
     await new Promise(setImmediate);
   }
   await paging;
-  t.equal(await seen, 'b=1 a=2', 'it waits for the pages, since what it brought was dropped');
+  t.equal(await seen, 'b=1 a=2', 'waits for the pages, since its records were dropped');
 });
 
 t.test('a half-committed batch is never reported as having had no effect', async (t) => {

@@ -67,7 +67,7 @@ t.test('a batch is decided in order on top of others’ commits, and applied onc
   const { actor, other } = await open();
   t.same(await other.write(say('one')), [1]);
   const answers = await actor.write(say('one', 'two', 'two', 'three'));
-  t.ok(isFailure(answers[0]) && isFailure(answers[2]), 'said before, said in this batch');
+  t.ok(isFailure(answers[0]) && isFailure(answers[2]), 'duplicates, earlier and in-batch');
   t.same([answers[1], answers[3]], [2, 3]);
   t.equal(actor.read('all', 0), 'one two three');
   await other.refresh();
@@ -93,7 +93,7 @@ t.test('a catch-up that returns after a commit moved the cursor changes nothing'
   t.equal(actor.read('all', 0), 'one two');
   gate.open();
   await slow;
-  t.equal(actor.read('all', 0), 'one two', 'neither applied twice nor gone back');
+  t.equal(actor.read('all', 0), 'one two', 'not reapplied or rolled back');
   await other.write(say('three'));
   await actor.refresh();
   t.equal(actor.read('all', 0), 'one two three');
@@ -104,12 +104,12 @@ t.test('a revoking write returns only after all read leases have expired', async
   const forbid = (payload: string) => ({ kind: 'forbid', payload });
   const beganMs = systemClock.monotonicMs();
   const answers = await actor.write([...say('one'), forbid('two'), forbid('one')]);
-  t.equal(answers[0], 1, 'others are answered at once');
-  t.ok(isFailure(answers[2]), 'and so is what did not happen');
+  t.equal(answers[0], 1, 'others return immediately');
+  t.ok(isFailure(answers[2]), 'a failure returns immediately');
   t.ok(answers[1] instanceof Promise);
   t.equal(await answers[1], 2);
   const tookMs = systemClock.monotonicMs() - beganMs;
-  t.ok(tookMs > READ_LEASE_MS, `${tookMs} ms are more than a lease that was given before`);
+  t.ok(tookMs > READ_LEASE_MS, `${tookMs} ms outlasts an earlier read lease`);
 });
 
 t.test('the decisions of a failed commit are discarded', async (t) => {
@@ -138,7 +138,7 @@ t.test('the next catch-up resolves an unknown outcome', async (t) => {
   });
   losing = true;
   t.match(await actor.write(say('one')), [{ failure: 'outcome_unknown' }]);
-  t.equal(actor.read('all', 0), '', 'not applied on a guess');
+  t.equal(actor.read('all', 0), '', 'not applied speculatively');
   await actor.refresh();
   t.equal(actor.read('all', 0), 'one');
 });

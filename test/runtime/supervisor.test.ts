@@ -110,7 +110,7 @@ t.test('shared state reaches all threads, including those that start later', asy
   await ask('exit');
   await untilAnswered(ask);
   t.same(await receivedByAll(), all);
-  t.equal(await ask('heard'), 'a new word', 'its successor was told');
+  t.equal(await ask('heard'), 'a new word', 'its successor was notified');
 });
 
 for (const death of ['exit', 'throw', 'exhaust-memory']) {
@@ -163,7 +163,7 @@ t.test('a hung HTTP thread is fatal, and does not block a broadcast to all threa
   const { supervisor, fatal } = await start(t, IMPATIENT);
   const beganMs = systemClock.monotonicMs();
   const outcomes = await supervisor.eachFront(async (control) => control.hang(HUNG_FOR_MS), 200);
-  t.same(outcomes, [], 'who does not answer in time is left out');
+  t.same(outcomes, [], 'late responders are omitted');
   t.ok(systemClock.monotonicMs() - beganMs < 0.8 * HUNG_FOR_MS);
   await until(() => fatal.length > 0);
   t.same(fatal, ['The thread front-0 is not responding.']);

@@ -27,7 +27,7 @@ async function run(t: Test, how: string): Promise<{ ended: unknown; output: stri
 t.test('a process that blocks during shutdown is killed at its deadline', async (t) => {
   const beganMs = Date.now();
   const { ended, output } = await run(t, 'armed');
-  t.ok(Date.now() - beganMs >= 1_000, 'and not before, though it was told twice');
+  t.ok(Date.now() - beganMs >= 1_000, 'not earlier, despite two requests');
   t.equal(ended, 'SIGKILL');
   t.match(JSON.parse(output), {
     level: 'error',

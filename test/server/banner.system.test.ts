@@ -104,7 +104,7 @@ t.test('files of --dev are owner-only, and halo finds them automatically', async
     t.equal(statSync(join(data, name)).mode & 0o077, 0, `${name} is private`);
   }
   const token = readFileSync(join(data, 'admin-token'), 'utf8').trim();
-  t.notMatch(server.output, token, 'the token itself is not said');
+  t.notMatch(server.output, token, 'the token is not printed');
 
   const { url } = JSON.parse(readFileSync(join(server.folder, 'ready'), 'utf8')) as { url: string };
   const halo = async (...args: string[]): Promise<string> => {

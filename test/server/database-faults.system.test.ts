@@ -58,7 +58,7 @@ t.test('a database that cannot be used makes the replica unready within 3 s', as
     () => postgres.setPassword('halo_serving', 'another'),
     () => postgres.setPassword('halo_serving', 'of-a-test'),
   );
-  t.notMatch(server.output, /of-a-test/, 'and the password is in no log');
+  t.notMatch(server.output, /of-a-test/, 'the password is not logged');
 
   const journal = 'ALTER TABLE halo_journal';
   await unready(
@@ -131,5 +131,5 @@ t.test('a replica partitioned from the database authenticates no device', async 
     codes.add(code);
     return code === 'device_revoked';
   }, BACK_WITHIN_MS);
-  t.notOk(codes.has('in'), 'not for a moment');
+  t.notOk(codes.has('in'), 'never authenticated');
 });

@@ -121,9 +121,9 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   await eventually(isBack, BACK_WITHIN_MS, `${Math.round(before * FORMER)} requests/s`);
   t.comment(`${Math.round(before)}/s before; back ${Math.round(performance.now() - sinceMs)} ms`);
   await load.stop();
-  t.same([...load.statuses.keys()].sort(), ['200', '503'], 'nothing else, to anybody');
-  t.ok(load.slowestMs < 6_000, `nobody waited longer than ${Math.round(load.slowestMs)} ms`);
-  t.ok(most <= 2 * CONNECTIONS_MAX, `${most} connections when all came back at once`);
+  t.same([...load.statuses.keys()].sort(), ['200', '503'], 'no other status');
+  t.ok(load.slowestMs < 6_000, `slowest response: ${Math.round(load.slowestMs)} ms`);
+  t.ok(most <= 2 * CONNECTIONS_MAX, `${most} connections at the reconnect peak`);
 
   const guess = async (): Promise<number> => {
     const token = `${ADMIN_TOKEN}-guess`;
@@ -131,5 +131,5 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   };
   const guesses: number[] = [];
   for (let count = 0; count < 11; count += 1) guesses.push(await guess());
-  t.same(guesses, [...Array<number>(10).fill(401), 429], 'none of it counted against the address');
+  t.same(guesses, [...Array<number>(10).fill(401), 429], 'the outage counted no failed attempts');
 });

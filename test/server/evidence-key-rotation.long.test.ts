@@ -23,7 +23,7 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
   const answered = new AnsweredRefs(t, halo);
   const more = (): Promise<unknown> => {
     const enough = answered.answers + ANSWERS_BETWEEN;
-    return eventually(() => answered.answers >= enough, 30_000, 'more answers');
+    return eventually(() => answered.answers >= enough, 30_000, 'more responses');
   };
   const again = async (at: 0 | 1, signal: NodeJS.Signals): Promise<void> => {
     await replicas[at].stop(signal);
@@ -65,6 +65,6 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
     return rows.map(({ key }) => key);
   };
   t.strictSame(await signedBy(`seq <= ${seq}`), [record.key_id]);
-  t.strictSame(await signedBy(`seq > ${seq}`), [record.data.next_key_id], 'and by no other after');
+  t.strictSame(await signedBy(`seq > ${seq}`), [record.data.next_key_id], 'only the new key signs');
   t.comment(`${answered.answers} answers, ${answered.refused} refused`);
 });

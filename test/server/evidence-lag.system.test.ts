@@ -18,13 +18,13 @@ t.test('the depth of the queue is in the status and in the metrics', async (t) =
   };
   const isReported = (count: number) => async (): Promise<boolean> =>
     (await reported()).every((value) => value === count);
-  await eventually(isReported(0), REPORTED_WITHIN_MS, 'nothing waits');
+  await eventually(isReported(0), REPORTED_WITHIN_MS, 'no backlog');
   const release = await holdDrains(t, halo.database.url);
   for (const id of ['a', 'b', 'c']) {
     const { status } = await server.admin('PUT', `/api/v1/kill-list/agent/${id}`, { reason: 'no' });
     t.equal(status, 200);
   }
-  await eventually(isReported(3), REPORTED_WITHIN_MS, 'three wait');
+  await eventually(isReported(3), REPORTED_WITHIN_MS, 'a backlog of 3');
   await release();
-  await eventually(isReported(0), REPORTED_WITHIN_MS, 'they are chained');
+  await eventually(isReported(0), REPORTED_WITHIN_MS, 'no backlog');
 });

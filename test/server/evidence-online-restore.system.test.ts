@@ -35,7 +35,7 @@ t.test('decisions acknowledged after a restore under load are in the audit log',
     const meanwhile = new AnsweredRefs(t, halo);
     let isRestored = false;
     const busy = askMany(meanwhile, () => isRestored || meanwhile.answers >= MEANWHILE_MAX);
-    await eventually(() => meanwhile.answers >= 100, 60_000, 'there is load');
+    await eventually(() => meanwhile.answers >= 100, 60_000, 'enough load');
     await restore();
     isRestored = true;
     const after = new AnsweredRefs(t, halo);
@@ -46,5 +46,5 @@ t.test('decisions acknowledged after a restore under load are in the audit log',
     epochs.add((await servers[0]?.admin('GET', '/v1/status'))?.json.epoch);
     t.comment(`${time}: ${after.refused} were refused until the replicas had noticed`);
   }
-  t.equal(epochs.size, RESTORES, 'each history has an epoch of its own');
+  t.equal(epochs.size, RESTORES, 'each restore has its own epoch');
 });

@@ -59,25 +59,25 @@ t.test('a restore is accepted after all replicas were restarted', async (t) => {
     await eventually(
       async () => /chain_rewound/.test((await server.admin('GET', '/v1/status')).text),
       10_000,
-      'a replica says why nothing is chained',
+      'chain_rewound in the status',
     );
   }
   const [waiting] = await database.sql('SELECT count(*)::int AS n FROM halo_evidence_outbox');
-  t.ok(Number(waiting?.['n']) >= 30, 'nothing is chained behind what was lost');
+  t.ok(Number(waiting?.['n']) >= 30, 'chaining stops after the loss');
 
   for (const [n, server] of servers.entries()) {
     const accepted = await audit(server, 'accept-restore');
     t.equal(accepted.code, 0, accepted.err);
     const { data } = JSON.parse(accepted.out).record;
-    t.equal(data.lost_to, seqs[n], 'it names what was published');
-    t.ok(data.lost_from > Number(head?.['seq']), 'and nothing that is there');
+    t.equal(data.lost_to, seqs[n], 'the last published record');
+    t.ok(data.lost_from > Number(head?.['seq']), 'no surviving record is listed');
   }
   await meanwhile.check();
   await kept.check();
   const rows = await database.sql('SELECT ref FROM halo_audit');
   t.notOk(
     rows.some(({ ref }) => lost.refs.has(String(ref))),
-    'what the backup did not have is gone, and named',
+    'records missing from the backup are gone',
   );
   const after = await decide(servers, 10);
   await after.check();

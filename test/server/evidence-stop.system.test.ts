@@ -27,7 +27,7 @@ t.test('replicas that stop together drain the outbox, whichever holds the lock',
       return rows.length === REPLICAS;
     },
     10_000,
-    'each has said that it stops',
+    'each replica’s stop event',
   );
   await release();
   t.strictSame(await stopped, [0, 0, 0]);

@@ -125,13 +125,13 @@ for (const [name, open] of [
     const enrolled = acts.find(({ kind }) => kind === 'device.enrolled');
     t.ok(
       minted.some(({ ref }) => ref === enrolled?.by.id),
-      'it can be told who let the device in',
+      'enrollment is traceable to its token',
     );
     const { status, records: verifiedRecords } = await verdictOf(...site.verifyArgs());
     t.strictSame([status, verifiedRecords], ['verified', records.length]);
     const everything = text + site.servers.map(({ output }) => output).join('\n');
     for (const one of [secret, ADMIN_TOKEN, ...handedOut]) t.notOk(everything.includes(one));
     const chain = JSON.stringify(records);
-    for (const one of handedOut) t.notOk(chain.includes(digestOf(one)), 'nor a digest of it');
+    for (const one of handedOut) t.notOk(chain.includes(digestOf(one)), 'no digest is recorded');
   });
 }

@@ -55,7 +55,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
     'SELECT count(*)::int AS n FROM halo_replicas',
     halo.database.name,
   );
-  t.same(rows, [{ n: replicas.length }], 'they write there too');
+  t.same(rows, [{ n: replicas.length }], 'writes go to the new primary');
 
   name.retarget(old);
   await eventually(async () => (await readiness()) === '503', NOTICED_WITHIN_MS);
@@ -63,7 +63,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
   name.cut();
   const refused = (): Promise<string> => all((server) => server.authenticate(kept.credential));
   await eventually(async () => (await refused()) === 'store_unavailable', NOTICED_WITHIN_MS);
-  t.equal(await refused(), 'store_unavailable', 'rather than what the old one knows');
+  t.equal(await refused(), 'store_unavailable', 'no stale reads from the old primary');
   name.retarget(standby);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS);
   t.ok(await isBlocked());
@@ -80,7 +80,7 @@ t.test('the newer of two servers is current; if unrelated, the one at the addres
   t.notOk(another.is(first));
   const obsolete = { code: 'store_unavailable', message: /old primary/ };
   t.throws(() => another.accept(first), obsolete);
-  t.throws(() => another.follow(first), obsolete, 'wherever the name leads');
+  t.throws(() => another.follow(first), obsolete, 'regardless of the hostname');
   const restarted = serverRun(7n, 2, 1_100);
   const clockSetBack = serverRun(7n, 2, 500);
   current.accept(restarted);

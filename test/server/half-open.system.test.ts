@@ -41,11 +41,11 @@ t.test('half-open connections are noticed and replaced within ten seconds', asyn
       const form = { name: 'laptop', platform: 'linux' };
       const body = { ...form, token: tokens.shift()?.json.token };
       const { status } = await server.call('POST', '/api/v1/enroll', { body });
-      t.ok([201, 503].includes(status), `an enrolment is answered ${status}`);
+      t.ok([201, 503].includes(status), `enrollment returned ${status}`);
       return status === 201;
     },
     NOTICED_WITHIN_MS,
-    'an enrolment',
+    'an enrollment',
   );
   await eventually(async () => (await server.call('GET', '/readyz')).status === 200, 20_000);
   const tookMs = Math.round(performance.now() - startMs);

@@ -79,7 +79,7 @@ t.test('stray files from an operator or file system do not prevent startup', asy
   const policy = ['--policy-dir', join(dataDir, 'policy')];
   const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir], policy);
   t.teardown(() => server.stop());
-  await eventually(() => existsSync(join(dataDir, 'chain')), 30_000, 'the store');
+  await eventually(() => existsSync(join(dataDir, 'chain')), 30_000, 'storage setup');
   await server.stop();
   t.notMatch(server.output, 'contains unrelated files');
 });
@@ -127,7 +127,11 @@ t.test('a port that is in use is reported, with exit code 1', async (t) => {
     const address = `127.0.0.1:${port}`;
     const server = HaloServer.spawn(newInstallation(), onFiles(), [option, address]);
     t.equal(await server.ended(), 1, option);
-    t.match(server.output, new RegExp(` on ${address}\\. Is another .*${option}`), 'what to do');
+    t.match(
+      server.output,
+      new RegExp(` on ${address}\\. Is another .*${option}`),
+      'suggests a fix',
+    );
     t.match(server.output, '"code":"port_taken"');
   }
   const other = createServer().listen(0, '127.0.0.1');
@@ -187,7 +191,7 @@ t.test('SIGTERM: unready first, in-flight requests finish, exit code 0, cleanup'
   const after = firstFailed < 0 ? [] : results.slice(firstFailed);
   t.ok(
     after.every((result) => result.status === 'rejected'),
-    'closed once, and for good',
+    'the port stays closed',
   );
   t.same(readyFiles(), [], 'the ready file is gone');
 });
@@ -240,7 +244,7 @@ t.test('secret files are owner-only, and secrets are never logged', async (t) =>
   for (const name of readdirSync(directory)) {
     const path = join(directory, name);
     const stat = statSync(path);
-    t.equal(stat.mode & 0o077, 0, `${name} is for its owner only`);
+    t.equal(stat.mode & 0o077, 0, `${name} is owner-only`);
     if (!stat.isFile()) continue;
     const text = readFileSync(path, 'utf8');
     for (const secret of [device.credential, minted.json.token]) {
@@ -259,7 +263,7 @@ t.test('admin tokens are read again without a restart', async (t) => {
   t.equal(await status(next), 401);
   writeFileSync(installation.tokenFile, `next:${next}\n`);
   await eventually(async () => (await status(next)) === 200, 20_000, 'the new token');
-  t.equal(await status(ADMIN_TOKEN), 401, 'the old one is gone');
+  t.equal(await status(ADMIN_TOKEN), 401, 'the old token fails');
 });
 
 t.test('PostgreSQL without a signing key file is a usage error', async (t) => {

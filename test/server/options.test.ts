@@ -180,7 +180,7 @@ t.test('conflicting serve options are usage errors', async (t) => {
   t.throws(
     () => read('--database-url-file u', { HALO_DATA_DIR: 'd' }),
     /HALO_DATA_DIR and --database-url-file/,
-    'the message names the variable that is in the way',
+    'the message names the conflicting variable',
   );
 });
 
@@ -219,7 +219,7 @@ t.test('a URL in place of a file is rejected and never echoed', async (t) => {
   for (const option of ['database-url-file', 'database-direct-url-file', 'signing-key-file']) {
     try {
       read(`${POSTGRES} --${option} ${secret}`);
-      t.fail(`${option} took a URL`);
+      t.fail(`${option} accepted a URL`);
     } catch (error) {
       t.match(error, { message: /not a URL/ });
       t.notMatch(String(error), /hunter2/);
@@ -238,7 +238,7 @@ t.test('addresses, durations and networks are parsed', async (t) => {
     ['1d', 86_400_000],
   ] as const) {
     t.equal(parseDurationMs('--x', text, bounds), ms);
-    t.equal(parseDurationMs('--x', formatDuration(ms), bounds), ms, 'and written back');
+    t.equal(parseDurationMs('--x', formatDuration(ms), bounds), ms, 'round trip');
   }
   t.equal(formatDuration(90_000), '90s');
   t.equal(parseDurationMs('--x', '24h', bounds), 86_400_000);

@@ -75,7 +75,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   for (const id of ['late', 'later']) await run(old, 'kill', 'agent', id, '--reason', 'r', '--yes');
   const late = await old.enrol('dora');
   await run(old, 'audit', 'export', evidence);
-  await eventually(() => killed(gateway).length === 3, SOON_MS, 'the gateway');
+  await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   const before = gateway.epoch;
   await archive.complete(halo.cluster.server);
   await old.stop('SIGKILL');
@@ -93,17 +93,17 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   )) as [HaloServer, HaloServer];
 
   address.retarget(addressOf(unasked));
-  await eventually(() => gateway.epoch !== before, SOON_MS, 'the gateway comes over');
-  t.same(killed(gateway), ['early'], 'it has the list of that moment');
-  t.equal(await unasked.authenticate(lost.credential), 'in', 'as it was then');
+  await eventually(() => gateway.epoch !== before, SOON_MS, 'the gateway’s new epoch');
+  t.same(killed(gateway), ['early'], 'the list as of the backup');
+  t.equal(await unasked.authenticate(lost.credential), 'in', 'as of the backup');
   t.equal(await unasked.authenticate(late.credential), 'device_unknown');
 
   const says = async () => (await asked.admin('GET', '/v1/status')).text.includes('chain_rewound');
-  await eventually(says, SOON_MS, 'the replica that has published what was lost');
+  await eventually(says, SOON_MS, 'the replica’s report of lost records');
   await run(asked, 'audit', 'accept-restore');
   const redone = await run(unasked, 'audit', 'redo', evidence);
   t.match(redone, `${late.id} of dora: must enroll again\n`);
-  await eventually(() => killed(gateway).length === 3, SOON_MS, 'the gateway');
+  await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   for (const each of [asked, unasked]) {
     t.equal(await each.authenticate(kept.credential), 'in');
     t.equal(await each.authenticate(lost.credential), 'device_revoked');

@@ -40,9 +40,9 @@ t.test('after a restore, replicas become unready, replay, and never mix states',
       30_000,
       'the replay',
     );
-    t.notOk(seen.has('in'), 'a lost device is not let in from the old view');
+    t.notOk(seen.has('in'), 'the stale view never accepts a lost device');
     t.equal(await server.authenticate(kept.credential), 'in');
-    t.equal(await server.authenticate(revokedLater.credential), 'in', 'as the restored store says');
+    t.equal(await server.authenticate(revokedLater.credential), 'in', 'matches the restored data');
   }
   await eventually(async () => (await epochOf(a)) !== before, 20_000, 'another epoch');
   await eventually(async () => (await epochOf(a)) === (await epochOf(b)), 20_000, 'the same epoch');

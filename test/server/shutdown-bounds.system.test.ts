@@ -22,7 +22,7 @@ t.test('buffered log lines are flushed on shutdown, including the last ones', as
   t.equal(await server.stop(), 0);
   const lines = server.output.split('\n').filter((line) => line !== '');
   const parsed = lines.map((line) => JSON.parse(line) as { status?: number; msg: string });
-  t.equal(parsed.filter(({ status }) => status === 401).length, 1_600, 'each line, and whole');
+  t.equal(parsed.filter(({ status }) => status === 401).length, 1_600, 'all lines are intact');
   t.equal(parsed.at(-1)?.msg, 'Stopped.');
 });
 

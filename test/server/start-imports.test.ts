@@ -38,7 +38,7 @@ for (const [thread, module, without] of [
 ] as const) {
   t.test(`${thread} starts without ${without.join(', ')}`, async (t) => {
     const found = packagesOf(new URL(module, COMPILED));
-    t.ok(found.has('pino'), 'the imports are seen');
+    t.ok(found.has('pino'), 'imports are detected');
     t.same(
       without.filter((name) => found.has(name)),
       [],
@@ -48,7 +48,7 @@ for (const [thread, module, without] of [
 
 t.test('`halo` loads storage, policy and WebSocket code only when needed', async (t) => {
   const found = packagesOf(new URL('cli/halo.js', COMPILED));
-  t.ok(found.has('commander'), 'the imports are seen');
+  t.ok(found.has('commander'), 'imports are detected');
   t.same(
     [...HEAVY, 'piscina', 'ws'].filter((name) => found.has(name)),
     [],

@@ -48,7 +48,7 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
       stoppedAtMs ||= performance.now();
       return 'pass';
     });
-    await eventually(() => stoppedAtMs > 0, 30_000, 'the answer of a catch-up');
+    await eventually(() => stoppedAtMs > 0, 30_000, 'a catch-up response');
     const path = `/api/v1/devices/${device.id}/revoke`;
     t.equal((await other.admin('POST', path, { reason: 'lost' })).status, 200);
     await pause(STALE_AFTER_MS + 200 - (performance.now() - stoppedAtMs));
@@ -59,14 +59,14 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
     asking = false;
     await Promise.all(clients);
   }
-  t.ok(late.has('stale'), 'the moment was met');
+  t.ok(late.has('stale'), 'the race was hit');
   t.notOk(late.has('in'), [...late].join(', '));
 });
 
 t.test('a replica paused with a stream lock blocks others for under three seconds', async (t) => {
   await quickEnough(t, FREE_WITHIN_MS, 'the other one wrote', async () => {
     const tookMs = await stopWithLock(t, await start(t));
-    t.ok(tookMs >= WAITED_MIN_MS, `and it had to wait for the lock: ${tookMs} ms`);
+    t.ok(tookMs >= WAITED_MIN_MS, `waited for the lock: ${tookMs} ms`);
     return tookMs;
   });
 });
@@ -103,7 +103,7 @@ async function stopWithLock(
     enrolling,
     ...Array.from({ length: 10 }, async () => {
       t.equal(await other.authenticate(kept.credential), 'in');
-      t.notOk(isFree, 'who only reads does not wait for the lock');
+      t.notOk(isFree, 'reads do not wait for the lock');
     }),
   ]);
   const tookMs = Math.round(performance.now() - stoppedAtMs);
@@ -112,13 +112,13 @@ async function stopWithLock(
   proxy.heal();
   stopped.signal('SIGCONT');
   const { status, json } = await revoking;
-  t.ok(status === 200 || status === 503, `the stopped one answered ${status} ${json.code}`);
+  t.ok(status === 200 || status === 503, `the stopped replica returned ${status} ${json.code}`);
   await eventually(async () => (await stopped.authenticate(enrolled.credential)) === 'in', 10_000);
   const codes = await Promise.all(
     [other, stopped].map((server) => server.authenticate(device.credential)),
   );
   const expected = status === 200 ? 'device_revoked' : codes[0]!;
-  t.same(codes, [expected, expected], 'both say the same of it');
+  t.same(codes, [expected, expected], 'both replicas agree');
   t.equal((await stopped.admin('POST', path, { reason: 'lost' })).status, 200);
   t.equal(await other.authenticate(device.credential), 'device_revoked');
   return tookMs;

@@ -38,7 +38,7 @@ t.test('a full server rejects holds, then usage, serves the rest, and restarts',
   }
   const full = { status: 503, json: { code: 'store_full' } };
   t.match(await post('holds', holdOf(granted)), full, `after ${granted} holds`);
-  t.match(await post('holds', holdOf(0)), { json: { allowed: true } }, 'one that it has stays');
+  t.match(await post('holds', holdOf(0)), { json: { allowed: true } }, 'an existing hold stays');
   t.equal(await used(), granted);
   const library = openBudgets({ url: server.url, token: ADMIN_TOKEN, holdTimeoutMs: 5_000 });
   t.match(await library.hold([ITEM]), { allowed: false, isAway: true });
@@ -46,10 +46,10 @@ t.test('a full server rejects holds, then usage, serves the rest, and restarts',
   t.match(
     await Promise.all(together.map((item) => library.hold([item], { whenAway: 'allow' }))),
     [{ isAway: true }, { allowed: false, refusedBy: [{ budget: 'b' }] }],
-    'who is over a limit is refused, also beside a hold that has no room',
+    'an over-limit hold is denied even when batched with one over capacity',
   );
   await library.close();
-  t.equal(library.counts.counted, 0, 'a gateway has nothing to give back, which would take room');
+  t.equal(library.counts.counted, 0, 'the gateway queues no release, which would use capacity');
   const metrics = async () => (await fetch(new URL('/metrics', server.metricsUrl))).text();
   await eventually(async () => /^halo_store_fill_ratio 0\.90/m.test(await metrics()), 10_000);
 

@@ -98,10 +98,10 @@ t.test('the last valid policy survives the loss of the decision thread', async (
   const refused = /The policy was rejected/g;
   const isRefused = (times: number) => (): boolean =>
     (server.output.match(refused)?.length ?? 0) >= times;
-  await eventually(isRefused(1), REPLACED_WITHIN_MS, 'a bad policy is refused');
+  await eventually(isRefused(1), REPLACED_WITHIN_MS, 'a policy rejection');
   faulty.order('actors-0', 'exit-on-list');
   await untilReplaced(faulty);
-  await eventually(isRefused(2), REPLACED_WITHIN_MS, 'the next thread refuses it, too');
+  await eventually(isRefused(2), REPLACED_WITHIN_MS, 'the next thread’s rejection');
   t.equal(await digest(), before);
   const { json } = await server.admin('POST', '/api/v1/decisions', {
     principal: { type: 'Agent', id: 'a' },
@@ -132,7 +132,7 @@ t.test('an actor that crashes repeatedly makes the process exit with code 1', as
     if (crashes <= CRASHES_MAX) await untilReplaced(faulty);
     else await eventually(async () => (await faulty.ask()) !== 'in', REPLACED_WITHIN_MS);
   }
-  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'the end of the process');
+  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
   t.equal(await faulty.server.ended(), 1);
   t.equal(crashes, CRASHES_MAX + 1);
   t.match(faulty.server.output, /Exiting after a fatal error/);
@@ -142,16 +142,16 @@ for (const fault of ['throw', 'exit'] as const) {
   t.test(`an HTTP thread that ends by ${fault} releases its port and is replaced`, async (t) => {
     const faulty = await start(t);
     faulty.order('front-0', `${fault}-on-list`);
-    t.same(await untilReplaced(faulty), ['lost'], 'no other thread has the port meanwhile');
+    t.same(await untilReplaced(faulty), ['lost'], 'no other thread serves the port');
     await faulty.server.enrol();
-    t.equal(await faulty.server.stop(), 0, 'and it still stops in order');
+    t.equal(await faulty.server.stop(), 0, 'shutdown is still clean');
   });
 }
 
 t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
   const faulty = await start(t);
   faulty.order('front-0', 'exhaust-memory');
-  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'the end of the process');
+  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
   const how = await faulty.server.stop();
   t.not(how, 0);
   t.comment(`it ended with ${how}`);

@@ -58,7 +58,7 @@ t.test('each actor has a fixed placement among the threads', async (t) => {
     'decisions audit-chainer audit-export',
     'directory requests kill-list limiter releases',
   ]);
-  t.notOk(placed(64).includes(''), 'no thread is without an actor');
+  t.notOk(placed(64).includes(''), 'every thread has an actor');
 });
 
 t.test('threads without an actor are not counted, even if requested', async (t) => {

@@ -55,7 +55,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   }
   const late = HaloServer.spawn(installation, halo.storage(), [], olderBuild(1));
   t.teardown(() => late.stop('SIGKILL'));
-  await eventually(() => /incompatible|format/.test(late.output), 20_000, 'the complaint');
+  await eventually(() => /incompatible|format/.test(late.output), 20_000, 'the format error');
   t.notOk(late.output.includes('"Ready."'), 'an older binary never serves what it cannot read');
 });
 

@@ -41,9 +41,9 @@ t.test('a line with a role limits its token to that role', async (t) => {
     { ...named('ann', ANN), role: 'viewer' },
     { ...named('bob', BOB), role: 'approver' },
   ]);
-  t.same(parseAdminTokens(`ann:admin:${ANN}`), [named('ann', ANN)], 'as without one');
-  t.same(parseAdminTokens(`viewer:${ANN}`), [named('viewer', ANN)], 'a name is no role');
-  t.equal(firstToken(`ann:viewer:${ANN}`), ANN, 'commands take the token alone');
+  t.same(parseAdminTokens(`ann:admin:${ANN}`), [named('ann', ANN)], 'admin is the default');
+  t.same(parseAdminTokens(`viewer:${ANN}`), [named('viewer', ANN)], 'a name is not a role');
+  t.equal(firstToken(`ann:viewer:${ANN}`), ANN, 'only the token is returned');
 });
 
 t.test('an invalid token file is reported by line, without revealing its contents', async (t) => {
@@ -128,7 +128,7 @@ t.test('a missing file is created with a new token that only its owner can read'
   const token = readFileSync(path, 'utf8').trim();
   t.equal(isWellFormedSecret(token, 'admin'), true);
   t.same(seen, [[named('admin', token)]]);
-  t.same(readdirSync(join(path, '..')), ['admin-token'], 'no draft is left');
+  t.same(readdirSync(join(path, '..')), ['admin-token'], 'no temp file is left');
   const again = await startWatch(path);
   t.same(again.seen, seen);
 });
@@ -143,7 +143,7 @@ t.test('a changed file takes effect after the next poll, without a restart', asy
   const path = join(t.testdir({ tokens: `ann:${ANN}\n` }), 'tokens');
   const { poll, seen, said, watch } = await startWatch(path);
   await poll();
-  t.equal(seen.length, 1, 'nothing new, nothing said');
+  t.equal(seen.length, 1, 'no change, no callback');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
   t.same(seen.at(-1), [named('bob', BOB)]);
@@ -178,10 +178,10 @@ t.test('a file that becomes invalid is reported once, and the last tokens stay',
   t.match(said[0], /keeping the last valid set.*line 1/);
   rmSync(path);
   await poll();
-  t.equal(said.length, 2, 'another reason is said');
+  t.equal(said.length, 2, 'a new error is logged');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
-  t.same(seen.at(-1), [named('bob', BOB)], 'and it recovers by itself');
+  t.same(seen.at(-1), [named('bob', BOB)], 'recovers automatically');
 });
 
 t.test('a folder holds one token per file, named by the file', async (t) => {
@@ -199,7 +199,7 @@ t.test('a folder holds one token per file, named by the file', async (t) => {
   t.same(seen, [[named('ann', ANN), named('robert', BOB)]]);
   writeFileSync(join(folder, 'tokens', 'carl'), ANN);
   await poll();
-  t.equal(seen.length, 1, 'one token under two names is refused');
+  t.equal(seen.length, 1, 'one token under two names is rejected');
   rmSync(join(folder, 'tokens', 'ann'));
   await poll();
   t.same(seen.at(-1), [named('robert', BOB), named('carl', ANN)]);

@@ -31,7 +31,7 @@ t.test('a replica audits whose tokens changed, without revealing the tokens', as
       return items.length > 0;
     },
     10_000,
-    'it is in the chain',
+    'the audit record',
   );
   t.equal(items.length, 1);
   const [{ by, data }] = items;
@@ -49,7 +49,7 @@ t.test('a replica audits whose tokens changed, without revealing the tokens', as
   });
   await server.stop();
   const lines = server.output.split('\n').filter((line) => line.includes(decided.json.ref));
-  t.match(lines[0], /"requestId":".+"ref":"ev_/, 'the line of a request leads to its evidence');
+  t.match(lines[0], /"requestId":".+"ref":"ev_/, 'the request log links to the audit record');
 });
 
 t.test('token changes that cannot be recorded are all recorded later', async (t) => {

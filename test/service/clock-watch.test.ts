@@ -12,7 +12,7 @@ t.test('a clock that differs from the database’s is in the log and in the metr
     watch.compare(nowMs - 300, storeMs);
     return watch.aheadMs;
   };
-  t.equal(compare(nowMs - 100), 0, 'it was asked and answered meanwhile');
+  t.equal(compare(nowMs - 100), 0, 'within the round trip');
   t.equal(compare(nowMs - 1_300), 1_000);
   t.equal(compare(nowMs + 1_000), -1_000);
   t.strictSame(log.lines, []);

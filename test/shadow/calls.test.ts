@@ -165,7 +165,7 @@ t.test('a request that was never sent costs nothing, and its cause is logged onc
     { candidate: 'small', reason: 'refused', status: 401 },
     { candidate: 'tls', reason: 'unreachable', error: 'ERR_SSL_WRONG_VERSION_NUMBER' },
   ]);
-  t.equal(warnings.length, 2, 'the second failure of a kind is not told at once');
+  t.equal(warnings.length, 2, 'a repeated failure is not logged immediately');
 });
 
 t.test('a comparison reports why calls failed', (t) => {
@@ -214,7 +214,7 @@ t.test('no provider is called without a reservation', async (t) => {
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   budget.isAway = false;
   await idle();
-  t.equal(provider.calls.length, 1, 'the refused job was never sent');
+  t.equal(provider.calls.length, 1, 'the rejected job was never sent');
   t.equal(settled.length, 1);
 });
 
@@ -266,7 +266,7 @@ t.test('a call is aborted on timeout, when its model is killed, or on shutdown',
     settled.map((one) => pairIn(one).failure),
     ['timeout', 'killed', 'stopped'],
   );
-  await eventually(() => provider.calls.every(({ isAborted }) => isAborted), 30_000, 'all ended');
+  await eventually(() => provider.calls.every(({ isAborted }) => isAborted), 30_000, 'all aborted');
   const pairs = await openWorker(t, candidates.slice(1, 2), { killed }).worker.take(jobOf('b'));
   t.same(pairs, [{ candidate: 'killed', reason: 'killed' }]);
   t.equal(provider.calls.length, 3);
@@ -294,14 +294,14 @@ t.test('a candidate is not sent requests that it does not support', async (t) =>
     ['all', 'all'],
   );
   const amounts = reserved.map(({ calls }) => (calls[1] as { amount: number }).amount);
-  t.ok(amounts[1]! > 50_000, 'an image may cost far more than its address is long');
+  t.ok(amounts[1]! > 50_000, 'an image is not priced by its URL length');
   const spoken = { messages: [{ role: 'user', content: [{ type: 'input_audio' }] }] };
   const none = await worker.take(jobOf('spoken', spoken));
   t.same(
     none.map(({ reason }) => reason),
     ['not_shadowable', 'not_shadowable'],
   );
-  t.equal(reserved.length, 2, 'and nothing is booked for it');
+  t.equal(reserved.length, 2, 'nothing is reserved for it');
 });
 
 t.test('sampling selects its share of jobs, the same ones on every worker', async (t) => {

@@ -47,14 +47,14 @@ t.test('spending survives a worker restart, and a new scope starts at zero', asy
   await eventually(
     async () => (await shadowBudgetOf(worker))[1] === held,
     30_000,
-    'quick ones settled',
+    'fast calls settled',
   );
   const [used] = await shadowBudgetOf(worker);
   t.ok(used > held && used <= LIMIT, `${used} of ${LIMIT}, ${held} held`);
   const metrics = await (await fetch(`${worker.metricsUrl}/metrics`)).text();
   t.match(metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
   t.match(metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
-  t.equal(await worker.stop(), 0, 'a call that never ends does not hold the shutdown');
+  t.equal(await worker.stop(), 0, 'a hung call does not block shutdown');
   const next = await shadow.start(data);
   t.same(await shadowBudgetOf(next), [used, 0], 'ended calls stay charged in full');
   await next.stop();
@@ -90,7 +90,11 @@ t.test('an invalid job gets a specific error and calls no provider', async (t) =
     'body_too_large',
     undefined,
   ]);
-  t.same(await send({ ...job, request: {} }), [200, undefined, undefined], 'no chat is no job');
+  t.same(
+    await send({ ...job, request: {} }),
+    [200, undefined, undefined],
+    'a non-chat request is skipped',
+  );
   const seen = await worker.call('GET', '/api/v1/shadow-comparison', { token: VIEWER_TOKEN });
   t.same([seen.status, seen.json], [200, { candidates: [] }]);
   t.equal(provider.calls.length, 0);
@@ -105,7 +109,11 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   const data = ['--data-dir', join(shadow.folder, 'data')];
   const worker = await shadow.start(data);
   for (const id of ['a', 'b']) await sendJob(worker, id);
-  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(
+    async () => (await shadowBudgetOf(worker))[1] === 0,
+    30_000,
+    'all holds settled',
+  );
   const held = await command('compare', ...data);
   t.match(held, { code: 3, err: /another process|in use|held/i });
   await worker.stop();

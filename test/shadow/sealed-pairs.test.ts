@@ -78,7 +78,7 @@ t.test('a key is read however its file was saved, and mistakes are reported', as
   for (const name of ['short', 'quoted', 'empty', 'missing']) {
     const error = await readPairKeys(`${folder}/${name}`).catch((one: Error) => one);
     t.match(error, { code: 'pair_key_invalid', message: name });
-    t.notMatch(String(error), base64, 'and nothing of it is repeated');
+    t.notMatch(String(error), base64, 'the error does not echo the input');
   }
 });
 

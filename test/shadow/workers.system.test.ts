@@ -25,7 +25,7 @@ t.test('a killed worker’s call is made once and charged once', async (t) => {
   const { reserved } = first.pairs[0];
   t.same(await shadowBudgetOf(two), [reserved, reserved]);
   const again = await sendJob(two, 'job');
-  t.same([again.status, again.pairs], [202, first.pairs], 'the same answer from another worker');
+  t.same([again.status, again.pairs], [202, first.pairs], 'another worker responds identically');
   t.same(await shadowBudgetOf(two), [reserved, reserved]);
   t.equal(provider.calls.length, 1);
 });
@@ -49,7 +49,11 @@ t.test('in a storage outage, no provider is called and the worker reports it', a
   t.equal((await worker.call('GET', '/healthz')).status, 200);
   t.equal(provider.calls.length, 0);
   proxy.heal();
-  await eventually(async () => (await sendJob(worker, 'job')).status === 202, 20_000, 'a booking');
+  await eventually(
+    async () => (await sendJob(worker, 'job')).status === 202,
+    20_000,
+    'a reservation',
+  );
   await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'settled');
   t.same(await shadowBudgetOf(worker), [15, 0]);
   t.equal(provider.calls.length, 1);
@@ -93,7 +97,11 @@ t.test('a model killed on a server with the same database gets no more calls', a
     'killed',
   );
   // A job that was accepted before the kill arrived may still be calling the provider.
-  await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'all settled');
+  await eventually(
+    async () => (await shadowBudgetOf(worker))[1] === 0,
+    30_000,
+    'all holds settled',
+  );
   const { calls } = provider;
   const before = calls.length;
   await submitJob();

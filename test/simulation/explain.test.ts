@@ -29,7 +29,7 @@ t.test('an acknowledged write is visible to every later read', async (t) => {
   t.notOk(fits(step(1, 2, { set: 1 }), step(3, 4, { saw: 0 })));
   t.notOk(
     fits(step(1, 9, { set: 1 }), step(2, 3, { saw: 1 }), step(4, 5, { saw: 0 })),
-    'nor may it be unseen again, even while the call still runs',
+    'a visible write cannot vanish, even mid-call',
   );
   t.notOk(fits(step(1, 2, { set: 1 }), step(3, 4, { set: 2 }), step(5, 6, { saw: 1 })));
 });

@@ -107,7 +107,7 @@ for (const pooled of [false, true]) {
         await store.kv.raise('highest', number, null);
         await store.recordLastSeen(new Map([['dev_1', 1_700_000_000_000 + number]]));
       });
-      t.same(failed, [], 'every call was answered');
+      t.same(failed, [], 'every call succeeded');
       t.equal((await stores[0]!.counters(['attempts'])).get('attempts'), 120);
       t.equal((await stores[0]!.sightings(['dev_1'])).get('dev_1'), 1_700_000_000_119);
       t.equal((await stores[0]!.kv.get(['highest'])).get('highest')?.value, '119');
@@ -162,7 +162,7 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
   await t.rejects(
     auditor.table(() => undefined),
     refused,
-    'nor does an auditor miss them',
+    'an audit read fails too',
   );
   await auditor.close();
   await check({ url: database.ownerUrl });

@@ -65,11 +65,11 @@ t.test('an old credential expires according to the corrected clock', async (t) =
   const caller = { kind: 'admin', by: adminParty('root') } as const;
   const { credential } = await a.devices.rotate({ id: device.id, overlapSeconds: 300, caller });
   t.match(await a.authenticate(credential!), /^dev_/);
-  t.match(await a.authenticate(device.credential), /^dev_/, 'in its overlap');
+  t.match(await a.authenticate(device.credential), /^dev_/, 'during the overlap');
   clock.advance(299_999);
   t.match(await a.authenticate(device.credential), /^dev_/, 'to the last millisecond');
   clock.advance(1);
-  t.equal(await a.authenticate(device.credential), 'device_unknown', 'and not at its end');
+  t.equal(await a.authenticate(device.credential), 'device_unknown', 'rejected at expiry');
 });
 
 t.test('reordered storage responses do not turn the clock back', async (t) => {
@@ -82,5 +82,5 @@ t.test('reordered storage responses do not turn the clock back', async (t) => {
   clock.advance(1_000);
   t.equal(await a.authenticate(device.credential), 'device_unknown');
   clock.advance(-9_000);
-  t.equal(await a.authenticate(device.credential), 'device_unknown', 'what has ended stays so');
+  t.equal(await a.authenticate(device.credential), 'device_unknown', 'expiry is permanent');
 });

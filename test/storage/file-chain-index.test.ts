@@ -80,7 +80,7 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   t.same(
     readdirSync(indexes).sort(),
     segments.slice(0, -1).map((name) => name.replace('jsonl', 'index')),
-    'of each segment that is full',
+    'one index per full segment',
   );
   const record = (await store.evidence.page(-1, 1))[0]?.text.length ?? 0;
   const page = () => store.evidence.page(1_234, 10);
@@ -90,9 +90,9 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   const never = newRef(systemRandom, { ...systemClock, wallMs: () => 1 });
   const findNothing = () => store.evidence.find(never);
   t.equal(await findNothing(), undefined);
-  t.equal(await cost(findNothing), 0, 'nothing was recorded then');
+  t.equal(await cost(findNothing), 0, 'no records in that range');
   t.equal((await store.evidence.page(-1, RECORDS)).length, RECORDS);
-  t.ok(read.largest <= RECORD_BYTES_MAX + 1, 'in parts of which none takes long');
+  t.ok(read.largest <= RECORD_BYTES_MAX + 1, 'reads are bounded in size');
 
   t.comment('an index that is missing, damaged, or of another segment is made again');
   const names = readdirSync(indexes)
@@ -111,7 +111,7 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   for (const n of [1, 600, DAMAGED, 1_600, 2_100]) t.equal(await find(again, n), n + 1);
   const kept = opened.connect();
   const made = await cost(() => find(kept, 1));
-  t.ok(made < SEGMENT_RECORDS * record, `${made} bytes: no segment was read for it`);
+  t.ok(made < SEGMENT_RECORDS * record, `${made} bytes: no segment was read`);
 
   t.comment('the oldest segment is moved away, and put back');
   const [oldest = ''] = segments;
@@ -125,5 +125,5 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   await opened.close();
   renameSync(join(dataDir, 'chain', oldest), join(dataDir, oldest));
   opened = openInProcess(dataDir, options);
-  t.equal(readdirSync(indexes).length, segments.length - 2, 'and its index goes with it');
+  t.equal(readdirSync(indexes).length, segments.length - 2, 'its index is removed too');
 });

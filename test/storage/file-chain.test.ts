@@ -135,7 +135,7 @@ t.test('changes and their audit records are written together or not at all', asy
   t.strictSame(
     others.map(({ status }) => status),
     ['fulfilled', 'rejected', 'fulfilled'],
-    'it fails alone',
+    'only that one fails',
   );
   t.equal(await verified(store), 'verified');
 });
@@ -209,10 +209,14 @@ t.test('segments keep the records of deleted logs, and old ones may be archived'
   const [statement] = await store.evidence.append({ kind: 'checkpoint' });
   const { data } = JSON.parse(statement?.text ?? '{}') as { data: { chain: string } };
   const genesis = readFileSync(join(dataDir, 'archive', first), 'utf8').split('\n')[0] ?? '{}';
-  t.equal(data.chain, (JSON.parse(genesis) as { hash: string }).hash, 'the chain knows its id');
+  t.equal(data.chain, (JSON.parse(genesis) as { hash: string }).hash, 'the id is the genesis hash');
   await opened.close();
   renameSync(join(dataDir, 'chain', segments(dataDir).at(-1) ?? ''), join(dataDir, 'archive', 'x'));
-  await t.rejects(async () => open(dataDir, options), { code: 'damaged' }, 'the newest must stay');
+  await t.rejects(
+    async () => open(dataDir, options),
+    { code: 'damaged' },
+    'the newest is required',
+  );
 });
 
 t.test('a hard-linked copy and its original never write to each other’s files', async (t) => {
@@ -231,14 +235,14 @@ t.test('a hard-linked copy and its original never write to each other’s files'
     appendFileSync(torn, '{"torn');
     execFileSync('cp', [links, live, copy]);
     const tried = open(copy);
-    t.match(readFileSync(torn, 'utf8'), /torn$/, 'what is mended in the copy stays here');
+    t.match(readFileSync(torn, 'utf8'), /torn$/, 'repairing the copy leaves the original');
     const both = [open(live), tried];
     const before = await head(both[0] as ReturnType<typeof open>);
     for (const one of both) await record(one.connect());
     for (const one of both) await one.close();
     for (const dataDir of [live, copy]) {
       const again = open(dataDir);
-      t.equal(await head(again), before + 1, `${links}: what was answered is there, and no more`);
+      t.equal(await head(again), before + 1, `${links}: exactly the acknowledged records`);
       await again.close();
     }
     rmSync(copy, { recursive: true });
@@ -294,7 +298,7 @@ async function hasAll(t: Test, dataDir: string, answered: number): Promise<void>
   const again = open(dataDir);
   const after = again.connect();
   t.equal(await verified(after), 'verified');
-  t.equal((await after.evidence.head()).seq, answered, 'what was answered is there');
+  t.equal((await after.evidence.head()).seq, answered, 'acknowledged records survive');
   // Not in a teardown: it may still be writing when the directory is removed.
   await again.close();
 }
@@ -310,7 +314,7 @@ t.test('a failed segment sync stops all writes, and the log keeps the records', 
     if (answered === undefined) break;
     refs.push(...answered);
   }
-  t.equal(failed.length, 1, 'a full segment was to be synced');
+  t.equal(failed.length, 1, 'a segment sync was attempted');
   t.equal(await codeOf(() => record(store)), 'store_unavailable');
   t.equal(await codeOf(() => store.kv.put('k', 'v', null)), 'store_unavailable');
   await opened.close();
@@ -353,12 +357,12 @@ t.test('no snapshot replaces the log while a segment could not be synced', async
   for (let round = 0; round < 1_000 && code === undefined; round += 1) {
     code = await codeOf(async () => refs.push(...(await record(store))));
   }
-  t.equal(failed.length, 1, 'a segment was to be synced before a snapshot');
+  t.equal(failed.length, 1, 'a segment sync preceded the snapshot');
   t.equal(code, 'store_unavailable');
   await opened.close();
   t.notOk(
     readdirSync(dataDir).some((name) => name.startsWith('snapshot')),
-    'the log stays what the store is read from',
+    'no snapshot replaces the log',
   );
   t.comment('what the kernel dropped');
   for (const name of segments(dataDir)) truncateSync(join(dataDir, 'chain', name), 0);

@@ -240,7 +240,7 @@ t.test('a missing log is reported by name', async (t) => {
   t.equal(failure?.code, 'damaged');
   t.match(failure?.message, log);
   renameSync(`${log}.away`, log.replace(/\d{10}/, '0000000099'));
-  t.equal(failureOf(dataDir)?.code, 'damaged', 'a later log does not stand in for it');
+  t.equal(failureOf(dataDir)?.code, 'damaged', 'a later log does not replace it');
 });
 
 t.test('a file of another layout, or of another generation, is not misread', async (t) => {
@@ -289,5 +289,5 @@ t.test('an empty log is not a new store', async (t) => {
   truncateSync(file(dataDir, /^log/), 0);
   t.equal(failureOf(dataDir)?.code, 'damaged');
   unlinkSync(file(dataDir, /^log/));
-  t.equal(failureOf(dataDir), undefined, 'an empty directory is');
+  t.equal(failureOf(dataDir), undefined, 'an empty directory opens');
 });

@@ -65,7 +65,7 @@ function lockNames(dataDir: string): string[] {
 t.test('exactly one of twenty processes that race for a stale lock gets it', async (t) => {
   t.comment(`SEED=${seedBase}`);
   const dataDir = t.testdir();
-  t.equal(await outcome(dataDir), 'held', 'whose holder was killed and left a stale socket');
+  t.equal(await outcome(dataDir), 'held', 'despite a killed holder’s stale socket');
   for (let race = 0; race < RACES; race += 1) {
     const contenders = Array.from(
       { length: CONTENDERS },
@@ -73,17 +73,17 @@ t.test('exactly one of twenty processes that race for a stale lock gets it', asy
     );
     await Promise.all(contenders.map((contender) => contender.line()));
     const lines = await Promise.all(contenders.map((contender) => contender.contend()));
-    t.equal(lines.filter((line) => line === 'held').length, 1, `one holds in race ${race}`);
+    t.equal(lines.filter((line) => line === 'held').length, 1, `one holder in race ${race}`);
     t.equal(
       lines.filter((line) => line === 'directory_held').length,
       CONTENDERS - 1,
-      'and the others are told so',
+      'the others are rejected',
     );
     await Promise.all(contenders.map((contender) => contender.end()));
     t.equal(
       lockNames(dataDir).filter((name) => !name.includes('tmp')).length,
       1,
-      'what earlier holders left was cleared away',
+      'stale sockets were removed',
     );
   }
 });
@@ -123,7 +123,7 @@ t.test('the lock does not depend on process IDs or network namespaces', async (t
   await holder.line();
   t.equal(await holder.contend(), 'held', 'as pid 1 of its namespace');
   t.equal(await outcome(dataDir, unshare), 'directory_held', 'another pid 1');
-  t.equal(await outcome(dataDir), 'directory_held', 'and one outside');
+  t.equal(await outcome(dataDir), 'directory_held', 'outside the namespace');
   await holder.end();
   t.equal(await outcome(dataDir, unshare), 'held', 'free after kill -9, the same pid again');
 });

@@ -72,8 +72,8 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
   failing.set('write', 'ENOSPC');
   t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'store_unavailable');
   t.equal(await codeOf(() => view.store.kv.put('k', 'v', null)), 'store_unavailable');
-  t.equal(await codeOf(() => probe(opened)), 'store_unavailable', 'the probe says so');
-  t.same(await view.catchUp(), [], 'reads go on');
+  t.equal(await codeOf(() => probe(opened)), 'store_unavailable', 'the probe fails');
+  t.same(await view.catchUp(), [], 'reads continue');
   t.equal((await view.store.kv.get(['k'])).size, 0);
   failing.clear();
   await probe(opened);
@@ -81,7 +81,7 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
   await opened.close();
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
-  t.same(again.events, [], 'no part of a refused commit was left behind');
+  t.same(again.events, [], 'the rejected commit left nothing');
   t.same((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
 });
 
@@ -96,14 +96,14 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
   t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'outcome_unknown');
   failing.clear();
   const code = await codeOf(() => view.append(unkeyed('a', 3)));
-  t.equal(code, 'store_unavailable', 'although the disk would take it again');
+  t.equal(code, 'store_unavailable', 'even after the disk recovers');
   await t.rejects(probe(opened), { code: 'store_unavailable', message: /Failed to sync/ });
-  t.same(await view.catchUp(), [], 'reads go on, of what was answered');
+  t.same(await view.catchUp(), [], 'acknowledged data stays readable');
   await opened.close();
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
   const { length } = (await View.replay(again.connect(), ['a'])).bodies('a');
-  t.ok(length === 1 || length === 2, 'the unknown one is there or not');
+  t.ok(length === 1 || length === 2, 'the unknown outcome may go either way');
 });
 
 t.test('a failed write that cannot be rolled back stops all writes', async (t) => {

@@ -87,7 +87,7 @@ t.test('a thread that dies while it decides frees its locks', async (t) => {
     done = true;
   });
   await settle();
-  t.equal(done, false, 'until then the unit waits');
+  t.equal(done, false, 'the unit of work waits');
   await holder.terminate();
   await waiting;
   await store.kv.put('row', '2', null);
@@ -119,7 +119,7 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   await store.close();
   const thread = await startStorageThread({ dataDir });
   const again = await View.replay(new FileStore(thread.connect(), systemClock), ['a']);
-  t.ok(again.bodies('a').length >= 1, 'the directory was freed with the thread');
+  t.ok(again.bodies('a').length >= 1, 'thread exit released the directory');
   await again.store.close();
   await thread.close();
   await t.rejects(thread.probe(), { code: 'store_unavailable' });
@@ -212,7 +212,7 @@ t.test('statements and commits wait for the unit of work that read their row', a
     }))
     .then(() => order.push('unit'));
   await store.kv.put('another row', 'x', null);
-  t.same(order, [], 'another row is free meanwhile');
+  t.same(order, [], 'another row is not blocked');
   t.equal((await store.kv.get(['row'])).get('row')?.value, '1');
   const change = { op: 'put', key: 'row', value: 'held', expiresAtMs: null };
   await holder.call({

@@ -34,7 +34,7 @@ t.test('a file is replaced atomically, and a link still points to it', async (t)
   t.same([readFileSync(path, 'utf8'), lstatSync(link).isSymbolicLink()], ['new', true]);
   await removeReplaced(link);
   await write(link, 'made');
-  t.equal(readFileSync(path, 'utf8'), 'made', 'a link to nothing says where it is to be');
+  t.equal(readFileSync(path, 'utf8'), 'made', 'a dangling symlink’s target is created');
   t.same(readdirSync(folder).sort(), ['kept', 'links']);
 });
 
@@ -43,7 +43,7 @@ t.test('pipes and open descriptors are written to directly', async (t) => {
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const impatient = replaceFile(pipe, 0o600, constants.O_NONBLOCK);
-  await t.rejects(impatient, { code: 'ENXIO' }, 'nobody reads it');
+  await t.rejects(impatient, { code: 'ENXIO' }, 'no reader');
   const read = readFile(pipe, 'utf8');
   await write(pipe, 'through');
   t.equal(await read, 'through');

@@ -70,7 +70,7 @@ t.test('commits and replays continue while snapshots are written', async (t) => 
   const records =
     readFileSync(join(dataDir, snapshot), 'utf8').match(/"j","a",\d+,"key \d"/g) ?? [];
   const keys = records.map((record) => record.slice(-7));
-  t.same(keys.sort(), [...new Set(keys)], 'of each key only the last record');
+  t.same(keys.sort(), [...new Set(keys)], 'only the last record per key');
   t.equal(keys.length, 7);
   t.ok(names(dataDir, 'log').length <= 2, 'older files are gone');
   const again = openInProcess(dataDir);
@@ -114,7 +114,7 @@ t.test('files that a replay reads stay until it is done', async (t) => {
   const replaying = View.replay(slow, ['a', 'b']);
   await until(() => isReading);
   await appendUntil(view, () => snapshots(opened) >= 4);
-  t.ok(names(dataDir, 'snapshot').includes(before[0] ?? ''), 'kept under the reader');
+  t.ok(names(dataDir, 'snapshot').includes(before[0] ?? ''), 'kept while being read');
   release();
   t.same((await replaying).contents(), expected, 'as of the beginning of the replay');
   await until(() => !names(dataDir, 'snapshot').includes(before[0] ?? ''));
@@ -255,7 +255,7 @@ t.test('finishing an upgrade requires and holds the directory lock', async (t) =
 t.test('the storage clock ignores small backward steps but follows large ones', async (t) => {
   t.equal(storeTime(1_000_000, 2_000_000), 2_000_000);
   t.equal(storeTime(1_000_000, 999_000), 1_000_000);
-  t.equal(storeTime(10_000_000, 1_000), 1_000, 'a clock that was plain wrong is put right');
+  t.equal(storeTime(10_000_000, 1_000), 1_000, 'a badly wrong clock is corrected');
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir);
   await opened.connect().kv.put('k', 'v', 1_000);

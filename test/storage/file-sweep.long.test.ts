@@ -13,7 +13,7 @@ t.test('a table that gets 400 rows a second stops growing', async (t) => {
     for (let at = 0; at < rowsOfPeriod; at += 1) rows.set(now * rowsOfPeriod + at, row);
     while (sweep.step(batch, now) === batch);
   }
-  t.ok(rows.size >= rowsOfPeriod * lifePeriods, 'what lives is there');
+  t.ok(rows.size >= rowsOfPeriod * lifePeriods, 'live rows remain');
   t.ok(rows.size < 2 * rowsOfPeriod * lifePeriods, `${rows.size} rows`);
 });
 

@@ -60,7 +60,7 @@ t.test('an imported database returns the same data as the files', async (t) => {
     await importStore({ url: database.ownerUrl, rowsMax: 7 }, source);
     for (const table of ['halo_kv', 'halo_documents', 'halo_counters']) {
       const expired = `SELECT 1 FROM ${table} WHERE expires_at <= now()`;
-      t.same(await database.sql(expired), [], `what had expired is not in ${table}`);
+      t.same(await database.sql(expired), [], `no expired rows in ${table}`);
     }
     const files = openInProcess(dataDir);
     const expected = await contents(files.connect(), source);
@@ -115,7 +115,7 @@ t.test('writes are blocked while rows are copied', async (t) => {
     { url: database.ownerUrl, onProgress },
     slowly(await StoppedStore.open({ dataDir }), () => written),
   );
-  t.equal(await written, '55P03', 'it waited in vain');
+  t.equal(await written, '55P03', 'the lock wait timed out');
 });
 
 t.test('a server started during the import rolls it back', async (t) => {
@@ -126,7 +126,7 @@ t.test('a server started during the import rolls it back', async (t) => {
   const server = await startStorageThread({ dataDir });
   t.equal(await codeOf(() => importStore({ url }, source)), 'directory_held');
   await server.close();
-  t.equal(await codeOf(() => importStore({ url }, source)), 'directory_held', 'it was used');
+  t.equal(await codeOf(() => importStore({ url }, source)), 'directory_held', 'already used');
   await importStore({ url }, await StoppedStore.open({ dataDir }));
 });
 
@@ -159,7 +159,7 @@ t.test('an import that is killed leaves everything or nothing', async (t) => {
     }
     importer.kill('SIGKILL');
     await ended;
-    if (isWhole) t.ok(steps > 5, `killed at every other of ${steps} steps`);
+    if (isWhole) t.ok(steps > 5, `killed at every second step of ${steps}`);
     else await requireImportable({ url }, source);
   }
   t.equal(await codeOf(() => requireImportable({ url }, source)), 'database_not_empty');

@@ -14,7 +14,7 @@ t.test('this binary has migrations from 1 on, each with a header', async (t) => 
   );
   for (const { minBinary, version } of migrations) t.ok(minBinary >= 1 && minBinary <= version);
   const files = readdirSync(new URL('../../../migrations/', import.meta.url));
-  t.equal(files.length, migrations.length, 'and nothing else lies beside them');
+  t.equal(files.length, migrations.length, 'no extra files');
 });
 
 t.test('a misnamed, missing or headerless migration file is rejected', async (t) => {

@@ -44,12 +44,12 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   const done = { version: target, target, pending: [], hazards };
   t.same(await plan({ url }), done);
   t.same(await check({ url }), done);
-  t.same(await check({ url: database.url }), done, 'the serving role may ask, too');
+  t.same(await check({ url: database.url }), done, 'the serving role can check too');
   const [store] = await database.sql('SELECT epoch, write_format FROM halo_store');
   t.match(
     store,
     { epoch: /^[0-9a-f]{16}$/, write_format: FORMAT_NEWEST },
-    'nobody older can be on a database that was empty',
+    'an empty database gets the newest format',
   );
   t.match(await database.sql('SELECT seq FROM halo_audit_head'), [{ seq: '-1' }]);
 });

@@ -41,11 +41,11 @@ for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
     });
     const url = proxy.urlOf(database.url);
     const store = openStore(t, url);
-    t.equal(await codeOf(() => store.kv.get(['k'])), 'store_unavailable', 'of a pool');
-    t.equal(await codeOf(() => check({ url })), 'store_unavailable', 'of a migration');
-    t.equal(await codeOf(() => EvidenceReader.open({ url })), 'store_unavailable', 'of an auditor');
+    t.equal(await codeOf(() => store.kv.get(['k'])), 'store_unavailable', 'pool query');
+    t.equal(await codeOf(() => check({ url })), 'store_unavailable', 'migration check');
+    t.equal(await codeOf(() => EvidenceReader.open({ url })), 'store_unavailable', 'audit reader');
     proxy.heal();
-    t.equal(await codeOf(() => store.kv.get(['k'])), undefined, 'and the next one works');
+    t.equal(await codeOf(() => store.kv.get(['k'])), undefined, 'the next query works');
   });
 }
 
@@ -71,7 +71,7 @@ t.test('a pooler may lose its server at any byte of a response', async (t) => {
     proxy.breakWithin({ afterBytes: () => bytes, towards: 'client', how: 'cut' });
     rows = (await client.query('SELECT 1 AS a, 2 AS b').catch(() => undefined))?.rows;
     connection.destroy();
-    if (rows !== undefined) t.same(rows, [{ a: 1, b: 2 }], 'only the whole answer is one');
+    if (rows !== undefined) t.same(rows, [{ a: 1, b: 2 }], 'only a complete response counts');
   }
   t.ok(bytes > 80, `${bytes} places`);
 });

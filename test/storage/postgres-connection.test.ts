@@ -18,7 +18,7 @@ function codeOf(url: string, insecureTls = false): string {
   } catch (error) {
     const { code, message } = error as { code: string; message: string };
     t.notMatch(message, SECRET, 'no message repeats the password');
-    t.notMatch(message, 'db.example', 'nor the host');
+    t.notMatch(message, 'db.example', 'the host is not leaked');
     return code;
   }
 }
@@ -38,7 +38,7 @@ t.test('a URL to another host must specify verify-full', async (t) => {
     t.equal(codeOf(`postgres://u@${host}/halos`), 'database_tls_required', host);
   }
   t.equal(codeOf(`${away}?sslmode=verify-full`), 'accepted');
-  t.equal(codeOf(away, true), 'accepted', 'unless the operator insists');
+  t.equal(codeOf(away, true), 'accepted', 'unless explicitly allowed');
   t.equal(codeOf(`${away}?sslmode=require`, true), 'accepted');
 });
 
@@ -50,7 +50,7 @@ t.test('a URL to this machine does not need TLS', async (t) => {
   t.equal(
     codeOf('postgres://u@127.0.0.1/halos?host=db.example'),
     'database_tls_required',
-    'the parameter is what counts',
+    'the host parameter wins',
   );
 });
 
@@ -142,7 +142,7 @@ t.test('verify-full checks the certificate and the name in it', async (t) => {
   t.equal(
     await connects(right.server, 'sslrootcert=system'),
     'DEPTH_ZERO_SELF_SIGNED_CERT',
-    'the machine does not know it, and it is verified without a word of sslmode',
+    'the certificate is untrusted, and is verified without sslmode',
   );
 });
 

@@ -35,7 +35,7 @@ async function open(t: Test): Promise<Draining> {
   await one.record(...NAMES.slice(0, 5));
   await one.record(...NAMES.slice(5));
   t.match(await ahead.evidence.drain(LIMIT), { events: LIMIT });
-  t.same(linked, ['abc', 'def'], 'the next batch is linked by the time that the first is chained');
+  t.same(linked, ['abc', 'def'], 'the next batch is linked while the first is written');
   return { ...one, ahead, linked };
 }
 
@@ -55,7 +55,7 @@ t.test('events that another replica has chained meanwhile are not chained again'
   const one = await open(t);
   await one.store.evidence.drain(LIMIT - 1);
   await one.ahead.evidence.drain(LIMIT);
-  t.equal(one.linked[2], 'fgh', 'the batch is another one');
+  t.equal(one.linked[2], 'fgh', 'a different batch');
   await one.settle(one.ahead);
   await isWhole(t, one, NAMES);
 });

@@ -115,7 +115,7 @@ t.test('a connection that breaks during a drain loses and duplicates nothing', a
 t.test('a drain whose backend is terminated leaves its work to the next one', async (t) => {
   const one = await open(t);
   const linker = linkerWith(one.parts.store.linker, async () => {
-    t.same(await one.store.evidence.drain(10), { kind: 'busy' }, 'it has the lock');
+    t.same(await one.store.evidence.drain(10), { kind: 'busy' }, 'the lock is held');
     await one.database.sql(`
       SELECT pg_terminate_backend(pid) FROM pg_locks
       WHERE locktype = 'advisory' AND database = (SELECT oid FROM pg_database

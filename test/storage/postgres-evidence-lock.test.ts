@@ -20,7 +20,7 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
   const replicas = [one.store, one.another()];
   for (const { evidence } of [...replicas, ...replicas]) {
     await one.record('in turn');
-    t.match(await evidence.drain(10), { events: 1 }, 'whoever had it last keeps it from nobody');
+    t.match(await evidence.drain(10), { events: 1 }, 'the previous holder released the lock');
   }
   await one.record('waits');
   const release = await holdDrains(t, one.database.url);
@@ -88,7 +88,7 @@ t.test('a writer that bypasses the lock cannot fork the chain', async (t) => {
   t.equal(
     await codeOf(() => one.store.evidence.drain(10)),
     'write_refused',
-    'the head is no longer what was read',
+    'the head changed since the read',
   );
   await database.sql('DROP TRIGGER moves ON halo_audit');
   await one.settle();

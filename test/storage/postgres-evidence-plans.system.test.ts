@@ -97,7 +97,7 @@ t.test('rare records are found through the index, unless it is from another chai
     UPDATE halo_audit SET hash = 'x' WHERE seq = ${SEARCHED_ROWS - 1}`);
   t.same(await search(store, { kind: 'test.odd' }), [3]);
   while (await store.evidence.indexMore());
-  t.same(await search(store, { kind: 'test.odd' }), [3], 'and it is made again');
+  t.same(await search(store, { kind: 'test.odd' }), [3], 'it is recreated');
   const [index] = await database.sql('SELECT count(*) AS blocks FROM halo_audit_blocks');
   t.same(index, { blocks: String(SEARCHED_ROWS / 1_000) });
 });

@@ -26,10 +26,10 @@ for (const isChained of [false, true]) {
 
     t.equal(await codeOf(() => one.record('refused')), 'history_changed');
     const after = await epochNow();
-    t.not(after, before, 'so that everybody notices');
+    t.not(after, before, 'a new epoch signals the restore');
     await one.record('new');
     await recordIn(other, [one.event('new')]);
-    t.equal(await epochNow(), after, 'and once is enough');
+    t.equal(await epochNow(), after, 'replaced only once');
     await one.settle();
     t.same(await one.chained(), ['kept', 'kept', 'new', 'new']);
     t.match(await one.verified(), { status: 'verified', pending: 0 });

@@ -128,7 +128,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
       ids.some(({ id }) => String(id) === row),
       `${name}: the row is named: ${error.message}`,
     );
-    t.notMatch(error.message, /two|test\.happened/, 'and nothing that is in it');
+    t.notMatch(error.message, /two|test\.happened/, 'row content is not leaked');
     t.same(await store.evidence.head(), head, `${name}: nothing was chained`);
     t.equal(await store.evidence.pending(), ids.length, `${name}: nothing left the outbox`);
     for (const table of TABLES) {
@@ -184,7 +184,7 @@ t.test('an authentic row that this binary cannot read waits for a newer one', as
       pending: true,
       event: { ref: newer.ref, text },
     });
-    t.equal(await store.evidence.pending(), 2, 'nothing before or behind it goes on');
+    t.equal(await store.evidence.pending(), 2, 'no other row is chained');
     await database.sql(`DELETE FROM halo_evidence_outbox WHERE writer = '${code}'`);
     await one.settle();
   }

@@ -89,8 +89,8 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
       return true;
     });
     const found = await numbers(one);
-    t.equal(Object.keys(found).length, 2, 'a writer of its own');
-    t.same(found[writer], side === 'asked' ? [1] : [1, 2], 'and nothing more of the other');
+    t.equal(Object.keys(found).length, 2, 'a separate writer');
+    t.same(found[writer], side === 'asked' ? [1] : [1, 2], 'the old writer adds nothing');
     await one.settle();
     const isDone = side === 'answered';
     t.same(await one.chained(), isDone ? ['before', 'unknown', 'after'] : ['before', 'after']);
@@ -108,7 +108,7 @@ t.test('concurrent units of work use separate writers', async (t) => {
     t.same(
       counts,
       counts.map((_, index) => index + 1),
-      'without a gap, in the order of the ids',
+      'contiguous, in id order',
     );
   }
   t.equal(await one.settle(), 80);
@@ -183,7 +183,7 @@ async function dieInTurn(
   t.same(
     acknowledged.filter((ref) => !chained.has(ref)),
     [],
-    `all ${acknowledged.length} that were acknowledged`,
+    `all ${acknowledged.length} acknowledged events`,
   );
   t.match(await one.verified(), { status: 'verified', pending: 0, records: rows.length });
 }

@@ -63,7 +63,7 @@ t.test('the store reconnects to a server that is killed and restarted', async (t
   t.equal(dbOpenConnections, 0);
   await cluster.server.start();
   await recovers(t, view);
-  t.same(view.bodies('a'), [body('before'), body('after')], 'what was answered was durable');
+  t.same(view.bodies('a'), [body('before'), body('after')], 'acknowledged writes are durable');
 });
 
 t.test('the store recovers automatically from a server restart under load', async (t) => {
@@ -133,7 +133,7 @@ t.test('a server without free connections is unavailable until there is one', as
     return undefined;
   })();
   t.equal(full, 'store_unavailable');
-  t.equal(await codeOf(() => view.catchUp()), undefined, 'those who have a connection go on');
+  t.equal(await codeOf(() => view.catchUp()), undefined, 'existing connections still work');
   await Promise.all(others.map((store) => store.close()));
   await until('there is room', () => openStore(t, database.url).kv.get(['k']));
 });

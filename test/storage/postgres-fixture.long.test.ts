@@ -103,7 +103,7 @@ t.test('test files that share a server get separate databases, and clean them up
   client.on('error', () => undefined);
   await client.connect();
   await one.stop();
-  t.same(await names(), [made[2]?.name], 'also what is still connected to');
+  t.same(await names(), [made[2]?.name], 'even with open connections');
   await two.stop();
   t.same(await names(), []);
 });

@@ -54,7 +54,7 @@ t.test('three writers and a reader see every record, in the order of its stream'
         'applied in id order',
       );
       t.same(new Set(applied.map(({ body }) => body)), written.get(stream), 'none is missing');
-      t.equal(applied.length, written.get(stream)?.size, 'and none came twice');
+      t.equal(applied.length, written.get(stream)?.size, 'no duplicates');
     }
   }
 });

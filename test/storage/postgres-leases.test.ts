@@ -205,7 +205,7 @@ t.test('one of twenty candidates leads, and a successor follows within a second'
   }
   t.equal(trusted().length, 1);
   const tokens = candidates.flatMap(({ begun }) => begun.map(({ token }) => token));
-  t.equal(new Set(tokens).size, tokens.length, 'every term has a token of its own');
+  t.equal(new Set(tokens).size, tokens.length, 'every term has its own token');
 });
 
 t.test('an unresponsive database ends the term in time, and the claim is retried', async (t) => {
@@ -237,7 +237,7 @@ t.test('an operator’s DELETE, UPDATE or LOCK of the row affects only the leade
   const blocking = await openSession(t, database.ownerUrl);
   await blocking.query('BEGIN; LOCK TABLE halo_leases IN ACCESS EXCLUSIVE MODE');
   await until('the term ended', () => ended.length === 1);
-  t.equal(await codeOf(() => view.append(unkeyed('s', 1))), undefined, 'others write on');
+  t.equal(await codeOf(() => view.append(unkeyed('s', 1))), undefined, 'others can write');
   await blocking.query('ROLLBACK');
   await until('it leads again', () => begun.length === 2);
   const fence = begun[1];
@@ -265,7 +265,7 @@ t.test('fifty leases share one connection, and an idle elector rarely polls', as
   const before = statements;
   await systemDelay(IDLE_MS);
   const perLease = (statements - before) / (IDLE_MS / 1_000) / names.length;
-  t.ok(perLease < 1, `${perLease} statements a second for each lease`);
+  t.ok(perLease < 1, `${perLease} statements/s per lease`);
   t.ok(statements - before <= 3, `${statements - before} statements in ${IDLE_MS} ms for all`);
   t.equal(proxy.connections, 1, 'over one connection');
   t.same(idle.begun, []);

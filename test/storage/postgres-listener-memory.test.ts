@@ -38,10 +38,10 @@ t.test('listener heartbeats leak no memory', async (t) => {
   });
   t.teardown(() => listener.close());
   listener.start();
-  await eventually(() => beats >= BEATS, 200_000, 'the beats that warm it up');
+  await eventually(() => beats >= BEATS, 200_000, 'the warm-up heartbeats');
   const before = heapBytes();
   beats = 0;
-  await eventually(() => beats >= BEATS, 200_000, 'the beats');
+  await eventually(() => beats >= BEATS, 200_000, 'the heartbeats');
   const kept = Math.round((heapBytes() - before) / beats);
-  t.ok(kept < BYTES_OF_A_BEAT_MAX, `${kept} bytes of each`);
+  t.ok(kept < BYTES_OF_A_BEAT_MAX, `${kept} bytes each`);
 });

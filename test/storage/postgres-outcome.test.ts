@@ -40,7 +40,7 @@ t.test('a commit whose response was lost is unknown, and takes effect', async (t
   t.equal(view.position, before, 'the cursor stays where it was');
   proxy.heal();
   await until('the view catches up', () => view.catchUp());
-  t.same(view.bodies('a'), [body('before'), body('done')], 'the next catch-up tells');
+  t.same(view.bodies('a'), [body('before'), body('done')], 'the next catch-up shows it');
 });
 
 t.test('a connection that is lost before the commit was sent means nothing was done', async (t) => {
@@ -72,7 +72,7 @@ t.test('only an error of the statement itself proves that nothing was done', asy
   for (const serverError of ['PANIC 53100', 'ERROR 08P01', 'FATAL 57P01'])
     t.notOk(proves(serverError), serverError);
   const unknown = outcomeUnknown({ severity: 'PANIC', code: '53100' });
-  t.match(unknown, { code: 'outcome_unknown', message: /its disk is full/ }, 'the cause is told');
+  t.match(unknown, { code: 'outcome_unknown', message: /its disk is full/ }, 'includes the cause');
 });
 
 t.test('a unit of work that writes nothing never has an unknown outcome', async (t) => {

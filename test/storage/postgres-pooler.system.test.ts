@@ -57,8 +57,8 @@ if (hasPgbouncer()) {
       await terminated;
       await until('back', () => view.catchUp().then(() => true));
       const written = view.bodies('a').filter((one) => one === body(`lost ${round}`)).length;
-      if (code === undefined) t.equal(written, 2, 'answered, and whole');
-      if (code === 'store_unavailable') t.equal(written, 0, 'nothing was done');
+      if (code === undefined) t.equal(written, 2, 'fully committed');
+      if (code === 'store_unavailable') t.equal(written, 0, 'nothing was written');
       if (code === 'outcome_unknown') t.ok(written === 0 || written === 2, 'all or nothing');
     }
   });

@@ -78,8 +78,8 @@ t.test('each ping renews the replica’s row, using the database clock', async (
   const last = probe.ping();
   await probe.remove();
   await last;
-  t.equal(await codeOf(() => probe.ping()), 'store_unavailable', 'none follows the last word');
-  t.same(await database.sql(row), [], 'gone at shutdown, with those that died long ago');
+  t.equal(await codeOf(() => probe.ping()), 'store_unavailable', 'no ping after shutdown');
+  t.same(await database.sql(row), [], 'removed at shutdown, along with stale rows');
   await probe.remove();
 });
 

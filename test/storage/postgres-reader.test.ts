@@ -37,7 +37,7 @@ t.test('an unchanged position is the same object, and the clock still advances',
     return times.add(lastMs).size > 10;
   });
   const [{ now } = {}] = await sql('SELECT extract(epoch FROM clock_timestamp()) * 1000 AS now');
-  t.ok(Math.abs(Number(now) - lastMs) < 5_000, 'in milliseconds since 1970');
+  t.ok(Math.abs(Number(now) - lastMs) < 5_000, 'in Unix milliseconds');
   await sql("UPDATE halo_store SET epoch = '0123456789abcdef'");
   t.equal(await codeOf(() => store.catchUp(position)), 'history_changed');
 });

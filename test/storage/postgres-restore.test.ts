@@ -36,7 +36,7 @@ async function isHistoryChanged(t: Test, view: View, position: Position, why: st
       return { appends: [unkeyed('a', 'never')] };
     }),
   );
-  t.same([code, decided], ['history_changed', false], `${why}: nothing is decided on it`);
+  t.same([code, decided], ['history_changed', false], `${why}: no decision is made`);
 }
 
 t.test('any single sign of a changed history is detected', async (t) => {
@@ -59,7 +59,7 @@ t.test('any single sign of a changed history is detected', async (t) => {
       TRUNCATE halo_journal, halo_store;
       INSERT INTO halo_journal SELECT * FROM journal; INSERT INTO halo_store SELECT * FROM store;
       DROP TABLE journal, store`);
-    t.same(await view.catchUp(), [], 'and it is right again');
+    t.same(await view.catchUp(), [], 'reads recover');
   }
 });
 
@@ -74,9 +74,9 @@ t.test('a journal that is suddenly empty is not served as a new history', async 
     message: /lost all of its records/,
   });
   await database.sql('INSERT INTO halo_journal SELECT * FROM journal');
-  t.same(await view.catchUp(), [], 'nothing happened once the records are back');
+  t.same(await view.catchUp(), [], 'no error once the records are back');
   await database.sql("TRUNCATE halo_journal; UPDATE halo_store SET epoch = '0123456789abcdef'");
-  t.equal(await view.store.replaceEpoch(epoch), '0123456789abcdef', 'unless somebody says so');
+  t.equal(await view.store.replaceEpoch(epoch), '0123456789abcdef', 'unless explicitly replaced');
 });
 
 t.test('a restored server is noticed even when others wrote past the cursor', async (t) => {
@@ -112,12 +112,12 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
     view.store.replaceEpoch(lost.epoch),
     fresh.store.replaceEpoch(lost.epoch),
   ]);
-  t.equal(epochs[0], epochs[1], 'two that notice it replace the epoch once');
+  t.equal(epochs[0], epochs[1], 'concurrent callers replace the epoch once');
   t.not(epochs[0], lost.epoch);
   await isHistoryChanged(t, fresh, fresh.position, 'those who noticed nothing start over, too');
   const again = await View.replay(view.store, ['a', 'b']);
   t.equal(again.position.epoch, epochs[0]);
-  t.notOk(again.bodies('a').includes(body('lost')), 'the right answers, never a mixture');
+  t.notOk(again.bodies('a').includes(body('lost')), 'histories are never mixed');
 
   await database.sql(`UPDATE halo_store SET epoch = '${lost.epoch}'`);
   await isHistoryChanged(t, again, again.position, 'when the backup was restored once more');
@@ -126,7 +126,7 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
     fresh.store.replaceEpoch(again.position.epoch),
   ]);
   t.equal(second[0], second[1]);
-  t.notOk([lost.epoch, ...epochs].includes(second[0]), 'an epoch never comes a second time');
+  t.notOk([lost.epoch, ...epochs].includes(second[0]), 'an epoch is never reused');
 });
 
 t.test('a server that only restarted is the same history', async (t) => {
@@ -188,7 +188,7 @@ t.test('an unknown format makes reads and writes fail', async (t) => {
   t.equal(await codeOf(() => view.append(unkeyed('a', 1))), 'incompatible');
   await database.sql('UPDATE halo_store SET write_format = 1');
   await view.commit({}, ({ writeFormat }) => {
-    t.equal(writeFormat, 1, 'the older format is written while the store says so');
+    t.equal(writeFormat, 1, 'the stored write format is honored');
     return {};
   });
   await database.sql('DELETE FROM halo_store');

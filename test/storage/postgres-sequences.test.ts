@@ -34,7 +34,7 @@ t.test('older replicas append to the same streams during an upgrade', async (t) 
     t.same(
       (await other.catchUp()).map((record) => record.body).slice(-3),
       ['old', 'old k', 'old k'],
-      'nobody skips what they append',
+      'no appended record is skipped',
     );
     await one.catchUp();
   }

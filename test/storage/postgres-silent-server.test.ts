@@ -51,6 +51,6 @@ t.test('a connection is closed though the server does not close its end', async 
   cluster.server.pause();
   t.teardown(() => cluster.server.resume());
   const ended = client.end();
-  await eventually(() => client.connection.stream.destroyed, 10_000, 'its end');
+  await eventually(() => client.connection.stream.destroyed, 10_000, 'socket close');
   await t.resolves(ended);
 });

@@ -40,7 +40,7 @@ t.test('a process paused during a commit loses the lock and writes nothing', asy
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);
   const ended = once(child, 'exit');
   child.kill('SIGCONT');
-  t.equal((await lines.next()).value, 'store_unavailable', 'nothing of its unit was done');
+  t.equal((await lines.next()).value, 'store_unavailable', 'its unit of work rolled back');
   await ended;
   await view.catchUp();
   t.same(view.bodies('a'), [body('mine')]);
@@ -62,7 +62,7 @@ t.test('a commit whose network goes silent loses the lock', async (t) => {
   const { ms, code } = await timed(() => view.append(unkeyed('a', 'mine')));
   t.equal(code, undefined);
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);
-  t.equal(await lost, 'outcome_unknown', 'its commit was sent and never answered');
+  t.equal(await lost, 'outcome_unknown', 'its commit got no response');
   t.same(view.bodies('a'), [body('mine')]);
 });
 
@@ -104,7 +104,7 @@ t.test('a lock wait that times out returns a retryable error', async (t) => {
   await quickEnough(t, 4_000, 'it gives up after three seconds', async () => {
     const { ms, code } = await timed(() => view.commit({ streams: ['a'] }, () => ({})));
     t.equal(code, 'store_unavailable');
-    t.ok(ms > 2_500, `and not before: ${Math.round(ms)} ms`);
+    t.ok(ms > 2_500, `not earlier: ${Math.round(ms)} ms`);
     return ms;
   });
   await view.commit({ streams: ['b'] }, () => ({ appends: [unkeyed('b', 1)] }));

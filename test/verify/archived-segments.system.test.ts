@@ -59,7 +59,7 @@ t.test('a server continues without an archived segment, and the chain verifies',
   t.match((await server.admin('GET', `/v1/evidence/by-ref/${last}`)).json, { pending: false });
   t.equal((await server.admin('GET', `/v1/evidence/by-ref/${first}`)).status, 404);
   const page = await server.admin('GET', '/api/v1/audit?limit=1');
-  t.equal(page.json.items[0].seq, archived, 'reading begins with the oldest that is there');
+  t.equal(page.json.items[0].seq, archived, 'starts at the oldest remaining record');
   const to = ['--url', server.url, '--token-file', path('operator')];
   writeFileSync(path('operator'), ADMIN_TOKEN, { mode: 0o600 });
   const exported = await runCommand('halo', 'audit', 'export', path('rest.jsonl'), ...to);
@@ -106,7 +106,7 @@ t.test('a server signs its verification even if the first segments are archived'
   t.equal(await verifiedUpTo(records, TEST_KEYS[1]), 30, 'the genesis names its key');
   t.equal(await verifiedUpTo(left, TEST_KEYS[0]), 30);
   t.equal(await verifiedUpTo(forged, TEST_KEYS[0]), -1);
-  t.equal(await verifiedUpTo(left, TEST_KEYS[1]), -1, 'nobody here can say who signed it');
+  t.equal(await verifiedUpTo(left, TEST_KEYS[1]), -1, 'the signer is unknown');
 });
 
 t.test('only a modified record raises an alarm', async (t) => {
@@ -133,7 +133,7 @@ t.test('only a modified record raises an alarm', async (t) => {
   t.equal(await prefix.refresh(), 650);
   t.same(logged, []);
   chain.records = records.slice(0, 600);
-  t.equal(await prefix.refresh(), 63, 'it begins again');
+  t.equal(await prefix.refresh(), 63, 'it starts over');
   t.match(logged, [/records have changed/]);
 });
 

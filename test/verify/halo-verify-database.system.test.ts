@@ -318,7 +318,7 @@ t.test('any tampering with the tables is detected and identified', async (t) => 
     const { exitCode, result } = await verify(['--database-url-file', urlFile]);
     t.equal(exitCode, 10, `${name}: tampered`);
     t.equal(result.firstBad?.check, check, `${name}: ${JSON.stringify(result.firstBad)}`);
-    if (seq !== undefined) t.equal(result.firstBad?.seq, seq, `${name}: its place`);
+    if (seq !== undefined) t.equal(result.firstBad?.seq, seq, `${name}: position`);
     await database.sql(
       TABLES.map(
         (table) =>

@@ -133,12 +133,12 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
       'The pinned checkpoint was not signed by any key',
     );
   }
-  t.equal(await noteOn(rewritten.slice(2), '--checkpoint', pin), '', 'its keys are not known');
+  t.equal(await noteOn(rewritten.slice(2), '--checkpoint', pin), '', 'its keys are unknown');
   const rotated = new ChainBuilder().addSome(2).rotate(keyTwo).addSome(2).checkpoint().lines;
   t.match(
     await noteOn(rotated, '--checkpoint', pin),
     'A key of this audit log signed',
-    'a retired one',
+    'a retired key',
   );
   const back = new ChainBuilder().checkpoint().rotate(keyTwo).rotate(keyOne).checkpoint().lines;
   t.equal(await noteOn(back.slice(2), '--checkpoint', back[1]!), '', 'it is older than the rest');
@@ -155,9 +155,13 @@ t.test('the accepted restore that lost a pinned checkpoint is named', async (t) 
   const note = 'Record 4 accepts the loss of the pinned checkpoint';
   t.match(await noteOn(good, '--checkpoint', last), note);
   t.match(await noteOn(good, '--checkpoint', first), note);
-  t.notMatch(await noteOn(restored('0'.repeat(64)), '--checkpoint', last), note, 'it lost another');
+  t.notMatch(
+    await noteOn(restored('0'.repeat(64)), '--checkpoint', last),
+    note,
+    'another record was lost',
+  );
   const later = new ChainBuilder().addSome(8).checkpoint().lines[9]!;
-  t.notMatch(await noteOn(good, '--checkpoint', later), note, 'it is newer than what was lost');
+  t.notMatch(await noteOn(good, '--checkpoint', later), note, 'newer than the lost records');
   const older = new ChainBuilder().addSome(2).checkpoint().lines[3]!;
   t.notMatch(await noteOn(good.slice(4), '--checkpoint', older), note, 'it is older');
 });
@@ -318,8 +322,8 @@ t.test('a data directory is verified while a server writes into it', async (t) =
   });
   const { exitCode, out } = await run(['--data-dir', dir, '--json']);
   t.equal(exitCode, 0, out);
-  t.match(JSON.parse(out), { ok: true, records: 6 }, 'a line that has just begun does not count');
-  t.equal((await run([join(dir, 'chain')])).exitCode, 11, 'where nobody writes, it does');
+  t.match(JSON.parse(out), { ok: true, records: 6 }, 'a partial last line is ignored');
+  t.equal((await run([join(dir, 'chain')])).exitCode, 11, 'without a writer it fails');
   t.equal((await run(['--data-dir', join(dir, 'chain')])).exitCode, 12, 'no data directory');
   await writeFile(join(dir, 'chain', '0000000000000004.jsonl'), exportOf(lines.slice(5)));
   const gap = await run(['--data-dir', dir, '--json']);
@@ -342,7 +346,7 @@ t.test('tampering with a data directory is reported as in an export', async (t) 
     t.match(JSON.parse(out).firstBad, { seq, check }, name);
     tried += 1;
   }
-  t.ok(tried > 40, `${tried} of them`);
+  t.ok(tried > 40, `${tried} cases`);
 });
 
 t.test('only one source may be given, and the environment is only a default', async (t) => {

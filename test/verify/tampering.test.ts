@@ -93,7 +93,7 @@ t.test('any truncated, duplicated, swapped or removed line is located', async (t
     ),
     { seed, numRuns: 1000 },
   );
-  t.pass('each was noticed');
+  t.pass('all were detected');
 });
 
 t.test('an untouched chain always verifies, whatever it contains', async (t) => {
@@ -132,7 +132,7 @@ t.test('an untouched chain always verifies, whatever it contains', async (t) => 
     }),
     { seed, numRuns: 150 },
   );
-  t.pass('none was accused');
+  t.pass('no false positives');
 });
 
 t.test('the earliest of several faults is reported, even if it is found last', async (t) => {

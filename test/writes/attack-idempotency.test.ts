@@ -17,12 +17,16 @@ t.test('a replay does not return a token that was voided since', async (t) => {
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
   await a.devices.mintToken({ ...MINT, idempotency });
   await b.devices.voidTokens({ user: 'bob', by: adminParty('root') });
-  t.equal(await codeOf(b.devices.mintToken({ ...MINT, idempotency })), 'resolved', 'not his');
+  t.equal(
+    await codeOf(b.devices.mintToken({ ...MINT, idempotency })),
+    'resolved',
+    'another user was voided',
+  );
   await b.devices.voidTokens({ user: 'ann', by: adminParty('root') });
   t.equal(await codeOf(a.devices.mintToken({ ...MINT, idempotency })), 'replay_superseded');
   const { token } = await a.devices.mintToken(MINT);
   const enrolment = { tokenDigest: digestOf(token), name: 'laptop', platform: 'linux' };
-  t.equal(await codeOf(b.devices.enroll(enrolment)), 'resolved', 'a new one is good');
+  t.equal(await codeOf(b.devices.enroll(enrolment)), 'resolved', 'a new one succeeds');
 });
 
 t.test('a token expires at the exact millisecond, for enrollment and replay', async (t) => {

@@ -194,12 +194,12 @@ async function checkSecrets(t: Test, replica: RecordingReplica): Promise<void> {
   await gateways.rotate({ id: gateway.id, overlapSeconds: 0, by: adminParty('root') });
   await gateways.remove({ id: gateway.id, by: adminParty('root') });
   const everything = await replica.everything();
-  t.notMatch(everything, secret, 'it is nowhere');
-  t.match(everything, 'it had [hmac-sha256:', 'what stands in its place is');
-  t.notMatch(everything, token, 'nor is a token that was handed out');
+  t.notMatch(everything, secret, 'no secret is stored');
+  t.match(everything, 'it had [hmac-sha256:', 'an HMAC replaces it');
+  t.notMatch(everything, token, 'no issued token is stored');
   const masked = (await replica.recorded()).flatMap((event) => event.masked);
   for (const place of ['/data/name', '/data/platform', '/data/reason']) {
-    t.ok(masked.includes(place), `${place} is said to be masked`);
+    t.ok(masked.includes(place), `${place} is listed as masked`);
   }
   t.match((await devices.get(id)).revokedReason, /^it had \[hmac-sha256:/);
 }
@@ -264,14 +264,14 @@ t.test('kills that expire together are lifted and audited atomically', async (t)
   while (versions.at(-1) !== 6) versions.push((await replica.kills.version()).version);
   t.ok(
     versions.every((version) => version === 3 || version === 6),
-    'never some of them',
+    'all or none',
   );
   const ended = (await replica.recorded()).filter(({ kind }) => kind === 'kill-list.expired');
   t.strictSame(
     ended.map(({ data }) => data['version']),
     [4, 5, 6],
   );
-  t.equal(refused, 0, 'and the first time one was refused');
+  t.equal(refused, 0, 'the first attempt had a rejection');
 });
 
 for (const [when, kept] of [
@@ -293,7 +293,7 @@ for (const [when, kept] of [
       replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') }),
     );
     t.equal(code, when === 'before' ? 'store_unavailable' : 'outcome_unknown');
-    t.equal(events, kept, 'exactly as many as there are changes');
+    t.equal(events, kept, 'one event per change');
     const isIn = (await replica.authenticate(credential)) === `${id}ann`;
     t.equal(isIn, kept === 0);
   });
@@ -326,7 +326,7 @@ t.test('on PostgreSQL, a failed audit insert also rolls back the write', async (
   const revoke = (): Promise<unknown> =>
     replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') });
   t.not(await codeOf(revoke()), 'resolved');
-  t.equal(await replica.authenticate(credential), `${id}ann`, 'nobody was revoked');
+  t.equal(await replica.authenticate(credential), `${id}ann`, 'no device was revoked');
   await database.sql('GRANT INSERT ON halo_evidence_outbox TO halo_serving');
   t.strictSame(await leaves(replica, revoke), ['resolved', 1]);
   t.equal(await replica.authenticate(credential), 'device_revoked');

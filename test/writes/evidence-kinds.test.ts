@@ -211,7 +211,7 @@ t.test('every audit kind is valid and belongs to a write or a replica', (t) => {
   t.strictSame([...kinds].sort(), Object.keys(AUDIT_EVENT_KINDS).sort());
   for (const [kind, { by }] of Object.entries(AUDIT_EVENT_KINDS)) {
     const isOfPeople = !by.includes('admin') || by.includes('user');
-    t.ok(isOfPeople, `${kind}: people may do what admin tokens may`);
+    t.ok(isOfPeople, `${kind}: users may do what admin tokens may`);
     t.match(kind, KIND_PATTERN);
     t.ok(kind.length <= KIND_CHARACTERS_MAX && !kind.startsWith(CHAIN_KIND_PREFIX), kind);
   }
@@ -264,7 +264,7 @@ t.test('the docs page lists the audit kinds with the descriptions from the code'
   });
   t.strictSame(rows.sort(), expected.sort());
   for (const { by } of Object.values(AUDIT_EVENT_KINDS)) {
-    for (const type of by) t.match(page, `\n| \`${type}\` | `, `the page says who ${type} is`);
+    for (const type of by) t.match(page, `\n| \`${type}\` | `, `the page documents ${type}`);
   }
   t.end();
 });

@@ -95,7 +95,7 @@ t.test('leaders paused during effects keep the guarantees, in seeded rounds', as
   repeats -= effects;
   t.comment(`seeds ${SEED} to ${SEED + ROUNDS - 1}: ${effects} effects, ${repeats} repeats`);
   t.ok(effects > ROUNDS * 20, `${effects} effects`);
-  t.ok(repeats > 0, `${repeats} came twice: there were faults in their middle`);
+  t.ok(repeats > 0, `${repeats} were repeated after faults`);
   t.ok(terms > ROUNDS * 2, `${terms} terms`);
 });
 
@@ -163,7 +163,7 @@ t.test('a completed effect is not repeated, but one with an unknown outcome is',
   await t.rejects(performFenced({ store, effects: failing }, term, other), { message: 'cut off' });
   const found = noted(done, async () => 'done');
   t.equal(await performFenced({ store, effects: found }, term, other), 'known');
-  t.same(done, ['k'], 'the look-up found it');
+  t.same(done, ['k'], 'the lookup found it');
   const third = { ...INTENT, key: 'third' };
   await t.rejects(performFenced({ store, effects: failing }, term, third), { message: 'cut off' });
   t.equal(await performFenced({ store, effects: noted(done) }, term, third), 'performed');

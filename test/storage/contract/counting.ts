@@ -32,7 +32,7 @@ function registerCounts(backend: ContractBackend): void {
     const afterMs = await storeTimeMs(store);
     t.same(first.get('a'), { value: 1, expiresAtMs: null });
     const endMs = first.get('b')!.expiresAtMs!;
-    t.ok(endMs >= beforeMs + 60_000 - 1 && endMs <= afterMs + 60_000 + 1, 'on the store’s clock');
+    t.ok(endMs >= beforeMs + 60_000 - 1 && endMs <= afterMs + 60_000 + 1, 'on the storage clock');
     t.same(
       await other.count([
         { key: 'a', delta: 5, ttlMs: 1 },
@@ -44,7 +44,7 @@ function registerCounts(backend: ContractBackend): void {
         ['b', { value: 1, expiresAtMs: endMs }],
         ['c', { value: 0, expiresAtMs: null }],
       ]),
-      'what lives keeps its end',
+      'a live counter keeps its expiry',
     );
     t.same(
       await store.counters(['a', 'b', 'c']),
@@ -118,7 +118,7 @@ function registerConcurrentCounts(backend: ContractBackend): void {
       const values = all.map((counted) => counted.get(key)!.value).sort((a, b) => a - b);
       t.same(values, expected, key);
     }
-    t.equal(new Set(all.map((counted) => counted.get('k0')!.expiresAtMs)).size, 1, 'one end');
+    t.equal(new Set(all.map((counted) => counted.get('k0')!.expiresAtMs)).size, 1, 'one expiry');
   });
 
   t.test(`${name}: concurrent counts at the moment of expiry are never lost`, async (t) => {
@@ -134,12 +134,12 @@ function registerConcurrentCounts(backend: ContractBackend): void {
       }
     };
     await Promise.all(Array.from({ length: 8 }, (_, i) => count(stores[i % 2]!)));
-    t.ok(ended.size > 1, `${ended.size} counters one after the other`);
+    t.ok(ended.size > 1, `${ended.size} successive counters`);
     for (const [endMs, values] of ended) {
       t.same(
         values.sort((a, b) => a - b),
         values.map((_, i) => i + 1),
-        `the counter that ended at ${endMs}`,
+        `the counter that expired at ${endMs}`,
       );
     }
     t.equal([...ended.values()].flat().length, 8 * 60);

@@ -110,7 +110,7 @@ function registerUnits(backend: ContractBackend): void {
       const found = await other.evidence.find(event.ref);
       t.equal(found?.pending, store.evidence.mode === 'deferred');
       t.equal(found?.pending === true ? found.event.ref : found?.record.ref, event.ref);
-      if (found?.pending === true) t.equal(found.event.text, event.text, 'as it was given');
+      if (found?.pending === true) t.equal(found.event.text, event.text, 'stored verbatim');
     }
     t.equal(await other.evidence.find(happened('never').ref), undefined);
   });
@@ -144,7 +144,7 @@ function registerUnits(backend: ContractBackend): void {
       }),
     );
     t.equal(code, 'write_refused');
-    t.ok(made.length > 1, 'it started over');
+    t.ok(made.length > 1, 'it was retried');
     await isNowhere(t, store, made);
   });
 
@@ -174,7 +174,7 @@ function registerUnits(backend: ContractBackend): void {
     t.equal(found.length, units.length * 3);
     for (const unit of units) {
       const first = found.indexOf(unit[0]!);
-      t.same(found.slice(first, first + 3), unit, 'nothing of another between');
+      t.same(found.slice(first, first + 3), unit, 'no interleaved events');
     }
     t.equal(verified(await chain(store)), 'verified');
   });
@@ -198,7 +198,7 @@ function registerOutbox(backend: ContractBackend): void {
     t.equal(await store.evidence.pending(), isDeferred ? 1 : 0);
     const chained = await store.evidence.find(first);
     t.equal(chained?.pending, false);
-    t.equal(chained?.pending === false && chained.record.seq, 1, 'behind the genesis');
+    t.equal(chained?.pending === false && chained.record.seq, 1, 'after the genesis');
     t.equal((await store.evidence.find(second))?.pending, isDeferred);
   });
 
@@ -217,7 +217,7 @@ function registerOutbox(backend: ContractBackend): void {
       await record(store, 'behind');
       for (let again = 0; again < 2; again += 1) {
         t.equal(await codeOf(() => store.evidence.drain(10)), 'evidence_unreadable');
-        t.equal(await store.evidence.pending(), 3, 'nothing left its place');
+        t.equal(await store.evidence.pending(), 3, 'all still pending');
       }
       t.equal((await store.evidence.find(bad.ref))?.pending, true);
     }
@@ -236,7 +236,7 @@ function registerDrains(backend: ContractBackend): void {
       events: 0,
       head: { seq: -1, hash: '' },
     });
-    t.equal((await evidence.head()).seq, -1, 'nothing to chain makes no genesis');
+    t.equal((await evidence.head()).seq, -1, 'an empty drain writes no genesis');
     const all = numbered(2 * DRAIN_BATCH_MAX + 3);
     await record(store, ...all.slice(0, 150));
     await record(store, ...all.slice(150));
@@ -368,7 +368,7 @@ function registerRaces(backend: ContractBackend): void {
     for (const n of stores.keys()) {
       const own = names(records).filter((one) => one.startsWith(`${n}/`));
       const inOrder = numbered(RACING_ROUNDS).flatMap((r) => [`${n}/${r}a`, `${n}/${r}b`]);
-      t.same(own, inOrder, 'in the order of whoever waited for each');
+      t.same(own, inOrder, 'in each writer’s order');
     }
   });
 }
@@ -455,7 +455,7 @@ function registerRestored(backend: ContractBackend): void {
     );
     t.same(await store.evidence.head(), head);
     t.equal(await store.evidence.find(lost), undefined);
-    t.equal((await store.evidence.find(waiting))?.pending, true, 'as it was');
+    t.equal((await store.evidence.find(waiting))?.pending, true, 'still pending');
     t.equal(await store.evidence.pending(), 1);
     const fresh = await opened.another();
     await record(fresh, 'afterwards');

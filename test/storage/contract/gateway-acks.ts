@@ -32,7 +32,7 @@ export function registerGatewayAcks(backend: ContractBackend): void {
     ]);
     const [row] = await other.gatewayAcks();
     const endMs = row?.expiresAtMs ?? 0;
-    t.ok(endMs >= beforeMs + 60_000 - 1 && endMs <= afterMs + 60_000 + 1, 'on the store’s clock');
+    t.ok(endMs >= beforeMs + 60_000 - 1 && endMs <= afterMs + 60_000 + 1, 'on the storage clock');
     await opened.store.recordGatewayAcks(
       'a',
       [{ gateway: 'g2', connections: 4, ackVersion: 9 }],
@@ -62,6 +62,6 @@ export function registerGatewayAcks(backend: ContractBackend): void {
       ['alive'],
     );
     await store.sweep(100);
-    t.equal((await store.gatewayAcks()).length, 1, 'a sweep takes nothing that lives');
+    t.equal((await store.gatewayAcks()).length, 1, 'a sweep keeps live rows');
   });
 }

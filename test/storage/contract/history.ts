@@ -67,7 +67,7 @@ function registerPositions(backend: ContractBackend): void {
     t.equal(
       await codeOf(() => opened.store.commit({ streams: ['b'], position: lost }, () => ({}))),
       'history_changed',
-      'whatever stream is locked',
+      'whichever stream is locked',
     );
     await view.append(unkeyed('a', 2));
   });
@@ -93,7 +93,7 @@ function registerPositions(backend: ContractBackend): void {
     const view = await View.replay(stores[0], ['a']);
     await view.append(unkeyed('a', 1));
     const old = view.position;
-    t.equal(await stores[0].replaceEpoch('0123456789abcdef'), old.epoch, 'not the one in force');
+    t.equal(await stores[0].replaceEpoch('0123456789abcdef'), old.epoch, 'not the current epoch');
     for (const store of stores) {
       t.equal(await codeOf(() => store.catchUp(ahead(old, 'a'))), 'history_changed');
     }
@@ -133,7 +133,7 @@ function registerRestore(backend: ContractBackend): void {
     const lost = one.position;
     await restore();
     t.equal(await codeOf(() => opened.store.catchUp(lost)), 'history_changed');
-    t.same(await two.catchUp(), [], 'a position from before stays good');
+    t.same(await two.catchUp(), [], 'an earlier position stays valid');
     for (let n = 0; n < 5; n += 1) await two.append(unkeyed('a', n));
     t.equal(await codeOf(() => opened.store.catchUp(lost)), 'history_changed');
     t.equal(

@@ -81,7 +81,7 @@ export function registerJournal(backend: ContractBackend): void {
     const replayed = await View.replay(opened.store, ['a', 'b']);
     t.same(replayed.contents(), view.contents());
     t.same(replayed.bodies('a'), [body(2), body(4), body(5)]);
-    t.same(replayed.bodies('b'), [body(3)], 'the key of another stream is another key');
+    t.same(replayed.bodies('b'), [body(3)], 'keys are scoped to a stream');
     const ids = replayed.applied.filter(({ stream }) => stream === 'a').map(({ id }) => id);
     t.same(
       ids,
@@ -173,7 +173,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.equal(first.more, true, 'one page is not enough');
     t.ok(first.records.length > 0 && first.records.length <= CATCH_UP_PAGE_MAX);
     const reader = await View.replay(other, ['a', 'b']);
-    t.same(reader.contents(), writer.contents(), 'replay hands over every page');
+    t.same(reader.contents(), writer.contents(), 'replay delivers every page');
 
     let rounds = 0;
     const caught: StoredRecord[] = [];
@@ -183,7 +183,7 @@ export function registerJournal(backend: ContractBackend): void {
       ({ position, more } = page);
     }
     t.ok(rounds >= 2 && rounds < 10, `${rounds} pages`);
-    t.equal(caught.length, RECORDS_OVER_A_PAGE, 'nothing twice and nothing left out');
+    t.equal(caught.length, RECORDS_OVER_A_PAGE, 'no duplicates or gaps');
     for (const stream of ['a', 'b']) {
       const ids = caught.filter((record) => record.stream === stream).map((record) => record.id);
       t.ok(
@@ -197,7 +197,7 @@ export function registerJournal(backend: ContractBackend): void {
       letThrough = locked.records.length;
       return { appends: [unkeyed('a', 'last')] };
     });
-    t.equal(letThrough, RECORDS_OVER_A_PAGE, 'a decision never sees a part');
+    t.equal(letThrough, RECORDS_OVER_A_PAGE, 'a decision sees all pages');
     t.same((await other.catchUp(committed.position)).records, []);
   });
 

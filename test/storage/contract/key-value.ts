@@ -99,13 +99,13 @@ function registerExpiry(backend: ContractBackend): void {
     const live = (await kv.get(['get'])).get('get');
     t.equal(live?.value, '9');
     const expiresAtMs = live?.expiresAtMs ?? 0;
-    t.ok(expiresAtMs >= beforeMs + LIFE_MS, 'judged on the store’s clock');
+    t.ok(expiresAtMs >= beforeMs + LIFE_MS, 'on the storage clock');
     await pass(opened, LIFE_MS + 100);
     t.equal((await kv.get(['get'])).size, 0);
     t.equal(await kv.take('take'), undefined);
     t.equal(await kv.add('add', '2', forever), true);
     t.equal(await read(opened.store, 'add'), '2');
-    t.equal(await kv.raise('raise', 1, forever), 1, 'a raise starts anew');
+    t.equal(await kv.raise('raise', 1, forever), 1, 'a raise starts over');
     const view = await View.replay(opened.store, ['a']);
     await view.commit({ kv: ['unit'] }, (locked) => {
       t.equal(locked.kv.size, 0);
@@ -141,7 +141,7 @@ function registerLocks(backend: ContractBackend): void {
     t.equal(await other.tryLock('lock', 'two', 60_000), false);
     t.equal(await kv.tryLock('lock', 'one', 90_000), true, 'the owner renews');
     t.equal(await other.unlock('lock', 'two'), false);
-    t.equal(await other.tryLock('lock', 'two', 60_000), false, 'and nothing was freed');
+    t.equal(await other.tryLock('lock', 'two', 60_000), false, 'the lock is still held');
     t.equal(await kv.unlock('lock', 'one'), true);
     t.equal(await kv.unlock('lock', 'one'), false);
     t.equal(await other.tryLock('lock', 'two', 60_000), true);
@@ -187,7 +187,7 @@ function registerRaise(backend: ContractBackend): void {
     t.equal(
       await opened.store.kv.raise('n', 999, forever),
       1_790_000_000_000,
-      'numbers are compared, not texts',
+      'compared numerically',
     );
     const raised = await Promise.all(
       Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>

@@ -47,7 +47,7 @@ function registerClaims(backend: ContractBackend): void {
     t.ok(first.token >= 1 && first.remainingMs > LONG_MS - 5_000 && first.remainingMs <= LONG_MS);
     const refused = await claim(other, 'b');
     t.match(refused, { granted: false, holder: 'a', token: first.token });
-    t.ok(refused.remainingMs > LONG_MS - 10_000, 'and says for how long');
+    t.ok(refused.remainingMs > LONG_MS - 10_000, 'reports the remaining time');
     const renewed = await claim(other, 'a', 2 * LONG_MS);
     t.match(renewed, { granted: true, holder: 'a', token: first.token });
     const [row] = await opened.store.leases();
@@ -117,7 +117,7 @@ function registerTakeovers(backend: ContractBackend): void {
     t.match(await claim(leases, 'a'), { granted: false, holder: 'b', token: second.token });
     await pass(opened, LIFE_MS + 50);
     const third = await claim(leases, 'b');
-    t.ok(third.granted && third.token > second.token, 'even its own holder begins a new term');
+    t.ok(third.granted && third.token > second.token, 'the same holder gets a new term');
   });
 
   t.test(
@@ -129,7 +129,7 @@ function registerTakeovers(backend: ContractBackend): void {
       const first = await claim(leases, 'a');
       await leases.release([{ ...first, token: first.token + 1 }]);
       await leases.release([{ ...first, holder: 'b' }]);
-      t.match(await claim(leases, 'b'), { granted: false }, 'neither was its holder’s term');
+      t.match(await claim(leases, 'b'), { granted: false }, 'the term is still active');
       await leases.release([first]);
       const second = await claim(leases, 'b');
       t.ok(second.granted && second.token > first.token);
@@ -161,14 +161,14 @@ function registerFences(backend: ContractBackend): void {
     t.equal(await write({ ...fence, holder: 'b' }, 3), 'fenced');
     t.equal(await write({ ...fence, lease: 'never claimed' }, 4), 'fenced');
     await pass(opened, LIFE_MS + 50);
-    t.equal(await write(fence, 5), 'fenced', 'it expired, though nobody took it');
+    t.equal(await write(fence, 5), 'fenced', 'expired, though unclaimed');
     const next = await claim(leases, 'b');
     t.equal(await write(fence, 6), 'fenced');
     t.equal(await write(next, 7), undefined);
     await leases.release([next]);
-    t.equal(await write(next, 8), 'fenced', 'it was given back');
+    t.equal(await write(next, 8), 'fenced', 'it was released');
     await view.catchUp();
-    t.same(view.bodies('s'), [body(1), body(7)], 'nothing was written of those refused');
+    t.same(view.bodies('s'), [body(1), body(7)], 'fenced writes stored nothing');
     const keys = Array.from({ length: 8 }, (_, i) => `k${i + 1}`);
     t.same([...(await opened.store.kv.get(keys)).keys()].sort(), ['k1', 'k7']);
   });

@@ -27,7 +27,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       t.same(
         locked.records.filter((r) => r.stream === 'b').map((r) => r.body),
         [body(2)],
-        'of every followed stream, locked or not',
+        'from every followed stream, locked or not',
       );
       t.same(locked.position.cursors, one.position.cursors);
       t.ok(locked.writeFormat >= FORMAT_OLDEST && locked.writeFormat <= FORMAT_NEWEST);
@@ -35,7 +35,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       return { appends: [unkeyed('a', 4)] };
     });
     t.equal(calls, 1);
-    t.equal(committed.records.length, 1, 'only the own records are returned');
+    t.equal(committed.records.length, 1, 'only its own records are returned');
     t.ok(committed.records[0]!.id > one.position.cursors['a']!.id);
     t.same(committed.position.cursors['b'], one.position.cursors['b']);
     t.same(await two.catchUp(), []);
@@ -57,7 +57,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     );
     t.same((await opened.store.catchUp(before)).records, []);
     await view.append(unkeyed('a', 1));
-    t.same(view.bodies('a'), [body(1)], 'and the lock is free again');
+    t.same(view.bodies('a'), [body(1)], 'the lock is released');
   });
 
   t.test(`${name}: an empty decision is valid and advances past others’ records`, async (t) => {
