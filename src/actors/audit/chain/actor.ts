@@ -61,7 +61,7 @@ import { VerifiedPrefix } from './verified-prefix.js';
 /** The writes that append a statement: a checkpoint, a key rotation or an accepted restore. */
 type StatementName = Exclude<KindsOf<typeof auditChainer, 'write'>, 'noteTokens'>;
 
-/** Bounds how long events that other processes enqueued wait to be chained. */
+/** The tick interval. Each tick also chains the events that other processes enqueued. */
 const TICK_MS = 2_000;
 /**
  * How often to check for events that this process enqueued. The latency target is 20 to 50 ms, and
@@ -204,7 +204,10 @@ class AuditChainer implements ActorHandlers {
     this.known.stopped = '';
   }
 
-  /** The file backend chains events on commit, so it must not record while records are lost. */
+  /**
+   * Lets this process record audit events. The file backend chains them on commit, so there it
+   * first checks that no published checkpoint is lost.
+   */
   private async startRecording(): Promise<void> {
     if (this.chain.mode === 'direct') await this.requirePublished();
     this.environment.chaining.allow(true);
@@ -293,7 +296,10 @@ class AuditChainer implements ActorHandlers {
     if (isDue(this.lastCheckpoint)) await this.state('checkpoint', { by: SERVER });
   }
 
-  /** Reads storage, since another replica may have added one. Falls back to the oldest record. */
+  /**
+   * Reads storage, since another replica may have added a checkpoint. Without one, returns the
+   * oldest record.
+   */
   private async newestCheckpoint(head: StoredHead): Promise<{ seq: number; atMs: number }> {
     const search = { filter: { kind: KIND_CHECKPOINT }, isBack: true, limit: 1 };
     for (let from: number | undefined = head.seq + 1; from !== undefined; ) {

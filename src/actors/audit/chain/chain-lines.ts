@@ -1,4 +1,4 @@
-/** Streams the audit log as JSON Lines for exports, one page at a time at any length. */
+/** Streams the audit log as JSON Lines for exports. Paging keeps memory use bounded. */
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { ReadRecords } from './contract.js';
 

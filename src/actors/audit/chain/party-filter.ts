@@ -1,7 +1,7 @@
 /** The `actor` and `target` filters. No index covers them, so records are scanned. */
 import { canonicalUser } from '../../../policy/request/user-name.js';
 
-/** Matches records that fit everything given. */
+/** A record must match every field that is set. */
 export interface PartyFilter {
   /** Who acted: the record's `by.id`. */
   readonly actor?: string | undefined;
@@ -21,7 +21,10 @@ interface Parties {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
-/** A test for a record's text. A user matches in any spelling; a damaged record never matches. */
+/**
+ * Returns a predicate on a record's text. A name matches as given or as a canonical user name;
+ * invalid JSON never matches.
+ */
 export function partyMatcher({ actor, target }: PartyFilter): (text: string) => boolean {
   const [actors, targets] = [spellingsOf(actor), spellingsOf(target)];
   // Records are canonical JSON, so most can be ruled out without parsing them.

@@ -22,7 +22,7 @@ export async function rewound(
   published: PublishedCheckpoints,
 ): Promise<Rewound | undefined> {
   const all = await published.read();
-  // The fast path: the last checkpoint is this log's, unless other logs share the file.
+  // Fast path: the newest published checkpoint is in this log, as usual unless logs share the file.
   if (all.length === 0 || (await has(store, all.at(-1)))) return undefined;
   const own = await applicableCheckpoints(store, all);
   const newest = own.at(-1);

@@ -63,7 +63,7 @@ async function read(
     if (page.next === undefined) return { records };
     from = page.next;
     scanned += page.records.length;
-    // An indexed search that ended early has used up its time.
+    // A short page means that the indexed search hit its scan limit, so let the caller continue.
     if (Object.keys(filter).length > 0 && page.records.length < limit) break;
   }
   return { records, next: from };

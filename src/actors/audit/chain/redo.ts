@@ -109,7 +109,7 @@ function newToken(data: Data): TargetedRedo {
 }
 
 export function isRedoable({ kind, by }: Fields): boolean {
-  // The server will end the request again on its own.
+  // Skip an access request that the server ended: it will end it again on its own.
   const isByServer = isRecord(by) && by['type'] === SERVER.type;
   if (kind === 'access-request.ended' && isByServer) return false;
   return typeof kind === 'string' && Object.hasOwn(KINDS, kind);

@@ -1,7 +1,7 @@
 import type { StoredHead } from '../../../storage/evidence-store.js';
 import type { AuditFacts } from './contract.js';
 
-/** Lost in a crash. Everything durable is in storage. */
+/** The chainer's in-memory status and counters. A crash resets them. */
 export class AuditState {
   /** The head as this replica last saw it. */
   head: StoredHead = { seq: -1, hash: '' };

@@ -40,7 +40,7 @@ export class VerifiedPrefix {
 
   /** Confirms that the verified prefix is intact, and keeps verifying in the background. */
   async refresh(): Promise<number> {
-    // A step in progress read the log before this call, so it does not count.
+    // A step in progress read the log before this call, so wait for it and run another.
     await this.stepping;
     await this.step();
     this.continueInBackground();

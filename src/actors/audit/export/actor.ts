@@ -1,13 +1,14 @@
 /**
  * The audit export actor.
  *
- * Owns one forwarder per sink of this process (`forwarder.ts`); each sink's lease determines which
- * replica forwards to it. Owns no stream: a cursor is a document fenced by its lease. Delivery
+ * Owns one `Forwarder` per sink of this process (`forwarder.ts`); each sink's lease determines
+ * which replica exports to it. Owns no stream: a cursor is a document fenced by its lease. Delivery
  * guarantees: `docs/guides/audit-export.md`.
  *
- * Calls: `contract.ts`. Reads go to storage, so every replica returns the same result.
+ * Calls: `contract.ts`. Reads go to storage, so replicas with the same sinks return the same
+ * result.
  *
- * Forwarders survive an actor crash; they stop when the thread closes or their term ends. Bounds:
+ * Exports survive an actor crash; they stop when the thread closes or their term ends. Bounds:
  * `SINKS_MAX` sinks, with one batch each in memory.
  */
 
@@ -35,7 +36,7 @@ export interface AuditExportEnvironment {
   readonly sinks: readonly Sink[];
 }
 
-/** Frequent enough for alerting, at the cost of two small queries. */
+/** How often sink lag is measured: enough for alerting, at the cost of two small queries. */
 const LAG_PERIOD_MS = 5_000;
 /** Requests are rare, so batches are small. */
 const BOUNDS = {
@@ -56,7 +57,7 @@ export function auditExportActor(environment: AuditExportEnvironment): ActorDefi
   };
 }
 
-/** The thread's forwarders, which survive an actor restart. */
+/** The thread's `Forwarder` instances, which survive an actor restart. */
 class Forwarding {
   readonly forwarders: readonly Forwarder[];
   private unfollows: readonly (() => Promise<void>)[] = [];

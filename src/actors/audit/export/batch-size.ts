@@ -19,7 +19,7 @@ export class BatchSize {
   private isProbing = false;
   private last = { bytes: 0, isFull: false };
 
-  /** The records that fit in the next batch, and at least one. */
+  /** The records that fit in the next batch. The first is included even if it is too large. */
   fit<Record extends { readonly text: string }>(records: readonly Record[]): readonly Record[] {
     let [bytes, count] = [0, 0];
     for (const { text } of records) {

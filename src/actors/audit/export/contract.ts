@@ -5,7 +5,7 @@ import type { sink } from './schemas.js';
 export type SinkStatus = View<typeof sink>;
 /** The last attempt's error. Never contains record text or secrets. */
 export type SinkFailure = NonNullable<SinkStatus['lastError']>;
-/** The most recent time that the log turned out to differ from the cursor's history. */
+/** The last time that a restore of the audit log was detected, and where delivery resumed. */
 export type SinkRestored = NonNullable<SinkStatus['restored']>;
 
 /** Metrics of one sink. The counters are per process; the lag is cluster-wide. */
@@ -20,7 +20,7 @@ export interface AuditExportFacts {
   readonly sinks: readonly SinkFacts[];
 }
 
-/** There are no write calls: only the forwarders write, under their leases. */
+/** There are no write calls: each sink's lease holder writes its cursor directly to storage. */
 export const auditExport = actor(
   'audit-export',
   { place: 7 },

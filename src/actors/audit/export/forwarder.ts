@@ -1,10 +1,10 @@
 /**
- * Forwards the audit log to one sink while holding the sink's lease.
+ * Exports the audit log to one sink while holding the sink's lease.
  *
  * Reads the records after the cursor, delivers them, and then writes the cursor with the term's
- * fencing token. Delivery is at least once and in order, and two replicas never overtake each
- * other. A failure is stored in the cursor's document and retried after a delay; nothing is
- * skipped. A slow sink blocks only its own forwarder, which holds one batch and no lock or
+ * fencing token. Delivery is at least once and in order, and only the lease holder can move the
+ * cursor. A failure is stored in the cursor's document and retried after a delay; nothing is
+ * skipped. A slow sink blocks only its own export, which holds one batch and no storage lock or
  * connection while it waits.
  */
 
@@ -62,7 +62,7 @@ export class Forwarder {
     private readonly environment: ForwarderEnvironment,
   ) {}
 
-  /** See `TermWork`. Rejects only with `fenced`. */
+  /** Exports until the lease term ends (see `TermWork`). Rejects only with `fenced`. */
   async work(term: ActiveTerm): Promise<void> {
     try {
       await this.forward(term);
@@ -93,7 +93,7 @@ export class Forwarder {
     }
   }
 
-  /** Forwards one batch. `isLast` means that the sink has caught up. */
+  /** Exports one batch. `isLast` means that the sink has caught up. */
   private async step(
     loaded: LoadedCursor,
     term: ActiveTerm,

@@ -16,7 +16,7 @@ export interface WebhookSinkSettings extends NamedSettings {
   readonly secret: string;
   /** Adds a second signature during a secret rotation. Null otherwise. */
   readonly previousSecret: string | null;
-  /** The files with both secrets. They are reread for each delivery. */
+  /** The paths of the current and previous secrets, which are reread for each delivery. */
   readonly secretFiles?: { readonly secret: string; readonly previous: string | null };
   /** Allows private-network addresses and plain HTTP. */
   readonly allowPrivate: boolean;
@@ -27,8 +27,8 @@ export type SinkSettings = FileSinkSettings | WebhookSinkSettings;
 /** Each sink costs a lease, one query per second and one batch in memory. */
 export const SINKS_MAX = 8;
 /**
- * A sink on a hung disk blocks one of libuv's four pool threads, which serve all file access and
- * DNS lookups. With one more taken by a lookup, one must remain free.
+ * A file sink on a hung disk blocks one of libuv's four pool threads, which serve file access and
+ * DNS lookups. Two such sinks and one slow lookup still leave a thread free.
  */
 export const FILE_SINKS_MAX = 2;
 /** Restricted because it becomes part of the lease name. */

@@ -1,7 +1,7 @@
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { SinkStatus } from './contract.js';
 
-/** Contiguous records, in order. Receivers deduplicate by `seq`. */
+/** Contiguous audit records, in order. Receivers deduplicate by `seq`. */
 export interface SinkBatch {
   readonly records: readonly ChainedRecord[];
   /** The storage epoch. After it changes, a `seq` may be reused for a different record. */
@@ -15,7 +15,7 @@ export interface Sink {
   readonly batchMax: number;
   /**
    * Resolves once the receiver has durably accepted the batch, which may be a redelivery. Rejects
-   * with a `CodedError` that explains the fix. Cancellation by `signal` is best effort.
+   * with a `CodedError` or a system error. Cancellation by `signal` is best effort.
    */
   deliver(batch: SinkBatch, signal: AbortSignal): Promise<void>;
   /**

@@ -1,6 +1,6 @@
 /**
  * The `--audit-sinks-file`: where the audit log is exported to. YAML, and therefore also JSON. It
- * is read at startup; errors give the line and never repeat a value.
+ * is read at startup; syntax and schema errors give the line and do not repeat the value.
  */
 import { dirname, resolve } from 'node:path';
 import { array, define, dynamic, type Failure, optional, type Struct, validate } from 'superstruct';

@@ -59,7 +59,10 @@ function webhookSink(settings: WebhookSinkSettings, environment: SinkEnvironment
   };
 }
 
-/** An unusable secret file keeps the last secret; an unusable previous one ends the rotation. */
+/**
+ * Rereads the secret files. If the current secret's file is unusable, its last value stays; if the
+ * previous secret's is, the second signature is dropped.
+ */
 async function withCurrentSecrets(last: WebhookSinkSettings): Promise<WebhookSinkSettings> {
   if (last.secretFiles === undefined) return last;
   const { secret, previous } = last.secretFiles;

@@ -71,8 +71,8 @@ const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
 /** About 10 ms of decisions, which bounds the wait behind one commit. */
 const DECISIONS_BATCH_MAX = 128;
 /**
- * A larger batch saves little by committing in one round trip, and would be decided twice if a
- * request in it needs approval.
+ * The largest batch that is committed optimistically, in one round trip. A larger one would save
+ * little, and would be decided twice if a request in it needs approval.
  */
 const OPTIMISTIC_BATCH_MAX = 3;
 const POLICY_PERIOD_MS = 500;

@@ -45,7 +45,9 @@ export class CallRounds {
     return body === undefined ? undefined : (JSON.parse(body) as CallRound);
   }
 
-  /** Records that the decision `ref` allowed one more round, and uses up `followed`. */
+  /**
+   * Records that the decision `ref` allowed one more round, and deletes the document `followed`.
+   */
   allow(ref: string, before: CallRound, followed: DocumentKey | undefined): void {
     if (followed !== undefined) this.unit.deleteDocument(followed);
     const round = { ...before, count: before.count + 1 };

@@ -43,7 +43,7 @@ export interface Decide {
   readonly idempotency?: Idempotency;
 }
 
-/** A call with its request as the active policy reads it; `sent` is the original. */
+/** A `Decide` whose request the active policy has normalized; `sent` is the original. */
 export type NormalizedDecide = Omit<Decide, 'request'> & {
   readonly request: PolicyRequest;
   readonly sent: PolicyRequest;
@@ -191,7 +191,7 @@ export const decisions = actor(
      */
     devicesOf: read<string, readonly string[]>(),
     waiting: read<ListWaiting, WaitingPage>(),
-    /** The files by digest; null if the policy was never accepted or has been evicted. */
+    /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
     decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
     /** Returns the indexes of the resources that are always denied. Records nothing. */

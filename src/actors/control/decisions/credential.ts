@@ -1,4 +1,4 @@
-/** The agent token in a decision request. Only what it proves is passed on, never its text. */
+/** Verifies the agent token in a decision request. The actor gets the identity, not the token. */
 import type { Caller } from '../../../client/admission-types.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { fieldProblem } from '../../../http/schema/validation.js';

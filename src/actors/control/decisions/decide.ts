@@ -30,7 +30,10 @@ import { principalPosture } from './posture.js';
 import { decisionProblems } from './problems.js';
 import { type DecisionsState, type PolicyHolder, requestersOf } from './state.js';
 
-/** The share of the file backend's memory that large requests may fill while they wait. */
+/**
+ * Above this fill ratio of the file backend, a request with oversized arguments cannot open an
+ * approval.
+ */
 const LARGE_FILL_MAX = 0.5;
 
 interface Outcome extends PolicyVerdict {
@@ -38,7 +41,7 @@ interface Outcome extends PolicyVerdict {
   readonly approval?: string;
   readonly redeems?: FoundApproval;
   readonly use?: MandateUse;
-  /** The earlier round that it follows up. */
+  /** The earlier round of the same tool call that this decision continues. */
   readonly follows?: { readonly key: DocumentKey; readonly round: CallRound };
 }
 
@@ -108,7 +111,7 @@ export class DecisionsDraft {
     return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
-  /** Only for a request that needs approval. Other requests lock nothing. */
+  /** The documents that a tool call's approval needs and that are not locked yet. */
   private missingLocks(input: NormalizedDecide): DocumentKey[] {
     if (input.arguments === undefined) return [];
     // Two integers that round to the same number would share an approval.

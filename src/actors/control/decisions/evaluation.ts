@@ -17,7 +17,7 @@ export interface Held {
   readonly input: NormalizedDecide;
   readonly policy: Policy;
   readonly reasons: readonly string[];
-  /** Everyone whose kill stops the request. */
+  /** A kill of any of these parties denies the request. */
   readonly parties: readonly Party[];
 }
 

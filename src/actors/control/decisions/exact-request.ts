@@ -1,5 +1,5 @@
 /**
- * What the audit log holds of a request, and what it hides. Masking can hide a command inside a
+ * Selects the parts of a request that go into the audit log. Masking can hide a command inside a
  * value that looks like a secret, so the exact request is kept encrypted while its approval lasts.
  */
 import { canonicalJson, type JsonObject } from '../../../audit-format/canonical-json.js';
@@ -9,7 +9,10 @@ import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { ExactRequest, NormalizedDecide } from './contract.js';
 
 const EXACT_KIND = 'exact-request';
-/** As canonical JSON. Half of an audit event, which leaves room for the rest of the request. */
+/**
+ * The most argument bytes to record, as canonical JSON. Half of an audit event, which leaves room
+ * for the rest of the request.
+ */
 const RECORDED_BYTES_MAX = EVENT_BYTES_MAX / 2;
 /** Above this, the arguments are not recorded a second time in the context. */
 const REPEATED_BYTES_MAX = 16 * 1024;
@@ -31,7 +34,7 @@ export function exactRequestOf({ request, arguments: all }: NormalizedDecide): E
   return { arguments: all, context: others, resourceAttributes };
 }
 
-/** `isVouched`: a user approves the call or has signed a mandate, so all arguments matter. */
+/** `isVouched`: the call opens an approval or redeems a mandate, so all arguments are recorded. */
 export function recordedData(
   input: NormalizedDecide,
   isVouched: boolean,
@@ -55,7 +58,7 @@ export function recordedData(
   return isVouched && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
 }
 
-/** Whether the audit record shows anything other than the request. */
+/** Whether the audit record masks or omits part of the request. */
 export function isMasked(
   input: NormalizedDecide,
   recorded: RecordedData,

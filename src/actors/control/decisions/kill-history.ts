@@ -73,7 +73,7 @@ export class KillHistory {
     this.evictedUpToMs = Math.max(this.evictedUpToMs, oldestAtMs);
   }
 
-  /** Whether any of them was, or may have been, killed at that time or later. */
+  /** Whether any party was, or may have been, killed or deprovisioned at `sinceMs` or later. */
   hasAnySince(sinceMs: number, parties: readonly Party[]): boolean {
     return parties
       .flatMap(targetsOf)

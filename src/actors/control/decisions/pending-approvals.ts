@@ -47,7 +47,10 @@ function textOf(found: FoundEvidence): string {
   return found.pending ? found.event.text : found.record.text;
 }
 
-/** Throws `approval_unknown` with the reason why there is no approval under this ref. */
+/**
+ * The devices whose users may not settle the approval. Throws `approval_unknown`, with the reason,
+ * if there is no approval under this ref.
+ */
 export async function devicesOfApproval(store: Store, ref: string): Promise<readonly string[]> {
   const [document] = await store.documents(approvalKeys(ref));
   if (document !== undefined) return approvalOf(document.body).devices ?? [];

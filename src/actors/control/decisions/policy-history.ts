@@ -1,6 +1,6 @@
 /**
- * Accepted policies, stored by digest so that a decision can be explained for as long as it is in
- * the audit log. Over the limit, the least recently accepted ones are evicted first.
+ * Accepted policies, stored by digest so that past decisions can be explained. Over the limit, the
+ * least recently accepted ones are evicted first.
  */
 
 import { unpackPolicy } from '../../../policy/files/policy-archive.js';

@@ -36,7 +36,7 @@ export function missingPosture(policy: Policy, input: Input): string | undefined
   return input.posture?.subject === subject ? undefined : subject;
 }
 
-/** Undefined if the policy does not take it from the server. */
+/** Undefined if the policy does not take this principal type's posture from the server. */
 export function principalPosture(policy: Policy, input: Input): Posture | undefined {
   if (!policy.hasPosture(input.request.principal.type)) return undefined;
   const { posture } = input;

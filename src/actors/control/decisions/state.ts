@@ -25,8 +25,8 @@ import { KillHistory } from './kill-history.js';
 /** A document kind. The document's ID is the decision's ref. */
 export const APPROVAL_KIND = 'approval';
 /**
- * The same for tool calls. A release that cannot show or compare their arguments does not know this
- * kind, so it can neither list, approve nor redeem them.
+ * The document kind for approvals of tool calls. A release that cannot show or compare their
+ * arguments does not know this kind, so it can neither list, approve nor redeem them.
  */
 export const CALL_APPROVAL_KIND = 'call-approval';
 /** Maps a tool call's HMAC to the ref of its newest approval. */
@@ -40,7 +40,7 @@ export function approvalKeys(ref: string): DocumentKey[] {
 /** The document of a decision that needs approval. It contains nothing that needs masking. */
 export interface Approval {
   readonly requestHmac: string;
-  /** The only caller that may redeem it. */
+  /** The caller that may redeem it. A gateway's tool call may be redeemed by any gateway. */
   readonly caller: { readonly type: string; readonly id: string };
   /** Canonical names of the requester and the principal's owners, who may not settle it. */
   readonly askers: readonly string[];
@@ -53,7 +53,7 @@ export interface Approval {
   readonly atMs?: number;
   /** Id of the temporary grant by which `by` approved. It cannot be redeemed once that ends. */
   readonly backedBy?: string;
-  /** The decision that it allowed. */
+  /** The ref of the decision that redeemed it. */
   readonly redeemedBy?: string;
   /** The deadline to approve and redeem it. */
   readonly expiresAtMs: number;

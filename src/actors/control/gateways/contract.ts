@@ -12,21 +12,24 @@ export interface CreateGateway extends ByAdmin {
   readonly temporary?: TemporaryRoles;
 }
 
-/** The only time that the plaintext token is returned. */
+/** The plaintext token is not stored, so a retry gets a new one. */
 export interface CreatedGateway {
   readonly id: string;
   readonly name: string;
   readonly token: string;
 }
 
-/** The new token works immediately. The old one stays valid for `overlapSeconds`. */
+/**
+ * The new token works immediately. The old one stays valid for `overlapSeconds`, unless a signed-in
+ * user created it and it was never used.
+ */
 export interface RotateGateway extends ByAdmin {
   readonly id: string;
   readonly overlapSeconds: number;
   readonly temporary?: TemporaryRoles;
 }
 
-/** The only time that the plaintext token is returned. */
+/** The plaintext token is not stored, so a retry gets a new one. */
 export interface RotatedGateway {
   readonly token: string;
 }
@@ -94,7 +97,7 @@ export interface GatewayReport {
  * in order with the actor's responses. Tokens are identified by digest.
  */
 export type GatewaysBroadcast =
-  /** Tokens that were removed, were rotated, or reached the end of their overlap. */
+  /** Tokens whose gateway was removed, that were rotated or voided, or whose overlap ended. */
   | { readonly type: 'ended'; readonly credentials: readonly string[] }
   /**
    * All valid tokens; connections with any other must close. Sent once after each start of the
@@ -117,7 +120,7 @@ export const gateways = actor(
     report: read<GatewayReport, true>(),
     /** Gateways with a working token that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
-    /** Internal: stores first uses and voids lapsed tokens (`creators.ts`). */
+    /** Internal: marks tokens as used, and voids unused ones that have lapsed (`creators.ts`). */
     settleTokens: write<void, void>(),
     create: write<CreateGateway, CreatedGateway>({ replaysItself: true }),
     rotate: write<RotateGateway, RotatedGateway>({ replaysItself: true }),

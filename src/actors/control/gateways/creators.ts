@@ -13,7 +13,9 @@ import { type Gateway, GatewaysState, type TokenCreator } from './state.js';
 
 export class GatewaysWithCreators extends GatewaysState {
   readonly directory: DirectoryState;
-  /** Digests whose first use on this replica is not stored yet. Authentication never writes. */
+  /**
+   * Digests of tokens first used on this replica. `settleTokens` stores their `used` status later.
+   */
   readonly firstUses = new Set<string>();
 
   constructor(views: Views) {
@@ -21,12 +23,16 @@ export class GatewaysWithCreators extends GatewaysState {
     this.directory = views.use(directoryView);
   }
 
-  /** Whether the current token has a creator and has never authenticated. */
+  /**
+   * Whether a signed-in user created the current token and it is not known to have authenticated.
+   */
   isUnused({ creator, digest }: Gateway): boolean {
     return creator?.status === 'unused' && !this.firstUses.has(digest);
   }
 
-  /** Whether the current token is unused and may no longer be used. */
+  /**
+   * Whether the token is unused, and its creator was deprovisioned or their temporary role ended.
+   */
   hasLapsed(gateway: Gateway, nowMs: number): boolean {
     const { creator } = gateway;
     if (creator === undefined || !this.isUnused(gateway)) return false;
@@ -36,7 +42,7 @@ export class GatewaysWithCreators extends GatewaysState {
     );
   }
 
-  /** Notes a use of the current token. Returns false if it has lapsed. */
+  /** Marks the gateway's current token as used. Returns false instead if it has lapsed. */
   use(gateway: Gateway, nowMs: number): boolean {
     if (gateway.creator?.status !== 'unused') return true;
     if (this.hasLapsed(gateway, nowMs)) return false;
@@ -44,7 +50,7 @@ export class GatewaysWithCreators extends GatewaysState {
     return true;
   }
 
-  /** Gateways whose first use or lapse has to be stored. Forgets uses that are stored. */
+  /** Gateways whose token must be stored as `used` or `void`. Also prunes `firstUses`. */
   unsettled(nowMs: number): readonly Gateway[] {
     for (const digest of this.firstUses) {
       if (this.byDigest.get(digest)?.creator?.status !== 'unused') this.firstUses.delete(digest);
@@ -62,7 +68,7 @@ export class GatewaysWithCreators extends GatewaysState {
       .map(({ id, name }) => ({ kind: 'gateway', id, name }));
   }
 
-  /** What a new token records about the caller; undefined for an admin token. */
+  /** The creator to store with a new gateway token; undefined if the caller used an admin token. */
   creatorOf({ by, temporary }: Pick<CreateGateway, 'by' | 'temporary'>): TokenCreator | undefined {
     if (by.type !== 'user') return undefined;
     const { generation } = userIn(this.directory, by.id);

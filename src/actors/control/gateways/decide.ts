@@ -94,7 +94,7 @@ function settleTokens(draft: GatewaysDraft): void {
     }
     const data = { gateway: id, name, createdBy: creator.user };
     unit.evidence.record({ kind: 'gateway.voided', by: SERVER, data });
-    // Store the digest of a discarded token, so that earlier releases reject the old one too.
+    // Replace the digest with a random one, so that earlier releases reject the voided token too.
     const digest = digestOf(mintSecret('gateway', draft.random));
     draft.put({ ...gateway, digest, creator: { ...creator, status: 'void' } });
   }

@@ -11,7 +11,7 @@ import {
 } from '../kill-list/ack-status.js';
 import { allGateways } from './cli-output.js';
 
-/** Gateways report about once a second. */
+/** The poll interval. HTTP threads report acknowledgments about once a second. */
 const WAIT_PERIOD_MS = 500;
 /**
  * The time until every replica knows of a connection opened just before the kill: a second for its

@@ -21,7 +21,7 @@ export const ACK_TTL_MS = 25_000;
 export interface ConnectionSummary {
   readonly connections: number;
   readonly ackVersion: number;
-  /** When `ackVersion`, the lowest of them, was last confirmed, in ms on the storage clock. */
+  /** When the lowest acknowledged version was last reported, in ms on the storage clock. */
   readonly ackAtMs: number;
 }
 

@@ -33,7 +33,7 @@ export interface Gateway {
 export interface TokenCreator {
   readonly user: string;
   readonly generation: number;
-  /** When their temporary admin role expires. */
+  /** When the creator's temporary admin role expires. The token must be used before then. */
   readonly useByMs: number | null;
   readonly status: 'unused' | 'used' | 'void';
 }
@@ -55,7 +55,9 @@ export class GatewaysState {
   /** The same gateways, by current and previous token digest. */
   readonly byDigest = new Map<string, Gateway>();
   readonly removals = new Map<string, Removal>();
-  /** Followed only for its version, which acknowledgments are compared with. */
+  /**
+   * The gateways actor compares acknowledgments with its version; the decisions actor enforces it.
+   */
   readonly kills = new KillListState();
   /** Digests of tokens that ended since the last broadcast. */
   pendingBroadcast: string[] = [];

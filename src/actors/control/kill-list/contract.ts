@@ -33,14 +33,15 @@ export interface Lifted {
   readonly epoch: string;
   readonly version: number;
   /**
-   * Whether the target was killed. Absent in responses that an older release stored for retries.
+   * Whether the target had a kill to lift. Absent in responses that an older release stored for
+   * retries.
    */
   readonly lifted?: boolean;
 }
 
 export interface KillListView {
   readonly epoch: string;
-  /** Ordinal in the kill stream, the same on every replica. */
+  /** The number of changes so far. It is the same on every replica. */
   readonly version: number;
   /** The storage time at which the list was confirmed, in ms since the Unix epoch. */
   readonly asOfMs: number;

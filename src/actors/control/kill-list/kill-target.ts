@@ -74,7 +74,7 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   return undefined;
 }
 
-/** True only for a 404. Other errors must not delay a kill. */
+/** True only for a 404. Other errors must not prevent a kill. */
 async function isMissing(api: Api, path: string): Promise<boolean> {
   try {
     await api.get(path);
@@ -84,7 +84,7 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
   }
 }
 
-/** A failed request must not delay a kill. */
+/** Gives no warning if the request fails, so that an error does not prevent the kill. */
 async function teamWarning(api: Api, id: string): Promise<string | undefined> {
   const listed = await api.get('/api/v1/teams').catch(() => undefined);
   const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };

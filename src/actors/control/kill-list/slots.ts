@@ -13,7 +13,7 @@ interface Slotted {
   readonly atMs: number;
 }
 
-/** Only `note` changes this state. */
+/** Tracks which target occupies each slot. Only `note` changes this state. */
 export class KillSlots {
   /** The slots of active kills. */
   readonly byName = new Map<string, number>();

@@ -34,7 +34,7 @@ export type KillListRecord =
       readonly type: 'lift';
       readonly version: number;
       readonly target: KillTarget;
-      /** Name of the admin token, or '' for an expiry. */
+      /** The name of the admin token or user that lifted the kill, or '' for an expiry. */
       readonly by: string;
       readonly atMs: number;
       readonly slot: number | undefined;
@@ -42,7 +42,7 @@ export type KillListRecord =
       readonly killedAtMs: number | undefined;
     };
 
-/** Only `applyKillRecord` changes this state. */
+/** A view of the kill list, built by `applyKillRecord`. */
 export class KillListState {
   version = 0;
   /** Changes since the last broadcast. Replayed records are not broadcast. */

@@ -1,6 +1,6 @@
 /**
- * Ended kills from older releases, whose records have no key (see `state.ts`). They are no longer
- * needed once the lift is also older than what the slots retain.
+ * Finds the keyless records (see `state.ts`) that older releases wrote for kills that have ended.
+ * They can be deleted once the lift is older than `LIFTED_KEPT_MS`.
  */
 import type { StoredRecord } from '../../../storage/store.js';
 import type { SupersededRecords } from '../../../storage/superseded.js';

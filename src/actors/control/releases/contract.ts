@@ -105,7 +105,10 @@ export interface Snapshot {
   readonly killed: readonly string[];
 }
 
-/** Commands that stop a run may use the queue capacity that is reserved for operators. */
+/**
+ * `command` and `conclude` can stop a run, so they may use the queue capacity reserved for
+ * operators.
+ */
 export const releases = actor(
   'releases',
   { place: 5 },

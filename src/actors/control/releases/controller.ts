@@ -73,7 +73,10 @@ export class Controller {
     }
   }
 
-  /** A failure for one release stops no other. Rejects with the first failure, `fenced` first. */
+  /**
+   * A failure for one release stops no other. Rejects with `fenced` at once, or else with the first
+   * failure at the end.
+   */
   async tick(): Promise<void> {
     const snapshot = await this.environment.ask(releases).snapshot();
     const failures: CodedError[] = [];
@@ -135,8 +138,8 @@ export class Controller {
       this.stored.set(id, text);
     } catch (error) {
       const failure = tolerated(error);
-      // Deliver the rollback unstored: a duplicate is better than a miss. The next tick stores
-      // it under the same keys.
+      // The rollback could not be stored. Run its side effects anyway: a duplicate is better than a
+      // miss. The next tick stores them under the same keys.
       const rollback = preview.events.filter(({ wasServed }) => wasServed);
       const jobs = jobsOf(release, rollback, nowMs, receiversOf(this.environment));
       if (jobs.length > 0) await this.effects.performUnstored(jobs, this.term);
@@ -155,7 +158,7 @@ function namesOf(spec: ReleaseSpec | undefined): string[] {
   return [spec?.id, spec?.experiment?.name].filter((name) => name !== undefined);
 }
 
-/** Rethrows a fencing failure or a bug. */
+/** Returns an error that a tick can survive. Rethrows a fencing failure or a bug. */
 function tolerated(error: unknown): CodedError {
   if (error instanceof CodedError && error.code !== FENCED) return error;
   throw error;

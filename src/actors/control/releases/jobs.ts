@@ -14,7 +14,10 @@ import type { TrialEvent } from './lifecycle.js';
 
 export const KILL_JOB_KIND = 'release-kill';
 export const NOTICE_KIND = 'release-notice';
-/** Far longer than any gateway keeps an old configuration. */
+/**
+ * How long a rollback's kills last: far longer than a gateway is expected to keep an old
+ * configuration.
+ */
 export const KILL_FOR_MS = 30 * 86_400_000;
 
 /** Sets a release's `current`, and removes the experiment if one is named. */
@@ -55,7 +58,7 @@ export function proposalKeyOf({ run }: Trial): string {
   return `${run}.pull-request`;
 }
 
-/** Every run of the trial. Repeating these kills changes nothing. */
+/** The trial's current run and those of earlier steps. Repeating these kills changes nothing. */
 export function runsToKill({ kind, name, run, earlierRuns, sinceMs }: Trial): RunsToKill {
   const reason = `The ${kind} ${name} was rolled back.`;
   return { kind, runs: [run, ...earlierRuns], reason, expiresAtMs: sinceMs + KILL_FOR_MS };

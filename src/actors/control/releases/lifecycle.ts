@@ -18,7 +18,8 @@ export interface TrialEvent {
 }
 
 /**
- * Bounds the record's size. A value rolled back this many rollbacks ago is in no policy checkout.
+ * Rolled-back values to remember. Bounds the record's size; older ones are unlikely to be in a
+ * policy checkout.
  */
 const REJECTED_MAX = 32;
 

@@ -19,7 +19,7 @@ import type { Release, Trial } from './contract.js';
 
 export const RELEASES_STREAM = 'releases';
 
-/** The view of the releases and reports actors. Only the first follows the kill list. */
+/** The view of the releases and reports actors. Only the releases actor follows the kill list. */
 export class ReleasesState {
   readonly byId = new Map<string, Release>();
   /** The trials that accept reports. */
@@ -55,12 +55,12 @@ export class ReleasesState {
   }
 }
 
-/** Whether its candidate gets traffic. */
+/** Whether the trial's candidate gets traffic, unless its run is killed. */
 export function isActive(trial: Trial | undefined): boolean {
   return trial?.state === 'running' || trial?.state === 'waiting' || trial?.state === 'paused';
 }
 
-/** The one trial of the release whose candidate gets traffic, if any. */
+/** The release's one running, waiting or paused trial, if any. */
 export function activeTrial(release: Release | undefined): Trial | undefined {
   return [release?.rollout, release?.experiment].find(isActive);
 }

@@ -14,7 +14,7 @@ export interface Arm {
   readonly sums: readonly number[];
 }
 
-/** Everything that one reporter has seen of a run. */
+/** One reporter's totals for a run. */
 export interface Totals {
   readonly current: Arm;
   readonly candidate: Arm;

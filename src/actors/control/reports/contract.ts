@@ -1,7 +1,7 @@
 import { actor, write } from '../../../runtime/actors/contract.js';
 import type { AsGateway } from '../releases/contract.js';
 
-/** Everything that one arm has seen since the instance started. */
+/** One arm's cumulative totals since the gateway process started. */
 export interface ReportedArm {
   readonly count: number;
   readonly sums: Readonly<Record<string, number>>;

@@ -68,7 +68,7 @@ import { mayRotate, TokenRows } from './token-rows.js';
 export interface DevicesEnvironment extends StreamEnvironment {
   readonly clock: Clock;
   readonly random: Random;
-  /** Without it, self-enrollment is off. */
+  /** Without settings, self-enrollment is off. */
   readonly settings?: AcceptedSettings;
 }
 
@@ -79,7 +79,7 @@ export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
 }
 
 class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesDraft> {
-  /** One catch-up read covers all of these streams. */
+  /** Applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM];
   readonly shares = [devicesView, directoryView];
   readonly appendsTo = [DEVICES_STREAM];

@@ -18,35 +18,35 @@ export type Caller =
   | { readonly kind: 'admin'; readonly by: Party }
   | { readonly kind: 'device'; readonly credentialDigest: string };
 
-/** Issues a token with which one device can enroll for `user` within `ttlSeconds`. */
+/** Issues an enrollment token with which one device can enroll for `user` within `ttlSeconds`. */
 export interface MintToken extends ByAdmin {
   readonly user: string;
   readonly ttlSeconds: number;
-  /** Set for self-enrollment: the token is redeemed only while the user has fewer devices. */
+  /** Set for self-enrollment: redeeming the token fails if the user has this many devices. */
   readonly maxDevices?: number;
   /** The token expires no later than a temporary administrator's role. */
   readonly temporary?: TemporaryRoles;
 }
 
-/** The only time that the plaintext token is returned. It expires by the storage clock. */
+/** The plaintext enrollment token is not stored. It expires by the storage clock. */
 export interface MintedToken {
   readonly token: string;
   readonly expiresAtMs: number;
 }
 
-/** Voids all tokens issued for the user so far. Enrolled devices are unaffected. */
+/** Voids all enrollment tokens issued for the user so far. Enrolled devices are unaffected. */
 export interface VoidTokens extends ByAdmin {
   readonly user: string;
 }
 
-/** Every token of the user minted at or before this time is void. */
+/** The user's enrollment tokens that were issued before the void at this time are invalid. */
 export interface VoidedTokens {
   readonly voidedUpToMs: number;
 }
 
 /**
- * Redeems a token for a device. A retry returns the same device if it has the same `deviceKey` or
- * `idempotency` and the device has not yet authenticated. Otherwise it fails with
+ * Redeems an enrollment token for a device. A retry returns the same device if it has the same
+ * `deviceKey` or `idempotency` and the device has not yet authenticated. Otherwise it fails with
  * `enrollment_token_invalid`.
  */
 export interface Enroll {
@@ -59,7 +59,7 @@ export interface Enroll {
   readonly idempotency?: Idempotency;
 }
 
-/** The only time that the plaintext credential is returned. */
+/** The plaintext credential is not stored, so a retry gets a new one. */
 export interface Enrolled {
   readonly device: DeviceView;
   readonly credential: string;
@@ -67,7 +67,7 @@ export interface Enrolled {
 
 /** Permanent. Revoking again changes nothing, not even the reason. */
 export interface Revoke extends ByAdmin {
-  /** Only if the device belongs to this user. */
+  /** If set, another user's device fails with `device_not_found`. */
   readonly ofUser?: string;
   readonly id: string;
   readonly reason: string;
@@ -127,7 +127,6 @@ export interface FoundDevice extends Pick<DeviceView, 'id' | 'name'> {
   readonly place: string;
 }
 
-/** What the devices actor knows about a user. */
 export interface UserDeviceStatus {
   readonly state: 'active' | 'deprovisioned' | 'killed';
   readonly provisioned: boolean;
@@ -149,7 +148,7 @@ export interface DevicePage {
 
 export type DeviceView = View<typeof device>;
 
-/** The length of `dev_` plus a UUID, which is where a packed result splits. */
+/** The length of `dev_` plus a UUID. In a `packAllowed` result, the user name follows the ID. */
 const DEVICE_ID_LENGTH = 40;
 
 export function packAllowed(id: string, user: string, holds: 'once' | 'lasting' = 'once'): string {
@@ -185,7 +184,7 @@ export const devices = actor(
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
     get: read<string, DeviceView>(),
-    /** By name, then by ID. */
+    /** Prefix search: matches by name come first, then matches by ID. */
     search: read<PrefixPage, readonly FoundDevice[]>(),
     /** Names of users who have ever enrolled a device. */
     userNames: read<PrefixPage, readonly string[]>(),

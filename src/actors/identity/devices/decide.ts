@@ -48,7 +48,7 @@ export interface TokenRow extends IssuedToken {
   readonly expiresAtMs: number;
   /** Set when the token is redeemed. `deviceKey` identifies who may retry the enrollment. */
   readonly spent?: { readonly deviceId: string; readonly deviceKey?: string };
-  /** The idempotent call that issued it. A retry must not issue another once this one is spent. */
+  /** The idempotent call that issued the token. Its retry must fail once the token is redeemed. */
   readonly mintedBy?: { readonly key: string; readonly bodyHmac: string };
   /**
    * The ref of the audit record of its creation, which identifies the token in later records.
@@ -229,7 +229,10 @@ function enrollAgain(
   return { device: viewOf(renewed, undefined), credential };
 }
 
-/** A valid token's row. Throws `enrollment_token_invalid`. */
+/**
+ * The row of an enrollment token that is neither expired nor void, though it may be redeemed
+ * already. Throws `enrollment_token_invalid`.
+ */
 function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   const entry = draft.values.get(enrollmentTokenKvKey(tokenDigest));
   if (!entry) throw refused(deviceProblems.enrollment_token_invalid);
@@ -238,12 +241,12 @@ function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   return row;
 }
 
-/** The inputs for validating a token, under the lock or before it. */
+/** The inputs for validating an enrollment token, under the stream's lock or before it. */
 export interface TokenValidator {
   readonly nowMs: number;
-  /** The time of the user's last void, or 0. */
+  /** When the user's enrollment tokens were last voided, or 0. */
   voidedUpToMs(user: string): number;
-  /** Whether a deprovisioning of its user ended the token. */
+  /** Whether a deprovisioning of its user or its creator ended the token. */
   isTokenEnded(token: IssuedToken): boolean;
 }
 

@@ -71,7 +71,10 @@ export class DevicesDraft {
     return device && isLiveCredential(device, digest, this.nowMs) ? device : undefined;
   }
 
-  /** Whether it is any device's current or previous credential, even a revoked or expired one. */
+  /**
+   * Whether the digest is of a device's current or previous credential, even a revoked or expired
+   * one.
+   */
   hasDigest(digest: string): boolean {
     return this.digests.get(digest) !== undefined;
   }
@@ -93,7 +96,7 @@ export class DevicesDraft {
     return isKilled(this.state, device, this.nowMs);
   }
 
-  /** The time of the user's last void, or 0. Tokens issued before it are void. */
+  /** When the user's enrollment tokens were last voided, or 0. */
   voidedUpToMs(user: string): number {
     return this.voids.get(user) ?? 0;
   }
@@ -115,7 +118,7 @@ export class DevicesDraft {
     return tokenGeneration(this.generations, token);
   }
 
-  /** Deprovisioned users who may need records written. */
+  /** Users whose deprovisioning may still need a void or revocations written. */
   unsettledUsers(): Iterable<string> {
     return this.state.unsettled;
   }
@@ -126,7 +129,7 @@ export class DevicesDraft {
     return devices.flatMap((device) => impliedRevocation(this.generations, device) ?? []);
   }
 
-  /** Voids the user's tokens from older generations, once per generation. */
+  /** Voids the user's enrollment tokens from older generations, once per generation. */
   endTokens(user: string): void {
     if (!isVoidDue(this.generations, user)) return;
     const upToMs = this.nextVoidMs(user);

@@ -1,13 +1,13 @@
 /**
- * Devices and tokens of deprovisioned users. Each stores the user generation under which it was
- * issued, and the user directory, which the devices actor follows, has the current generation. That
- * alone blocks them on every replica, whatever raced with the deprovisioning.
+ * Devices and enrollment tokens of deprovisioned users. Each stores the user generation under which
+ * it was issued, and the user directory, which the devices actor follows, has the current
+ * generation. That alone blocks them on every replica, whatever raced with the deprovisioning.
  *
  * For lists, and for older versions that do not know the user directory, the actor also writes
- * explicit records in the background (`revoke-ended.ts`): a void of the user's tokens and a
- * revocation of each device. No token is issued under a new generation before its void. So if an
- * older version wrote a device or token without a generation, the void determines it: anything
- * after the void belongs to the void's generation.
+ * explicit records in the background (`revoke-ended.ts`): a void, which invalidates the user's
+ * enrollment tokens, and a revocation of each device. No token is issued under a new generation
+ * before its void. So if an older version wrote a device or token without a generation, the void
+ * determines it: anything after the void belongs to the void's generation.
  */
 
 import { SERVER } from '../../../writes/audit-event-kinds.js';
@@ -24,7 +24,7 @@ export interface Generations {
 /** The fields of an enrollment token that determine its generation. */
 export interface IssuedToken {
   readonly user: string;
-  /** The time of the user's last void before the token was issued. */
+  /** When the user's enrollment tokens were last voided before this one was issued, or 0. */
   readonly voidedBeforeMs: number;
   /** Absent if a release that predates generations issued the token. */
   readonly generation?: number;
@@ -32,7 +32,10 @@ export interface IssuedToken {
   readonly creator?: { readonly user: string; readonly generation: number };
 }
 
-/** Whether a deprovisioning ended the device. On the hot path, so it avoids allocation. */
+/**
+ * Whether the user directory blocks the device: its user was deprovisioned or lacks required SCIM
+ * provisioning. On the hot path, so it avoids allocation.
+ */
 export function isEnded(known: Generations, device: Device): boolean {
   if (known.directory.isOpen) return false;
   const user = known.directory.get(device.user);
@@ -45,7 +48,7 @@ function generationOf(known: Generations, { user, ordinal, generation }: Device)
   return ended !== undefined && ordinal >= ended.fromOrdinal ? ended.generation : 0;
 }
 
-/** The token's generation, which its device inherits. */
+/** The enrollment token's generation, which its device inherits. */
 export function tokenGeneration(known: Generations, token: IssuedToken): number {
   if (token.generation !== undefined) return token.generation;
   const ended = known.endedTokens.get(token.user);
@@ -64,7 +67,7 @@ const REASON = 'The user was deprovisioned.';
 export function impliedRevocation(known: Generations, device: Device): Revocation | undefined {
   const user = known.directory.get(device.user);
   if (user === undefined || !isEnded(known, device)) return undefined;
-  // A device that raced with the deprovisioning enrolled after it.
+  // An enrollment that raced with the deprovisioning can have the later time.
   const atMs = Math.max(user.endedAtMs, device.enrolledAtMs);
   // The first later generation ended it, even if more have followed since.
   const generation = Math.min(generationOf(known, device) + 1, user.generation);
@@ -84,13 +87,16 @@ export function countEnded(state: DevicesState, user: string): number {
   }).length;
 }
 
-/** Whether a void of the user's tokens is still to be written. */
+/** Whether the user's latest deprovisioning still lacks its void of their enrollment tokens. */
 export function isVoidDue({ directory, endedTokens }: Generations, user: string): boolean {
   const { generation = 0 } = directory.get(user) ?? {};
   return generation > (endedTokens.get(user)?.generation ?? 0);
 }
 
-/** Whether any user needs records written. Removes the users who do not from `unsettled`. */
+/**
+ * Whether a void or revocation is still to be written for some user. Drops users who need none from
+ * `unsettled` as it scans.
+ */
 export function hasUnsettled(state: DevicesState): boolean {
   for (const user of state.unsettled) {
     if (isVoidDue(state, user) || unrevoked(state, user).length > 0) return true;

@@ -8,14 +8,15 @@ import type { KnownDevice } from './state.js';
 
 const LAST_SEEN_FLUSH_MS = 5_000;
 /**
- * The minimum time between two recorded uses of a device. Together with the flush interval and the
- * HTTP threads' cache (`http/forward-auth/`), it keeps `lastSeenAt` accurate to a minute.
+ * The minimum interval between updates of a device's last-seen time. Together with the flush
+ * interval and the HTTP threads' cache (`http/forward-auth/`), it keeps `lastSeenAt` accurate to a
+ * minute.
  */
 const LAST_SEEN_EVERY_SECONDS = 30;
 /** Devices per statement. Keeps a statement in the tens of milliseconds. */
 const LAST_SEEN_BATCH_MAX = 5_000;
 
-/** This replica's unwritten times. A crash loses those since the last flush. */
+/** This replica's unwritten last-seen times. A crash loses those since the last flush. */
 export class LastSeenTracker {
   private noted = new Map<string, number>();
   private flushedAtMs: number;

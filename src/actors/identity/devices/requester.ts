@@ -8,7 +8,7 @@ export type Requester =
   | { readonly type: 'admin' | 'user'; readonly id: string }
   | { readonly type: 'device'; readonly id: string; readonly user: string };
 
-/** Authenticates a device credential, since nothing else on these routes does. */
+/** Asks the devices actor to authenticate a device caller, whose credential is not yet verified. */
 export async function requesterOf(caller: RouteCaller, ask: Ask): Promise<Requester> {
   switch (caller.kind) {
     case 'admin':

@@ -73,7 +73,7 @@ export interface TokenVoid {
 
 /** A void caused by a deprovisioning. Older releases treat it like any other. */
 export interface EndedTokens extends TokenVoid {
-  /** The user's new generation. All of its tokens were issued after this void. */
+  /** The user's new generation. All of its enrollment tokens were issued after this void. */
   readonly generation: number;
   /** Devices from this ordinal on were enrolled after the void. */
   readonly fromOrdinal: number;
@@ -87,7 +87,7 @@ export type DevicesRecord =
 /** The stream's content, indexed for each query. Only `devicesView` applies records to it. */
 export class DeviceRecords {
   readonly byId = new Map<string, KnownDevice>();
-  /** Current and previous credentials. */
+  /** By the digests of current and previous credentials. */
   readonly byDigest = new Map<string, KnownDevice>();
   /** Ordinals per user: a single number in the usual case of one device. */
   readonly byUser = new Map<string, number | number[]>();
@@ -114,7 +114,7 @@ export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecor
 
 /** The devices actor's state: the shared records, and what only this actor tracks. */
 export class DevicesState extends DeviceRecords {
-  /** Killed devices and users are rejected here; other kinds concern gateways. */
+  /** This actor enforces kills of devices and users; gateways enforce the other kinds. */
   readonly kills = new KillListState();
   readonly directory: DirectoryState;
   /** Users for whom `revokeEnded` may have something to write. */
@@ -123,7 +123,7 @@ export class DevicesState extends DeviceRecords {
 
   constructor(views: Views = EMPTY_VIEWS) {
     super();
-    // The inherited indexes become the shared ones.
+    // Replace the inherited, empty indexes with those of the shared view.
     Object.assign(
       this,
       views.use(devicesView, (change) => noteChange(this, change)),

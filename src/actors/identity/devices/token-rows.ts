@@ -1,5 +1,5 @@
 /**
- * Pre-checks a write against the view in the read queue, so that a brute-force attempt never takes
+ * Pre-checks enrollments and rotations in the read queue, so that a brute-force attempt never takes
  * the stream's lock. The write checks again under the lock, and that result is authoritative.
  */
 import type { Failure } from '../../../runtime/failure.js';

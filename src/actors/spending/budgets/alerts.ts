@@ -1,4 +1,6 @@
-/** Alerts once per period, across replicas, when a limit is nearly used or rejects a hold. */
+/**
+ * Alerts when a limit is nearly used or denies a hold. Deduplicated per period, across replicas.
+ */
 import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { AlertKind, BudgetUsage } from './state.js';
 

@@ -1,6 +1,7 @@
 /**
  * Capacity guard. Each hold and usage batch is a row for days, and the file backend keeps rows in
- * memory. They are rejected before memory runs out, so that kills and revocations keep working.
+ * memory. New holds and batches are rejected before memory runs out, so that kills and revocations
+ * keep working.
  */
 import { refused } from '../../../runtime/problem.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';

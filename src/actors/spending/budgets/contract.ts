@@ -113,7 +113,7 @@ export interface AcknowledgeUsage extends BudgetCaller {
   readonly batchIds: readonly string[];
 }
 
-/** Deletes the `total` counters of those subjects that have been idle for that long. */
+/** Deletes the `total` counters of those `subjects` that have been idle for `idleDays`. */
 export interface PurgeCounters extends ByAdmin {
   readonly budget: string;
   readonly subjects: readonly string[];
@@ -121,7 +121,7 @@ export interface PurgeCounters extends ByAdmin {
   readonly reason: string;
 }
 
-/** Numbers of subjects, and the last one that was examined. */
+/** How many subjects were purged and kept, and the last one that was examined. */
 export interface PurgedCounters {
   readonly purged: number;
   readonly kept: number;
@@ -217,7 +217,7 @@ export interface BudgetSummary extends View<typeof budgetSpend> {
   readonly nearlyExhausted: BudgetSummary['exhausted'];
 }
 
-/** How long daily totals are kept, and the most that one call returns. */
+/** The days for which daily totals are kept, and the most days that one call returns. */
 export const HISTORY_DAYS = 95;
 
 /** Requests daily totals; both dates are included. Without `subject`, those of all subjects. */
@@ -230,7 +230,7 @@ export interface ReadHistory {
 
 export type BudgetDay = View<typeof budgetDay>;
 
-/** Calls throw `budget_unknown` for a budget that the policy does not define. */
+/** Most calls throw `budget_unknown` for a budget that the policy does not define. */
 export const budgets = actor(
   'budgets',
   { place: 3 },
@@ -254,11 +254,11 @@ export const budgets = actor(
     /** Returns whether anything was released, or null if `items` is stale (see `release.ts`). */
     release: write<ReleaseHold, boolean | null>(),
     addUsage: write<AddUsage, AddedUsage>(),
-    /** Returns how many batches will expire early. */
+    /** Returns how many batches' deduplication rows will expire early. */
     acknowledgeUsage: write<AcknowledgeUsage, number>(),
     openHolds: read<ListHolds, HoldPage>(),
     releaseAsAdmin: write<ReleaseAsAdmin, OpenHold['items']>(),
-    /** Also for a budget that the policy no longer has. */
+    /** Also works for a budget that the policy no longer has. */
     subjectNames: read<ListSubjects, readonly string[]>(),
     purge: write<PurgeCounters, PurgedCounters>(),
     setLimit: write<SetLimit, SubjectView>({ operator: true }),

@@ -13,7 +13,7 @@ export function parseDollars(text: string): number | undefined {
   return sign.includes('-') ? 0 - micro : micro;
 }
 
-/** Exact: such as `$50.00` or `$0.012345`. */
+/** Formats microdollars without rounding, such as `$50.00` or `$0.012345`. */
 export function dollarsText(micro: number): string {
   const fraction = Math.abs(micro) % MICRO;
   const whole = ((Math.abs(micro) - fraction) / MICRO).toLocaleString('en-US');

@@ -46,7 +46,7 @@ export function resolveSubject(
   return { budget, subject: canonicalSubject(budget, subject) };
 }
 
-/** Throws `token_unknown` if the caller claims to be a gateway that is not registered. */
+/** Throws `token_unknown` if the caller's gateway token is not valid for that gateway. */
 export function validateCaller(
   state: GatewaysState,
   { gateway = '', gatewayToken }: Partial<BudgetCaller>,

@@ -11,7 +11,7 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
  * bitmap. Longer than any request in flight.
  */
 export const FINISHED_ROW_KEPT_MS = 3_600_000;
-/** Exceeds the maximum age of reported usage. */
+/** Retention of a bitmap. Exceeds the maximum age of reported usage. */
 const KEPT_MS = 8 * 86_400_000;
 
 /** The bitmap to lock with the row of a hold or batch: none unless its ID is numbered. */

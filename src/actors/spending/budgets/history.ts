@@ -13,7 +13,7 @@ import type { Budget } from './settings.js';
 
 const DAY_MS = 86_400_000;
 const DAYS_DEFAULT = 30;
-/** Every commit adds to the budget's total. Sharding it reduces lock contention among replicas. */
+/** Rows per daily total. Replicas all add to the total, so sharding it reduces lock contention. */
 const TOTAL_ROWS = 4;
 
 type Measure = 'used' | 'adjusted';

@@ -6,7 +6,10 @@ import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
 import type { Charged } from './state.js';
 
 const DAY_MS = 86_400_000;
-/** Exceeds the maximum age of reported usage, so that a settlement always finds its hold. */
+/**
+ * Retention of an unsettled hold. Exceeds the maximum age of reported usage, so that late usage
+ * still finds it.
+ */
 const KEPT_MS = 8 * DAY_MS;
 /** Retention of a fully settled hold: long enough to recognize retries. */
 const SETTLED_KEPT_MS = DAY_MS;
@@ -27,7 +30,7 @@ export function holdKey({ gateway, id }: HoldKey): DocumentKey {
   return { kind: `budget-hold/${gateway}`, id: id.trim() };
 }
 
-/** The kind of the documents that name administrators with holds, whom no stream lists. */
+/** The document kind that lists administrators with holds. Gateways are listed in their stream. */
 export const HOLDERS = 'budget-holder';
 
 /** The caller's entry in `HOLDERS`; none for a gateway. */

@@ -1,7 +1,7 @@
 /**
- * Holds are charged immediately, to the slot in which they were created. Usage that references a
- * hold corrects that slot. Expiration writes nothing: a crashed gateway's holds stay charged,
- * because its calls may have been billed.
+ * A hold is charged immediately, to the current time slot of the budget's period. Usage that
+ * references the hold corrects that slot. Expiration writes nothing: a crashed gateway's holds stay
+ * charged, because its calls may have been billed.
  */
 import { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
@@ -110,11 +110,11 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
 
 /**
  * Applies a usage record to its hold. The first record for an item replaces the held amount; later
- * ones add to the same slot. Returns `unknown` if the hold has no such item, and the caller then
- * treats the record as ordinary usage.
+ * ones add to the same slot. Returns `unknown` if the hold has no such item.
  *
- * With `wanted` set to `open`, a settled item is also `unknown`. This is for records outside the
- * accepted time range, whose batch may already have been counted and forgotten.
+ * With `wanted` set to `open`, a settled item is also `unknown`, so it is not charged again. This
+ * protects records outside the accepted time range, for example, whose batch may already have been
+ * counted and forgotten.
  */
 export function settleHold(
   draft: BudgetsDraft,

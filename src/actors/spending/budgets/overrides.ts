@@ -6,7 +6,10 @@ import type { LimitOverride } from './contract.js';
 
 const COVERED_MAX = 8;
 
-/** If `unit` differs from the budget's, only a limit of 0 applies. No `unit` matches any. */
+/**
+ * If `unit` differs from the budget's, the override applies only if its limit is 0. Without `unit`,
+ * it applies to any budget unit.
+ */
 export interface StoredLimit extends Omit<LimitOverride, 'revertsTo'> {
   readonly unit?: string;
   /** In the order in which they apply after this one. Set only on the outermost override. */
@@ -35,8 +38,9 @@ export function activeOverride(all: StoredLimit[], budgetUnit: string): LimitOve
 }
 
 /**
- * Adds an override. A temporary one keeps the permanent override, and lower limits that outlast it,
- * to revert to. It replaces all others, so that a temporary raise can be shortened or reduced.
+ * Adds an override. A permanent one replaces all others. A temporary one keeps the permanent
+ * override, and lower limits that outlast it, to revert to; it replaces the rest, so that a
+ * temporary raise can be shortened or reduced.
  */
 export function withOverride(
   all: StoredLimit[],

@@ -52,7 +52,9 @@ export interface Slots {
   endsAtMs(slot: string): number | null;
 }
 
-/** Identifies a unit and period. Usage is counted per definition; see `isSameCount`. */
+/**
+ * A key for the budget's unit and period. Usage is counted separately per key; see `isSameCount`.
+ */
 export function definitionOf(budget: Period & { readonly unit: string }): string {
   const { unit, period, zone, weekStart } = budget;
   const isCalendar = CALENDAR_PERIODS.includes(period as (typeof CALENDAR_PERIODS)[number]);

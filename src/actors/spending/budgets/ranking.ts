@@ -1,4 +1,4 @@
-/** Ranks the subjects of a budget by usage. Usage depends on the time, so no index can hold it. */
+/** Ranks a budget's subjects by usage. Usage changes as slots expire, so it cannot be indexed. */
 
 import { countWhile } from '../../../runtime/collections/key-index.js';
 import type { Store } from '../../../storage/store.js';

@@ -41,7 +41,7 @@ const budget = object({
   per: optional(word(...SUBJECT_KINDS)),
   /** Patterns of model names. Default: all. */
   models: optional(array(name)),
-  /** By the paying team. */
+  /** Limits by team name. They replace `limit` for that team, or for the users that it pays for. */
   teamLimits: optional(record(name, limit)),
 });
 /** A budget definition with defaults applied. */
@@ -50,11 +50,11 @@ export interface Budget extends Omit<Infer<typeof budget>, 'limit' | 'retain' | 
   readonly limit: number;
   readonly retainDays?: number;
   readonly teamLimits?: ReadonlyMap<string, number>;
-  /** See `team-budgets.ts`. */
+  /** Finds the team whose `teamLimits` entry applies to a user. Set by `team-budgets.ts`. */
   readonly payingTeamOf?: (user: string) => string | undefined;
 }
 
-/** Each admission checks them all, and may lock a row for each. */
+/** The most budgets with `per`. Each admission checks them all, and may lock a row for each. */
 const APPLIED_MAX = 100;
 const NO_ZONE =
   'a zone applies only to day, week and month; this is a rolling period (1m is a minute)';

@@ -15,7 +15,10 @@ import { definitionOf, isSameCount, type Slots, slotsAt } from './periods.js';
 import { type Budget, defaultLimit } from './settings.js';
 
 const DAY_MS = 86_400_000;
-/** Exceeds the longest period, so it is safe under any replica's version of `budgets.yaml`. */
+/**
+ * Row retention. Exceeds the longest period that resets, so it is safe under any replica's version
+ * of `budgets.yaml`.
+ */
 const KEPT_DAYS = 95;
 /** How long a hold can be settled. */
 const HOLD_DAYS = 8;
@@ -31,14 +34,14 @@ const COUNTS_MAX = 2;
  */
 type SlotUse = readonly [used: number, held: number, cuts?: number, uncut?: number];
 
-/** Alerts that fire once per period. */
+/** `alerted`: the limit is nearly used. `refused`: a hold was denied. */
 export type AlertKind = 'alerted' | 'refused';
 
 /** Suppresses repeat alerts for this limit until `untilMs` (Unix epoch ms; null: permanently). */
 interface SentAlert {
   readonly limit: number;
   readonly untilMs: number | null;
-  /** It was caused by holds, not by settled usage. */
+  /** Set if holds caused the alert, not settled usage. */
   readonly isEstimate?: true;
 }
 
@@ -136,15 +139,18 @@ export class UsageRow {
     return new BudgetUsage(this, budget, count, this.nowMs);
   }
 
-  /** A subject that is still being denied is not idle: expiry would give it a full budget. */
+  /**
+   * Marks a `total` counter as used today. Otherwise the row of a subject that is still being
+   * denied would expire and give it a full budget.
+   */
   renew(): void {
     if (this.usedOn !== this.today && this.counts.some(isTotal)) this.changed = true;
   }
 
   /**
-   * Drops the `total` counts if they have been idle for that many whole days, and returns whether
-   * it did. Counts of unknown age qualify only for 0. Holds that can still be settled protect
-   * theirs.
+   * Drops the `total` counts if they have been idle for `idleDays` whole days, and returns whether
+   * it did. Counts of unknown age qualify only if `idleDays` is 0. Counts of known age with
+   * unsettled holds must be idle for at least `HOLD_DAYS`.
    */
   purge(idleDays: number): boolean {
     const totals = this.counts.filter(isTotal);

@@ -1,6 +1,6 @@
 import type { BudgetView, RankedSubject } from './contract.js';
 
-/** A limit of 0 is a deliberate block, which is not reported. */
+/** A limit of 0 is a deliberate block, so it counts as `ok`, not as `exhausted`. */
 export function subjectState(
   { alertAt }: Pick<BudgetView, 'alertAt'>,
   { used, limit }: Pick<RankedSubject, 'used' | 'limit'>,

@@ -17,11 +17,14 @@ import { settleHold } from './holds.js';
 import { budgetProblems } from './problems.js';
 
 const DAY_MS = 86_400_000;
-/** The maximum age of a record. It allows for a long outage between gateway and server. */
+/** The maximum age of a usage record. It allows for a long outage between gateway and server. */
 const AGE_MAX_MS = 7 * DAY_MS;
 /** The tolerated clock skew. A record from the future is counted at the current time. */
 const AHEAD_MAX_MS = 300_000;
-/** Exceeds `AGE_MAX_MS`, so that a batch can never count twice. */
+/**
+ * Retention of a deduplication row. Exceeds `AGE_MAX_MS`, so that a retry after it is too old to
+ * count.
+ */
 const BATCH_KEPT_MS = 8 * DAY_MS;
 
 /** The key of a batch's deduplication row. Gateway IDs contain no slash. */
@@ -86,7 +89,7 @@ export function acknowledgeUsage(draft: BudgetsDraft, request: AcknowledgeUsage)
   for (const batchId of request.batchIds) {
     const key = batchKey({ gateway: request.gateway, batchId });
     const body = unit.document(key);
-    // Without a row, as after a restore, the batch is not counted and must not look as if it were.
+    // Without a row, as after a restore, the batch was not counted. Do not mark it as finished.
     if (body === undefined || finished.has(key)) continue;
     // Keep the row if records were rejected, because a retry must report them again.
     if ((JSON.parse(body) as CountedBatch).refused.length > 0 || !finished.add(key)) continue;

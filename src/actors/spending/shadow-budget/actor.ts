@@ -3,8 +3,8 @@
  *
  * Owns no stream. A reservation is a hold on a budget that never resets (`../budgets/holds.ts`). A
  * batch of jobs is reserved in one commit before any of its calls is made. A call's cost and its
- * resulting pair are also written in one commit. An unsettled reservation stays fully charged,
- * because its call may have been billed.
+ * pair (the stored result to compare) are also written in one commit. An unsettled reservation
+ * stays fully charged, because its call may have been billed.
  *
  * Calls: `contract.ts`. Rows: `state.ts`. A crash loses nothing, because the actor keeps no state.
  * Bounds: `ROWS_MAX` rows per commit.

@@ -54,7 +54,7 @@ export interface MandatePage {
 export const mandateCalls = {
   mandate: read<string, MandateView>(),
   mandates: read<ListMandates, MandatePage>(),
-  /** By public key: what a client needs to sign with it. */
+  /** Maps a public key to its user and the audience, which a client needs to sign a mandate. */
   mandateSigner: read<string, View<typeof mandateSigner>>(),
   /** Verifies a JWS outside of any commit. */
   verifyMandate: read<string, MandateTerms>(),

@@ -30,9 +30,9 @@ export interface Redemption {
   readonly request: PolicyRequest;
   /** The user that the agent acts for, according to its token. */
   readonly user: string | undefined;
-  /** Everyone whose kill stops the request. */
+  /** A kill of any of these parties denies the request. */
   readonly parties: readonly Party[];
-  /** The users who may not approve it. */
+  /** The users behind the request. A mandate that one of them signed does not apply. */
   readonly requesters: () => readonly string[];
   /** Whether this repeats a redemption that is already counted. */
   readonly isRetry: boolean;
@@ -43,7 +43,7 @@ export interface MandateUse {
   readonly amount: number;
 }
 
-/** Each document is parsed once and written once per batch, however often it is redeemed. */
+/** Each changed mandate is written once per batch, however often it is redeemed. */
 export class MandatesDraft {
   private readonly changed = new Map<string, Mandate>();
 
@@ -105,7 +105,10 @@ export class MandatesDraft {
     return mandateView({ ...mandate, revoked }, this.at);
   }
 
-  /** The use that allows the request, or the reason why there is none. Changes nothing. */
+  /**
+   * The mandate and the amount to charge if it allows the request, or else a reason code. Changes
+   * nothing.
+   */
   check({ id, request, user, parties, requesters, isRetry }: Redemption): MandateUse | string {
     const { state } = this.at;
     const mandate = this.find(id);
@@ -141,7 +144,7 @@ export class MandatesDraft {
     }
   }
 
-  /** An action has a short and a full name. */
+  /** Whether `actions` includes the action under its short or its full name. */
   private covers(actions: readonly string[], action: string): boolean {
     if (actions.includes(action)) return true;
     const { policy } = this.at;

@@ -43,7 +43,10 @@ export function mandateOf(body: string): Mandate {
   return actionsForUser === undefined ? mandate : { ...mandate, actions: actionsForUser };
 }
 
-/** Older releases ignore `user`, so such a mandate appears to them to cover no action. */
+/**
+ * Older releases ignore `user`, so a mandate with one is stored with empty `actions` and allows
+ * nothing there.
+ */
 export function mandateBody(mandate: Mandate): string {
   if (mandate.user === undefined) return JSON.stringify(mandate);
   return JSON.stringify({ ...mandate, actions: [], actionsForUser: mandate.actions });

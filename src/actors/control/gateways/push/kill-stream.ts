@@ -3,8 +3,8 @@ import type { WebSocket } from '../../../../http/front/front-library.js';
 import type { Snapshot } from './frames.js';
 
 /**
- * A client's initial frame allowance. Each frame we send adds one, so a client can acknowledge
- * everything but cannot keep the thread busy by flooding it.
+ * How many frames a client may send initially. Each frame that the server sends adds one, so a
+ * client can acknowledge everything but cannot flood the thread.
  */
 const FRAMES_AHEAD_MAX = 64;
 /** Caps the allowance, but lets a client send a backlog of acknowledgments in one burst. */

@@ -37,7 +37,7 @@ const TURN_FRAMES_MAX = 512;
 const TURN_PAGES_MAX = 8;
 /** A snapshot pauses while the socket has more than this buffered. */
 const PAGE_BUFFER_BYTES_MAX = 64 * 1024;
-/** A client is too slow above this. The kernel buffers megabytes before anything queues here. */
+/** A client with more buffered is disconnected as too slow. The kernel buffers megabytes first. */
 export const BUFFER_BYTES_MAX = 1024 * 1024;
 /** A client that reads no snapshot page for this long is disconnected. */
 const SNAPSHOT_STALL_MAX_MS = 15_000;

@@ -49,7 +49,9 @@ export function amountText(amount: number, unit: string | undefined): string {
   return unit === 'microusd' ? dollarsText(amount) : String(amount);
 }
 
-/** Undefined if the server does not report it; the command's own request then gives the error. */
+/**
+ * The budget's unit. Undefined if the lookup fails; the command's own request then gives the error.
+ */
 export async function unitOf(api: Api, budget: string): Promise<string | undefined> {
   try {
     return readAs(budgetList, await api.get(PATH)).items.find(({ name }) => name === budget)?.unit;

@@ -36,7 +36,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   return draft.use(budget, subject).view();
 }
 
-/** Removes covered overrides too, so that the budget's default applies. */
+/** Also removes the overrides that a temporary one hides, so that the default limit applies. */
 export function removeLimit(
   draft: BudgetsDraft,
   request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,

@@ -85,7 +85,10 @@ function filterOf(
     );
 }
 
-/** Removed gateways are included: their holds stay charged. */
+/**
+ * The IDs of the gateways and administrators that may have holds. Includes removed gateways, whose
+ * holds stay charged.
+ */
 async function holdersOf({ store, gateways }: HoldSources, request: ListHolds): Promise<string[]> {
   const { gateway, after } = request;
   const admins = gateway === undefined ? await store.listDocuments(HOLDERS, '', HOLDERS_MAX) : [];
