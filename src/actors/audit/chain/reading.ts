@@ -63,7 +63,7 @@ async function read(
     if (page.next === undefined) return { records };
     from = page.next;
     scanned += page.records.length;
-    // A short page means that the indexed search hit its scan limit, so let the caller continue.
+    // A short page means that the indexed search hit its time or scan limit.
     if (Object.keys(filter).length > 0 && page.records.length < limit) break;
   }
   return { records, next: from };

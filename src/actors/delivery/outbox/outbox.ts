@@ -32,7 +32,7 @@ export interface OutboxEnvironment {
 export type JobDocument = Pick<StoredDocument, 'kind' | 'id' | 'body'>;
 
 export interface Job {
-  /** The key of its intent. */
+  /** The idempotency key, the same on every attempt (see `writes/intents.ts`). */
   readonly key: string;
   readonly subject: string;
   /** When it was queued, in ms since the Unix epoch. */
@@ -54,9 +54,12 @@ export interface Destination<Queued extends Job = Job> {
   failed?(job: Queued, message: string): Promise<readonly DocumentChange[]>;
 }
 
-/** Events reach their receiver in about a second, for one small query per second. */
+/**
+ * The interval between rounds. Jobs are delivered in about a second, for one small query per
+ * second.
+ */
 const ROUND_EVERY_MS = 1_000;
-/** Frequent enough for alerting. */
+/** How often the backlog status is read: frequent enough for alerting. */
 const STATUS_EVERY_MS = 2_000;
 /** During a long outage, the receiver is retried every five minutes. */
 const BACKOFF: BackoffBounds = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };
@@ -101,8 +104,8 @@ export class Outbox<Queued extends Job = Job> {
   }
 
   /**
-   * Attempts every job that is due, after any round in progress. Rejects with `fenced`. `unstored`
-   * are urgent jobs whose commit failed.
+   * Attempts every job that is due, after any round in progress. Rejects with `fenced`. If
+   * `unstored` is given, attempts only those: urgent jobs whose commit failed.
    */
   round(term: ActiveTerm, unstored?: readonly JobDocument[]): Promise<void> {
     const round = this.lastRound
@@ -245,7 +248,10 @@ export class Outbox<Queued extends Job = Job> {
   }
 }
 
-/** Storage reports its own outages, and the next round tries again. */
+/**
+ * Swallows a `CodedError` other than `fenced`: storage reports its own outages, and the next round
+ * tries again.
+ */
 function unlessFenced(error: unknown): void {
   if (!(error instanceof CodedError) || error.code === FENCED) throw error;
 }

@@ -19,7 +19,7 @@ export const pullRequest = fields({
 export type PullRequestView = View<typeof pullRequest>;
 
 export interface Proposal<Change> {
-  /** The key of its intent, which names the branch. */
+  /** The idempotency key, which also names the branch. */
   readonly key: string;
   readonly atMs: number;
   readonly isUrgent?: boolean;
@@ -96,7 +96,10 @@ export class ProposalQueue<Change> {
     return { ...this.keyOf(key), body: JSON.stringify(view), expiresAtMs: nowMs + STATUS_KEPT_MS };
   }
 
-  /** The status comes first. Without a forge there is no job. */
+  /**
+   * The documents to commit: the status and, if there is a forge, the job that opens the pull
+   * request.
+   */
   open(proposal: Proposal<Change>, hasForge: boolean): Queued[] {
     const { key, atMs, summary, isUrgent = false } = proposal;
     const status = this.status(
@@ -114,7 +117,7 @@ export class ProposalQueue<Change> {
     return hasForge ? [status, queued] : [status];
   }
 
-  /** Closes the pull request if it is open. Does nothing if nothing was proposed under the key. */
+  /** The job that closes the pull request. It does nothing if none is open under the key. */
   close(key: string, atMs: number): Queued {
     const job: ProposalJob<Change> = { key: `${key}.close`, subject: key, atMs };
     return { ...this.closeKeyOf(key), body: JSON.stringify(job), expiresAtMs: null };

@@ -56,7 +56,7 @@ class PullRequests<Change> {
     const { store } = this.environment;
     const change = proposal?.summary ?? (await this.statusOf(subject))?.change;
     if (change === undefined) return [];
-    // A proposal that was withdrawn during an outage is not opened just to be closed.
+    // Skip a non-urgent proposal that is already withdrawn, instead of opening it just to close it.
     if (
       proposal &&
       !job.isUrgent &&

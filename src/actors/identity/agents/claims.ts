@@ -14,7 +14,7 @@ export const TOKEN_BYTES_MAX = 6 * 1024;
 export interface Root {
   readonly type: 'workload' | 'device' | 'session';
   readonly id: string;
-  /** The user's counters at that time; 0 for a workload. */
+  /** The user's `generation` and `signedOut` counters at issuance; 0 for a workload. */
   readonly generation: number;
   readonly signedOut: number;
   /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
@@ -77,7 +77,7 @@ export function actOf(chain: readonly Link[]): Act {
   return others.reduce<Act>((act, sub) => ({ sub, act }), { sub: first ?? '' });
 }
 
-/** An actor token matches no audience. */
+/** Whether the token has that audience. Always false for `ACTOR_AUDIENCE`. */
 export function isFor({ aud }: Pick<Claims, 'aud'>, audience: string): boolean {
   return audience !== ACTOR_AUDIENCE && aud.includes(audience);
 }

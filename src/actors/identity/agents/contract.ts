@@ -86,7 +86,7 @@ export const agents = actor(
   'agents',
   { place: 0, broadcast: broadcast<ForgetCredentials>() },
   {
-    /** Returns an empty `packAuthentication`, or fails with why the token is rejected. */
+    /** Returns an empty `packAuthentication` for a valid agent token, or fails with the reason. */
     check: read<Standing, string>(),
     /** Like `check`, but also fails if an owner or a team is killed. */
     identify: read<Identify, CallerStanding>(),

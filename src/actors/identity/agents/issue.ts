@@ -43,7 +43,7 @@ interface Step extends Pick<Grant, 'scope' | 'audiences'>, Pick<Planned, 'exp' |
   readonly link: Link;
 }
 
-/** 128 bits in base64url. */
+/** Characters kept of a holder key's thumbprint: about 128 bits in base64url. */
 const HOLDER_LENGTH = 22;
 /** The header, the signature and the dots, in base64url. */
 const ENVELOPE_BYTES = 200;
@@ -87,7 +87,8 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
     throw rejected(`A chain can have at most ${CHAIN_LINKS_MAX} links.`);
   }
   if (input.audiences.includes(ACTOR_AUDIENCE)) {
-    // Every service that an agent calls holds one of its tokens, so a token proves no identity.
+    // Services that an agent calls hold its access tokens, so one cannot prove the agent's
+    // identity.
     const source = 'the agent’s own workload token, device credential or session';
     throw refused(agentProblems.invalid_target, `${ACTOR_AUDIENCE} requires ${source}.`);
   }

@@ -1,4 +1,7 @@
-/** Accepts each workload token and holder proof once, across all replicas. */
+/**
+ * Replay protection across replicas. A holder proof is accepted once; a workload token is accepted
+ * again only with the holder key of its first use.
+ */
 import type { CodedError } from '../../../runtime/failure.js';
 import { refused } from '../../../runtime/problem.js';
 import { newRow, type RowKey } from '../../../storage/store.js';

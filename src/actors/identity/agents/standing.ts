@@ -61,7 +61,10 @@ function rootRejection(at: Snapshot, root: Root): Failure | undefined {
   );
 }
 
-/** A deprovisioning is stored for each linked name; a kill reaches a new name only later. */
+/**
+ * Checks kills under every linked name, because a kill is copied to a new name only later. A
+ * deprovisioning is already stored for each name.
+ */
 function userRejection(at: Snapshot, user: string, { generation }: Root): Failure | undefined {
   const known = at.state.directory.get(user);
   if (known !== undefined && (!known.active || generation < known.generation)) {

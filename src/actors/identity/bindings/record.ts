@@ -16,7 +16,7 @@ import { StoreError } from '../../../storage/store-error.js';
 /** One keyed record per identity. */
 export const BINDINGS_STREAM = 'bindings';
 
-/** Bounds what a kill or a deprovisioning of one user writes. */
+/** Names per identity. Bounds what a kill or a deprovisioning of one user writes. */
 export const NAMES_MAX = 100;
 
 export interface OidcIdentity {
@@ -71,7 +71,7 @@ export function decodeBinding({ body }: StoredRecord): Binding {
   if (!Number.isSafeInteger(fields[0]) || !Array.isArray(fields[1])) {
     throw new StoreError('incompatible', 'The bindings stream holds an unknown record.');
   }
-  // A literal, because a replay creates one for every user.
+  // An object literal for speed, because a replay creates one for every user.
   return {
     ordinal: fields[0],
     names: fields[1],

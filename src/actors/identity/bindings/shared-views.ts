@@ -3,7 +3,7 @@ import type { StoredRecord } from '../../../storage/store.js';
 import { BINDINGS_STREAM } from './record.js';
 import { Bindings, LinkedNames } from './state.js';
 
-/** All identity bindings, for the actors that write them. */
+/** All identity bindings. Actors that need only linked names can use `linksView`. */
 export const bindingsView: SharedStreams<Bindings, void, StoredRecord> = {
   streams: [BINDINGS_STREAM],
   emptyState: () => new Bindings(),

@@ -66,7 +66,6 @@ export class BindingIndex<ByOrdinal extends Table<number>, Keyed extends Table<s
   }
 }
 
-/** All bindings, for the actors that write them. */
 export class Bindings extends BindingIndex<Map<number, Binding>, Map<string, Binding>> {
   /** Whether any identity has had several names. */
   hasLinks = false;

@@ -26,7 +26,7 @@ export function blockingNames(
   return all.filter((user) => !user.active && (isByAdministrator(user) || !isActiveInScim));
 }
 
-/** Returns the user under the given name. */
+/** Deprovisions the user and their linked names. Returns the record of the given name. */
 export function deprovisionAll(
   { users, bindings }: CombinedDraft,
   { user, by, reason }: Deprovision,

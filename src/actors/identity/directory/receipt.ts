@@ -6,13 +6,16 @@ import { timeText } from '../../../runtime/time/instant.js';
 import { isClosed } from '../bindings/record.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
 
-/** Counts what the user's last deprovisioning ended of one kind, after a catch-up. */
+/** Counts the sessions, devices or access requests that the user's last deprovisioning ended. */
 export type CountEnded = (ask: Ask, user: string) => Promise<number>;
 
 /** Whether an actor has ever stored something for the user. */
 export type KnowsUser = (ask: Ask, user: string) => Promise<boolean>;
 
-/** A credential that still works, and came from a token that the user created. */
+/**
+ * A working device credential or gateway token that the user created, directly or through an
+ * enrollment token.
+ */
 export interface CreatedCredential {
   readonly kind: 'device' | 'gateway';
   readonly id: string;
@@ -45,7 +48,10 @@ export async function isKnown(
   return (await Promise.all(knows.map((source) => source(ask, user)))).includes(true);
 }
 
-/** Read after the commit, so that whatever raced it is either counted or was rejected. */
+/**
+ * Call after the commit, so that a credential issued concurrently is either counted or was
+ * rejected.
+ */
 export async function receiptOf(
   ask: Ask,
   found: DirectoryUser,

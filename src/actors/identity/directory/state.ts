@@ -63,7 +63,7 @@ export function isBlocked(user: DirectoryUser | undefined, generation: number): 
   return user !== undefined && (!user.active || generation < user.generation);
 }
 
-/** Shared by the users who have none, which is nearly all. */
+/** One shared array for users without stored groups, which is nearly all of them. */
 const NO_GROUPS: readonly string[] = [];
 
 const FIELDS = [

@@ -8,7 +8,7 @@ import type { Snapshot } from './posture.js';
 
 /** The pause between counts grows with the fleet: 30 seconds for 100,000 devices. */
 const PAUSE_MS_PER_DEVICE = 0.3;
-/** Counts that are overdue by this much, as in a storage outage, are no longer trusted. */
+/** Once a count is overdue by this much, as in a storage outage, all devices count as `unknown`. */
 const OVERDUE_MAX_MS = 30_000;
 
 export class Census {

@@ -25,7 +25,7 @@ export type FleetSummary = View<typeof fleetSummary>;
 
 /** The kind of report that posture is evaluated on. */
 export const DEVICE_KIND = 'device';
-/** Begins the `reporter` of a device. */
+/** The prefix of a device's `reporter`, followed by the device ID. */
 export const DEVICE_REPORTER = 'device:';
 /** The audience that an agent token needs to report. */
 export const REPORTS_AUDIENCE = 'halo:reports';

@@ -29,7 +29,7 @@ import {
 } from './pointer/record.js';
 
 export const FLEET_STREAM = 'fleet';
-/** Every reporter replaces its records every few minutes. */
+/** Marks records as short-lived, because reporters replace them every few minutes. */
 const IN_STREAM = { stream: FLEET_STREAM, isShortLived: true } as const;
 
 export const FLEET_VIEWS = [devicesView, directoryView, bindingsView];
@@ -44,7 +44,7 @@ export class FleetState {
   /** By `reportKey`. */
   readonly reports = new Map<string, Report>();
   readonly index = new KeyIndex(this.reports);
-  /** The number of kinds, by reporter. */
+  /** The number of report kinds stored, by reporter. */
   readonly kinds = new Map<string, number>();
   /** The reports that posture is evaluated on, by device ID. */
   readonly deviceReports = new Map<string, Report>();

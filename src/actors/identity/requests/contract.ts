@@ -91,7 +91,9 @@ export const requests = actor(
     approve: write<DecideRequest, DecidedRequest>({ revokes: true }),
     deny: write<DecideRequest, DecidedRequest>(),
     end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true }),
-    /** Internal: records expired grants, and returns how many. */
+    /**
+     * Internal: records the end of grants that expired or were invalidated, and returns how many.
+     */
     endOver: write<void, number>(),
   },
 );

@@ -91,7 +91,10 @@ function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): Acce
   return request;
 }
 
-/** Separation of duties: neither the requester nor the recipient may decide, even by token. */
+/**
+ * Separation of duties: neither the requester nor the recipient may decide, even with an admin
+ * token named after them.
+ */
 function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): void {
   const { user, askedByType: type, askedBy: id } = request;
   const interested = [user];
@@ -238,8 +241,9 @@ function applied(
 const END_BATCH_MAX = 500;
 
 /**
- * Records expired grants, for the webhook and the audit log. Decided under the stream's lock, so
- * that only one replica records each. Enforcement does not wait for this record.
+ * Records the end of grants that expired or were invalidated, for the webhook and the audit log.
+ * Decided under the stream's lock, so that only one replica records each. Enforcement does not wait
+ * for this record.
  */
 function endOver(draft: RequestsDraft): number {
   const over = draft.over().slice(0, END_BATCH_MAX);

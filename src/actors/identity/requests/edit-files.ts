@@ -16,7 +16,7 @@ import { ROLE_KIND } from './record.js';
 /** A policy needs a Cedar file to be valid, but the real ones do not affect this edit. */
 const NO_RULES = { name: 'none.cedar', text: '@id("none") forbid (principal, action, resource);' };
 
-/** `rolesFile` is passed in, because the sessions stream that owns it follows this one. */
+/** `rolesFile` is passed in, because the sessions module that defines it imports this one. */
 export function accessEdit(change: AccessChange, rolesFile: SettingsFile<unknown>): FileEdit {
   if (change.kind === ROLE_KIND) {
     return { file: rolesFile.name, apply: async (text) => withRole(text, change, rolesFile) };

@@ -24,8 +24,8 @@ export interface TimedRoles {
 }
 
 /**
- * Of a user's active grants, the longest that supplies each role they do not hold permanently.
- * Undefined if a role is missing.
+ * For each needed role that the user does not hold permanently, the active grant of it that lasts
+ * longest. Undefined if no grant supplies one of them.
  */
 export function backingGrants(
   active: readonly AccessRequest[],

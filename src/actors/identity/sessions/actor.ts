@@ -1,10 +1,10 @@
 /**
  * The sessions actor.
  *
- * Owns the `sessions` stream, the KV rows for sign-ins, provider logouts and last use, and the
- * encrypted ID tokens. Follows the kill list, the user directory, which ends all of a deprovisioned
- * user's sessions, and access requests, which grant temporary roles. Calls: `contract.ts`. Logic:
- * `decide.ts`.
+ * Owns the `sessions` stream, the KV rows for sign-ins, provider logouts and last-use times, and
+ * the encrypted ID tokens. Follows the kill list, the user directory, which ends all of a
+ * deprovisioned user's sessions, and access requests, which grant temporary roles. Calls:
+ * `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed; only the last few seconds of last-use times are lost.
  *
@@ -80,14 +80,14 @@ export function sessionsActor(environment: SessionsEnvironment): ActorDefinition
 }
 
 class SessionsParts implements StreamParts<typeof sessions, SessionsState, SessionsDraft> {
-  /** One catch-up read covers all of these streams. */
+  /** Applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM, REQUESTS_STREAM];
   readonly shares = [sessionsView, groupsView, directoryView, bindingsView];
   readonly appendsTo = [SESSIONS_STREAM, BINDINGS_STREAM];
   readonly apply = applyRecord;
   readonly writes = decideSessions;
   private readonly lastUse: LastUse;
-  /** A random ID for this incarnation's view. */
+  /** A random ID for the actor's state, which changes when the actor restarts. */
   private readonly view: string;
   /** The role settings at the last broadcast. A change invalidates all cached authentications. */
   private roles: RoleSettings;
@@ -179,7 +179,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return this.allow(state, session, digest, nowMs, isUse);
   }
 
-  /** Checks the stored last use first, because another replica may have seen a later one. */
+  /** Reads the stored last-use time first, because another replica may have written a later one. */
   private async allowUnlessIdle(
     state: SessionsState,
     session: KnownSession,

@@ -23,7 +23,9 @@ const HOST_COOKIE = cookieNamed(COOKIE_NAMES.ofHost, 'session');
 const PLAIN = cookieNamed(COOKIE_NAMES.plain, 'session');
 const DOMAIN_COOKIE = cookieNamed(COOKIE_NAMES.ofDomain, 'access');
 
-/** A browser has one or two. More indicate cookie injection by another host. */
+/**
+ * The most secrets to try per cookie name. A browser has one or two; more suggest cookie injection.
+ */
 const SECRETS_MAX = 8;
 /** The length of a secret after `halo_<kind>_`. */
 const REST_LENGTH = 49;

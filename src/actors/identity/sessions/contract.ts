@@ -144,7 +144,10 @@ export const sessions = actor(
      * `user_killed`, `roles_awaited`.
      */
     authenticate: read<string, string>(),
-    /** Like `authenticate`, but does not count as use of the session. */
+    /**
+     * Like `authenticate`, but does not update the last-use time, so polling cannot prevent an idle
+     * timeout.
+     */
     authenticatePoll: read<string, string>(),
     /** By ID; null unless it is active. */
     get: read<string, SessionView | null>(),

@@ -26,7 +26,7 @@ import { providerSessionKey, providerUserKey, type Session } from './state.js';
 
 /** Active sessions per user, far more than a user has browsers. Beyond it, the oldest ends. */
 const OF_ONE_USER_MAX = 100;
-/** Exceeds the maximum duration of a sign-in. */
+/** Retention of the rows for sign-in attempts and provider logouts. Exceeds the longest sign-in. */
 const ATTEMPT_KEPT_MS = 24 * 3600 * 1000;
 
 type EndReason = 'signed-out' | 'revoked' | 'at-the-provider' | 'too-many';

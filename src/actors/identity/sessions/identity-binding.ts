@@ -23,7 +23,8 @@ const SEEDED_AT_ONCE_MAX = 1_000;
 
 /**
  * Binds the name to the identity, or links it to the identity's other names. Throws
- * `identity_conflict`, and `user_inactive` or `user_killed` if another name of the identity is.
+ * `identity_conflict`, or `user_inactive` or `user_killed` if a linked name is deprovisioned or
+ * killed.
  */
 export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcIdentity): void {
   const { bindings, state, nowMs } = draft;
@@ -64,7 +65,10 @@ function needsSeed(binding: Binding | undefined): boolean {
   return binding === undefined || (binding.subject === '' && !binding.isOpen);
 }
 
-/** The newest session wins, so a provider change before the upgrade locks no user out. */
+/**
+ * Binds an unbound name to the identity of its newest session, so that a provider change before the
+ * upgrade locks no user out.
+ */
 function seedName(draft: SessionsDraft, user: string): void {
   const { bindings, state } = draft;
   const named = bindings.ofName(user);
@@ -81,7 +85,7 @@ function seedName(draft: SessionsDraft, user: string): void {
   bindings.merge(parts, user, { issuer: newest.issuer, subject: newest.subject });
 }
 
-/** Whether a stored session has a name without a binding. Forgets names that have one. */
+/** Whether a stored session has a name without a binding. Drops bound names from `unseeded`. */
 export function hasUnseeded({ unseeded, bindings }: SessionsState): boolean {
   for (const user of unseeded) {
     if (needsSeed(bindings.ofName(user))) return true;
@@ -90,7 +94,7 @@ export function hasUnseeded({ unseeded, bindings }: SessionsState): boolean {
   return false;
 }
 
-/** Returns whether names remain. */
+/** Binds a batch of names that have no binding. Returns whether more remain. */
 export function seedBindings(draft: SessionsDraft): boolean {
   for (const user of draft.state.unseeded) {
     if (draft.seeded.size === SEEDED_AT_ONCE_MAX) return true;

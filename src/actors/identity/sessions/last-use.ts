@@ -1,7 +1,7 @@
 /**
  * Session last-use times: collected in memory on the hot path and written in batches to rows that
- * expire with their sessions, never replayed or written per request. Another replica may have seen
- * a later use, so these rows are read before a session is rejected as idle.
+ * expire after their sessions, never replayed or written per request. Another replica may have
+ * written a later time, so these rows are read before a session is rejected as idle.
  */
 import type { KeyValue } from '../../../storage/store.js';
 import { RowReader } from '../../../writes/row-reader.js';
@@ -10,18 +10,18 @@ import type { KnownSession } from './state.js';
 
 const WRITE_INTERVAL_MS = 5_000;
 /**
- * The minimum time between two recorded uses of a session. Together with the write interval and the
- * HTTP threads' cache, it keeps `lastUsedAt` accurate to a minute.
+ * The minimum interval between stored updates of a session's last-use time. Together with the write
+ * interval and the HTTP threads' cache, it keeps `lastUsedAt` accurate to a minute.
  */
 const RECORD_INTERVAL_MS = 30_000;
-/** Uses per commit. Keeps a commit in the tens of milliseconds. */
+/** Sessions per commit. Keeps a commit in the tens of milliseconds. */
 const WRITE_BATCH_MAX = 2_000;
 
 export function useKvKey(id: string): string {
   return `session-use/${id}`;
 }
 
-/** This replica's unwritten uses. A crash loses them. */
+/** This replica's unwritten last-use times. A crash loses them. */
 export class LastUse {
   private readonly noted = new Map<string, number>();
   private readonly rows: RowReader;
@@ -39,7 +39,7 @@ export class LastUse {
     this.noted.set(session.id, storeTimeMs);
   }
 
-  /** Removes and returns the uses that are due to be written. */
+  /** Removes and returns the last-use times that are due to be written. */
   take(storeTimeMs: number): NoteUse | undefined {
     const sinceMs = Math.abs(storeTimeMs - this.takenAtMs);
     if (this.noted.size === 0 || sinceMs < WRITE_INTERVAL_MS) return undefined;
@@ -49,7 +49,7 @@ export class LastUse {
     return { usedAtMs: taken };
   }
 
-  /** The last use across all replicas. */
+  /** The later of the stored last-use time and this replica's own. */
   async of(session: KnownSession): Promise<number> {
     const row = await this.rows.get(useKvKey(session.id));
     session.usedAtMs = Math.max(session.usedAtMs, Number(row?.value ?? 0));

@@ -36,7 +36,7 @@ import { SharedNames } from './shared-names.js';
 
 export const SESSIONS_STREAM = 'sessions';
 
-/** A stored session. Its last use is stored separately; see `last-use.ts`. */
+/** A stored session. Its last-use time is stored separately; see `last-use.ts`. */
 export interface Session {
   /** Starts at 1. */
   readonly slot: number;
@@ -66,9 +66,9 @@ export interface Session {
 
 /** A session plus in-memory fields that are never stored. */
 export interface KnownSession extends Session {
-  /** The last use known to this replica. Another may know of a later one. */
+  /** The last-use time known to this replica. Another may know of a later one. */
   usedAtMs: number;
-  /** When a use was last queued for writing. */
+  /** When the last-use time was last queued for writing. */
   notedAtMs: number;
 }
 
@@ -76,7 +76,7 @@ export interface KnownSession extends Session {
 export class SessionRecords {
   readonly bySlot: (KnownSession | undefined)[] = [undefined];
   readonly byId = new Map<string, KnownSession>();
-  /** Indexed by both secrets. */
+  /** By the digests of the host secret and the sibling-host secret. */
   readonly byDigest = new Map<string, KnownSession>();
   readonly byUser = new MultiMap<KnownSession>();
   /** Every user seen since the replay, including those whose sessions are gone. */
@@ -114,7 +114,7 @@ export class SessionsState extends SessionRecords {
 
   constructor(views: Views = EMPTY_VIEWS) {
     super();
-    // The inherited indexes become the shared ones.
+    // Replace the inherited, empty indexes with those of the shared view.
     Object.assign(
       this,
       views.use(sessionsView, (change) => noteChange(this, change)),
@@ -137,7 +137,9 @@ export class SessionsState extends SessionRecords {
   }
 }
 
-/** The user's current groups. Every group check must go through here. */
+/**
+ * The session's current groups: SCIM memberships, plus claimed groups that SCIM does not manage.
+ */
 export function groupsOf({ peopleGroups }: SessionsState, session: Session): readonly string[] {
   return peopleGroups.of(session);
 }

@@ -83,7 +83,7 @@ class Histories {
     await Promise.all(unfollows.map((end) => end()));
   }
 
-  /** See `TermWork`. Rejects only with `fenced`. */
+  /** Adds the term to the history, retrying until it ends. Rejects only with `fenced`. */
   private async recordTerm(term: ActiveTerm): Promise<void> {
     while (!term.signal.aborted) {
       try {

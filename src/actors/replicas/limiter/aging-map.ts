@@ -10,7 +10,7 @@ export interface Aging {
   readonly endsAtMs: number;
 }
 
-/** Stale entries tolerated before the queue is rebuilt, so that a short queue never is. */
+/** Stale entries tolerated before the queue is rebuilt. Avoids rebuilding a short queue. */
 const SPARE_MAX = 1_024;
 
 /** All operations take amortized constant time. */

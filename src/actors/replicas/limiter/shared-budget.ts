@@ -26,7 +26,7 @@ type Failures = readonly [key: string, failures: number];
 
 const NO_COUNTS: ReadonlyMap<string, number> = new Map();
 
-/** One per incarnation of the actor. At most one storage call is in flight. */
+/** One per start of the actor. At most one storage call is in flight. */
 export class SharedBudget {
   /** Calls that failed or took too long. */
   errors = 0;

@@ -7,7 +7,7 @@ export const FAILURE_BURST = 10;
 export const FAILURE_WINDOW_MS = 60_000;
 /** How long an address is blocked after exhausting its budget. At least the window. */
 export const BLOCK_MS = 60_000;
-/** Ten times the 10,000 addresses of a large attack, and at most about 30 MB. */
+/** The most keys tracked: ten times the 10,000 addresses of a large attack, in about 30 MB. */
 export const TRACKED_MAX = 100_000;
 
 interface Window extends Aging {

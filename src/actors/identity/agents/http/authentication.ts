@@ -33,7 +33,7 @@ export interface Required {
   readonly scope: readonly string[];
 }
 
-/** Every token's header begins with `{"`. */
+/** A JWT's header begins with `{"`, which is `eyJ` in base64url. */
 const PREFIX = 'Bearer eyJ';
 const NOTHING: Required = { audiences: [], scope: [] };
 const MISSING = refusalOf(httpProblems.credential_missing);

@@ -17,7 +17,7 @@ export const AGENT_CALLER_PROBLEMS: readonly Problem[] = [
 export function agentAuthenticator(tokens: Pick<AgentTokens, 'inspect'>): BearerAuthenticator {
   return {
     authenticate: (credential, { agentAudience }) => {
-      // Every token's header begins with `{"`.
+      // A JWT's header begins with `{"`, which is `eyJ` in base64url.
       if (!credential.startsWith('eyJ') || agentAudience === undefined) return undefined;
       return async () => {
         const { claims, reason, detail } = await tokens.inspect(credential);

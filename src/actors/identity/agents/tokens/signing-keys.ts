@@ -15,7 +15,7 @@ const ALG = 'ES256';
 const TYP = 'at+jwt';
 /** The order of P-256. With (r, s), anyone can compute the equally valid signature (r, n - s). */
 const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
-/** Characters of tokens in each of the cache's two generations. */
+/** The total length of the tokens that each of the cache's two generations covers. */
 const GENERATION_LENGTH_MAX = 8_000_000;
 
 interface Key {

@@ -40,7 +40,7 @@ export function createGroup(
   return viewOfGroup(scim, stored, withMembers);
 }
 
-/** Atomic. */
+/** Applies the whole change or none of it. */
 export function changeGroup(
   draft: CombinedDraft,
   { id, change, withMembers, by }: ChangeGroup,
@@ -108,7 +108,7 @@ function resolveMembers(
   }));
 }
 
-/** Returns whether any membership changed. Only a replacement reads the whole group. */
+/** Returns whether any membership changed. Only `replace` and `retain` read the whole group. */
 function changeMembers(
   { scim, unit }: CombinedDraft,
   group: KnownGroup,

@@ -1,4 +1,4 @@
-/** Finds users and groups by indexed attributes, so a lookup takes constant time. */
+/** Finds users and groups, through an index if a condition has one and by a scan otherwise. */
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../state.js';

@@ -121,7 +121,7 @@ export function mayBeNewUser({ bindings }: CombinedDraft, claim: Claim): boolean
   return before.name === after.name && !isClosed(bindings.ofName(before.name));
 }
 
-/** Binds a record that an earlier release stored or renamed. */
+/** Creates the missing binding of a SCIM user whom an earlier release stored or renamed. */
 export function seedPerson({ bindings }: CombinedDraft, person: KnownPerson | undefined): void {
   if (person === undefined) return;
   const named = bindings.ofName(person.name);
@@ -133,7 +133,7 @@ export function seedPerson({ bindings }: CombinedDraft, person: KnownPerson | un
   bindings.merge(isOne ? both : distinct(named), person.name, ids);
 }
 
-/** Whether a SCIM user has no binding. Forgets those that have one. */
+/** Whether some SCIM user has no binding. Drops those that have one from `unseeded` as it scans. */
 export function hasUnseededPeople({ scim, bindings }: DirectoryView): boolean {
   for (const id of scim.unseeded) {
     const person = scim.people.byId.get(id);
@@ -143,7 +143,7 @@ export function hasUnseededPeople({ scim, bindings }: DirectoryView): boolean {
   return false;
 }
 
-/** Returns whether users remain. */
+/** Binds a batch of SCIM users that have no binding. Returns whether more remain. */
 export function seedPeople(draft: CombinedDraft): boolean {
   let seeded = 0;
   for (const id of draft.scim.state.unseeded) {

@@ -11,7 +11,7 @@ import {
 import type { Append, StoredRecord } from '../../../../storage/store.js';
 import { StoreError } from '../../../../storage/store-error.js';
 
-/** Only the directory actor writes it. The sessions actor follows it for group memberships. */
+/** Only the directory actor writes it. Others follow it for group memberships (`groupsView`). */
 export const SCIM_STREAM = 'scim';
 
 export interface Resource {

@@ -45,6 +45,6 @@ export const POINTER_CALLS = {
   pointer: read<void, PointerStatus | null>(),
   /** Returns why the pointer was not accepted, or null. */
   recordPointer: write<Fetched, FetchFailure | null>({ fenced: true, revokes: true }),
-  /** Discards the pointer and sequences of all other keys. */
+  /** Discards the stored pointer and sequence numbers of signing keys that are not in `keys`. */
   discardPointerKeys: write<UnderTerm & Pick<Trust, 'keys'>, null>({ fenced: true, revokes: true }),
 };

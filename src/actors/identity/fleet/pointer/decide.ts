@@ -28,7 +28,7 @@ export class PointerDraft {
     return failure ?? null;
   }
 
-  /** Forgets the sequences and the pointer of every other key. */
+  /** Discards the stored pointer and sequence numbers of signing keys that are not in `keys`. */
   discardExcept(keys: readonly string[]): null {
     const { sequences } = this.fetchState;
     const removed = sequences.filter(({ key }) => !keys.includes(key));

@@ -77,7 +77,7 @@ export class PointerPoller {
     else this.warn(failure.code, failure.detail);
   }
 
-  /** Fencing ends the term, and a bug restarts the task. */
+  /** Logs a storage failure and returns the retry delay. Rethrows `fenced` and bugs. */
   private storageFailed(error: unknown): number {
     if (!(error instanceof CodedError) || error.code === FENCED) throw error;
     if (!this.term.signal.aborted) this.warn(error.code, error.message);

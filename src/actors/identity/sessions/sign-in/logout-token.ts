@@ -9,7 +9,7 @@ import { causeOf } from './provider-failure.js';
 
 const EVENT = 'http://schemas.openid.net/event/backchannel-logout';
 /**
- * Drafts of the specification had no `exp`, and older providers send none. A replayed token ends no
+ * The maximum age of a logout token, since older providers send no `exp`. A replayed token ends no
  * later session, so this bound is enough, and it leaves time for a retry.
  */
 const AGE_SECONDS_MAX = 600;

@@ -16,11 +16,11 @@ import { flag, type Received } from './values.js';
 
 type Method = 'PUT' | 'PATCH';
 
-/** Errors caused by the request's content. Any other error applies to its removals as well. */
+/** Errors caused by the request's content. After any other error, the removals would fail too. */
 const CONTENT_ERRORS: ReadonlySet<string> = new Set(
   Object.keys(scimProblems).filter((code) => code !== scimProblems.directory_entry_not_found.code),
 );
-/** Each flawed operation costs an exception, and a body can hold millions of them. */
+/** The most invalid operations to skip. Each costs an exception, and a body can hold millions. */
 const FLAWS_MAX = 1_000;
 
 /** Applies the whole change. If its content is rejected, applies its removals and then throws. */
