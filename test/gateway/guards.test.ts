@@ -174,6 +174,26 @@ t.test('a kill of a domain in any spelling ends its tunnels', async (t) => {
   );
 });
 
+t.test('a kill of a domain ends a tunnel whose credential was rechecked', async (t) => {
+  const [proxy, url] = await site.proxy(t);
+  const limits = { recheckMs: 50, sweepMs: 10 };
+  const { inner } = await site.gateway(t, { config, resolve, limits, serverUrls: [url] });
+  const address = await inner.egress.listen({ host: '127.0.0.1', port: 0 });
+  const { credential } = await site.device();
+  const opened = await openTunnel(address, `api.example.org:${port}`, `Bearer ${credential}`);
+  t.equal(opened.outcome, '200');
+  // The response to a recheck names only the caller's targets.
+  let rechecks = 0;
+  proxy.watchResponses((chunk) => {
+    if (chunk.includes('"admitted":true')) rechecks += 1;
+    return 'pass';
+  });
+  await eventually(() => rechecks >= 2, WITHIN_MS, 'two rechecks');
+  await site.kill(t, 'host', '*.example.org');
+  await eventually(() => opened.socket.destroyed, WITHIN_MS, 'the end of the tunnel');
+  await eventually(() => inner.admission.running === 0, WITHIN_MS, 'the end of its pass');
+});
+
 t.test('each replica of a workload has its own sessions and tunnels', async (t) => {
   const tokenOf = async (holder: Issuer) => {
     const source = await site.workloadToken('coder');

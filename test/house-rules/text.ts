@@ -124,7 +124,6 @@ function isNamedDeclaration(
   );
 }
 
-/** The required form is `TODO(issue 12): what is left and why`. */
 const REASONED_TODO = /\b(TODO|FIXME)\(issue \d+\): \S+ \S+/;
 const ANY_TODO = /\b(TODO|FIXME|XXX|HACK)\b/;
 

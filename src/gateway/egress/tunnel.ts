@@ -5,10 +5,7 @@ import type { Rejection } from '../errors.js';
 
 const DOWNLOAD_BUFFER_BYTES = 128 * 1024;
 
-/**
- * Reads from the destination into one buffer. A new one for each read would spend a third of a
- * download's CPU time in the garbage collector.
- */
+/** Reads from the destination into one buffer, instead of allocating one for each read. */
 export function downloadTo(client: Socket, pass: Pass, resume: () => void): OnReadOpts {
   let isPaused = false;
   const onWritten = (): void => {
