@@ -8,7 +8,7 @@ import { isAllowed, parseNetwork } from '../../src/gateway/egress/destination.js
 import { call } from '../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
-import { eventually } from '../fixtures/programs/halo-server.js';
+import { eventually, pause } from '../fixtures/programs/halo-server.js';
 
 const seen = { connections: 0, open: 0, bytes: 0 };
 const echo = createServer({ allowHalfOpen: true }, (socket) => {
@@ -69,6 +69,19 @@ t.test('a tunnel carries bytes both ways, also after the client has finished', a
   t.equal(gateway.metric('halo_gateway_tunnels_total', { outcome: 'ok' }), 1);
   t.equal(gateway.metric('halo_gateway_tunnel_bytes_total'), 2 * sent.length);
   t.equal(gateway.metric('halo_gateway_tunnels_open'), 0);
+});
+
+t.test('a slow client receives every byte unchanged', async (t) => {
+  const { socket } = await usual.open((await site.device()).credential);
+  // More than the kernel buffers, so the gateway must hold a partly written chunk.
+  const sent = randomBytes(48_000_000);
+  socket.end(sent);
+  let before: number;
+  do {
+    before = seen.bytes;
+    await pause(200);
+  } while (seen.bytes > before);
+  t.ok(sent.equals(await buffer(socket)));
 });
 
 t.test('a rejected tunnel contacts nothing', async (t) => {
