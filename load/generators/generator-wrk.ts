@@ -115,7 +115,7 @@ function asLines({ asks }: LoadJob, answers: readonly ExpectedResponse[]): strin
 }
 
 /** Parses the script's output and records its latencies. */
-export function readOutcome(text: string, latency: LatencyHistogram): WrkOutcome {
+function readOutcome(text: string, latency: LatencyHistogram): WrkOutcome {
   const [totals = '', wrongLine = '', ...latencies] = text.trimEnd().split('\n');
   const [answered = 0, durationUs = 0, errors = 0, wrong = 0, maxUs = 0] = totals
     .split(' ')

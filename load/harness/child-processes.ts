@@ -50,7 +50,7 @@ export function exitOf(child: ChildProcess): Promise<number> {
 }
 
 /** The shell's base exit code for a process that died of a signal. */
-export const EXIT_SIGNALLED = 128;
+const EXIT_SIGNALLED = 128;
 
 /**
  * Sends SIGTERM, then SIGKILL after `graceMs`. Returns the exit code, which is `EXIT_SIGNALLED` if

@@ -50,7 +50,7 @@ export async function measureSaturation(
   };
 }
 
-export function requestDecisions(job: DecisionsJob): Promise<DecisionsResult> {
+function requestDecisions(job: DecisionsJob): Promise<DecisionsResult> {
   return runJob<DecisionsJob, DecisionsResult>({
     script: './decisions-process.js',
     job,

@@ -12,7 +12,10 @@ declare const HALOD_DIGEST: string;
 
 type Load = <Module>(name: string) => Module;
 
-/** The file is valid as CommonJS and as an ES module. `getBuiltinModule` needs Node 20.16. */
+/**
+ * Avoids `require` and static imports, so that this file is valid both as CommonJS and as an ES
+ * module. `getBuiltinModule` needs Node 20.16.
+ */
 async function builtIns(): Promise<Load> {
   if (typeof process.getBuiltinModule === 'function') return process.getBuiltinModule as Load;
   return (await import('node:module')).createRequire(process.execPath) as Load;
@@ -22,7 +25,8 @@ async function start(load: Load): Promise<void> {
   const args = process.argv.slice(2);
   const fs = load<typeof import('node:fs')>('node:fs');
   const cacheFile = args[0] === 'hook' ? cacheFileOf(args) : undefined;
-  // V8 checks its own version, but of the source only the length.
+  // V8 validates cached code only against its own version and the source's length, so the cache
+  // file starts with the source's digest.
   const header = Buffer.from(HALOD_DIGEST);
   const cached = cacheFile === undefined ? undefined : attempt(() => fs.readFileSync(cacheFile));
   const isOwn = cached?.subarray(0, header.length).equals(header);
@@ -39,7 +43,7 @@ async function start(load: Load): Promise<void> {
   const draft = `${cacheFile}.${process.pid}`;
   attempt(() => {
     const bytes = Buffer.concat([header, script.createCachedData()]);
-    // V8 does not detect damage, so the file must never be incomplete.
+    // V8 does not detect a corrupt cache, so the file is replaced atomically.
     fs.writeFileSync(draft, bytes, { mode: 0o600, flush: true });
     fs.renameSync(draft, cacheFile);
   });
@@ -53,7 +57,7 @@ function cacheFileOf(args: readonly string[]): string | undefined {
   return directory ? `${directory}/hook-code` : undefined;
 }
 
-/** The cache is optional. */
+/** Ignores errors, because the cache is optional. */
 function attempt<Result>(work: () => Result): Result | undefined {
   try {
     return work();

@@ -9,9 +9,12 @@ import { BudgetClient, type Budgets, type BudgetsOptions } from './budget-client
 import type { CallCounts, CallRecord } from './call-record.js';
 import { planHold } from './hold-plan.js';
 
-/** Leaves room for a server that is briefly overloaded. */
+/** Allows for a briefly overloaded server. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
-/** Beyond one per server: a server may have closed an idle connection, or have just restarted. */
+/**
+ * Attempts in addition to one per server, which may have closed an idle connection or just
+ * restarted.
+ */
 const EXTRA_ATTEMPTS = 2;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
 

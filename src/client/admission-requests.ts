@@ -7,7 +7,7 @@ const PATH = '/api/v1/admissions';
 export const ADMISSIONS_MAX = 100;
 /** Keeps a batch below the server's limit. A larger admission is sent alone. */
 const BATCH_LENGTH_MAX = 512 * 1024;
-/** One admission can cause these for its whole batch. */
+/** One invalid admission can fail its whole batch with these statuses. */
 const BATCH_ERRORS = new Set([400, 413, 422]);
 
 /** `isInDoubt`: the server may have created the hold although the result does not say so. */

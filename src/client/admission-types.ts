@@ -2,11 +2,13 @@
 import type { KillTarget } from './frames.js';
 import type { FullBudget, HoldItem } from './hold-types.js';
 
-/** Who is calling. Decisions, approvals, audit records, budgets, kills and logs all use this. */
+/**
+ * The caller's identity, as used by decisions, approvals, audit records, budgets, kills and logs.
+ */
 export type Caller = {
   /** The device's user, or the user whom the agent acts for. */
   readonly user?: string;
-  /** In the order of `teams.yaml`. The first one pays. */
+  /** In the order of `teams.yaml`. Team budgets are charged to the first. */
   readonly teams: readonly string[];
   /** For an agent: the device that obtained the first token of its chain. */
   readonly device?: string;
@@ -96,7 +98,7 @@ export interface Decision {
   readonly message?: string;
 }
 
-/** What Halos knows about the holder of a valid credential. */
+/** The identity and budgets of a caller with a valid credential. */
 export interface Identified {
   readonly caller: Caller;
   /** Equal for a renewed or narrowed token, but not for another replica of the same workload. */
@@ -128,7 +130,9 @@ export interface NotAdmitted extends Partial<Identified> {
   /** Halos is unavailable, so the same request may succeed later. */
   readonly retryable: boolean;
   readonly decision?: Decision;
-  /** With `budget_exhausted`: what the call needs, and the budgets that lack it. */
+  /**
+   * With `budget_exhausted`: the amounts that the call needs, and the budgets that lack capacity.
+   */
   readonly items?: readonly HoldItem[];
   readonly refusedBy?: readonly FullBudget[];
   /** With `posture_noncompliant` and `posture_unknown`. */

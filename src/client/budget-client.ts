@@ -177,8 +177,9 @@ export class BudgetClient implements Budgets {
   }
 
   /**
-   * Sends the buffered settlements of these subjects, and resolves with whether there were any.
-   * `before` was buffered when the denied request began, and may have arrived after it.
+   * Sends the buffered settlements of the subjects in `full`, and resolves with whether there were
+   * any. The batches in `before` were buffered when the denied request began, so they count even if
+   * they have been delivered since.
    */
   protected async deliverSettlements(
     before: readonly UsageBatch[],

@@ -119,10 +119,10 @@ export class CallQueue {
     return false;
   }
 
-  private finish(id: string, refused: number): true {
+  private finish(id: string, rejected: number): true {
     const { length } = this.remove(id);
-    this.count.lost += Math.min(refused, length);
-    this.count.stored += Math.max(0, length - refused);
+    this.count.lost += Math.min(rejected, length);
+    this.count.stored += Math.max(0, length - rejected);
     return true;
   }
 
@@ -136,7 +136,9 @@ export class CallQueue {
     for (const id of this.batches.keys()) if (this.bytes > bytes) this.finish(id, Infinity);
   }
 
-  /** The totals reuse the batches' IDs. A crash in between loses totals, but doubles none. */
+  /**
+   * The totals reuse the batches' IDs. A crash midway can lose totals, but never counts one twice.
+   */
   private condense(batches: readonly CallBatch[]): void {
     const records = batches.flatMap(({ id }) => this.remove(id));
     const totals = totalsOf(records);

@@ -1,4 +1,4 @@
-/** What Halos keeps about one call. It never holds a prompt, a response or arguments. */
+/** The activity record of one call. It never contains a prompt, a response or arguments. */
 
 /** `total` stands for several model calls whose own records a gateway had no capacity for. */
 export const CALL_KINDS = ['model', 'tool', 'tunnel', 'hook', 'total'] as const;
@@ -36,7 +36,7 @@ export interface CallDetails {
   reason: string;
   /** The audit ref of the policy decision. */
   decision: string;
-  /** The budget that was full, and whose. */
+  /** The budget that was exhausted, and its subject. */
   budget: string;
   subject: string;
   /** The kill that stopped the call, as `KIND:ID`. */
@@ -60,7 +60,7 @@ export const REASON_LENGTH_MAX = 600;
 const TEXT_LENGTH_MAX = 256;
 const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
-/** Makes untrusted text fit a record. */
+/** Truncates untrusted text and replaces its unprintable characters. */
 export function recordText(
   text: string | undefined,
   lengthMax = TEXT_LENGTH_MAX,

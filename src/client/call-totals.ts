@@ -1,11 +1,11 @@
 /** Replaces call records with their sums, when a gateway has no capacity left for them. */
 import { type CallRecord, isBilled } from './call-record.js';
 
-/** Every time zone's day begins at a multiple of this. */
+/** Midnight in every time zone is a multiple of this, so a total never spans two days. */
 const SLOT_MS = 15 * 60_000;
 const SUMMED = ['inputTokens', 'cachedTokens', 'outputTokens', 'microusd'] as const;
 
-/** The result adds the same to every spend report. Both lists hold records as JSON. */
+/** The totals produce the same spend reports as the records. Both are serialized as JSON. */
 export function totalsOf(records: Iterable<string>): string[] {
   const totals = new Map<string, CallRecord>();
   for (const text of records) {

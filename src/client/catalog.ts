@@ -1,4 +1,4 @@
-/** What gateways and servers share about catalogs. */
+/** Catalog constants shared by gateways and servers. */
 
 /** Such as `-20250929`, `@20250929`, `-2024-08-06` and `-0613`. */
 export const ALIAS_SUFFIX = /(?:[-@]20\d{6}|-20\d\d-\d\d-\d\d|-(?:0[1-9]|1[0-2])[0-3]\d|-latest)$/;

@@ -72,10 +72,10 @@ interface Connection {
 interface Disconnect {
   readonly code: number;
   readonly reason: string;
-  readonly refused?: boolean;
+  readonly isRejected?: boolean;
   /** A different token might be accepted immediately. */
   readonly byToken?: boolean;
-  readonly serverAskedMs?: number;
+  readonly serverDelayMs?: number;
 }
 
 /** Call `start` once. `close` is idempotent. */
@@ -154,15 +154,15 @@ export class Follower {
   private attachListeners(socket: WebSocket, url: string): void {
     const { clock } = this.options;
     let disconnect: Disconnect | undefined;
-    const askedAt = currentMoment(clock);
+    const requestedAt = currentMoment(clock);
     const connection: Connection = {
       socket,
       tcpSocket: undefined,
       openedAtMs: undefined,
       ackedVersion: -1,
       receivedBytes: 0,
-      receivedAtMs: askedAt.monotonicMs,
-      probeSentAt: askedAt,
+      receivedAtMs: requestedAt.monotonicMs,
+      probeSentAt: requestedAt,
       isAnswered: false,
       pings: 0,
     };
@@ -271,7 +271,10 @@ export class Follower {
     else void pending.then(send);
   }
 
-  /** Frames arrive in order, so everything sent before the response has been received. */
+  /**
+   * Records the response to a probe. Frames arrive in order, so all earlier ones have been
+   * received.
+   */
   private answered(connection: Connection): void {
     connection.isAnswered = true;
     this.copy.answered(connection.probeSentAt);
@@ -333,7 +336,7 @@ export class Follower {
     this.pause.ended(openedAtMs === undefined ? 0 : clock.monotonicMs() - openedAtMs);
     const retryInMs = Math.round(this.pause.nextMs(disconnect));
     const { code, reason } = disconnect;
-    if (disconnect.refused === true) this.emit({ type: 'refused', retryInMs });
+    if (disconnect.isRejected === true) this.emit({ type: 'refused', retryInMs });
     else this.emit({ type: 'disconnected', code, reason, retryInMs });
     if (this.isClosed) return;
     this.wait(retryInMs, disconnect.byToken === true ? this.tokenPauseMs() : retryInMs);
@@ -362,14 +365,14 @@ export class Follower {
 }
 
 /** For a failed upgrade: a rejected token or a transient error. */
-function disconnectFromStatus(status: number, serverAskedMs: number | undefined): Disconnect {
+function disconnectFromStatus(status: number, serverDelayMs: number | undefined): Disconnect {
   return {
     code: status,
     reason: `the server returned ${status}`,
-    refused: status === 401 || status === 403,
+    isRejected: status === 401 || status === 403,
     // 429 follows too many rejected attempts, but does not apply to a valid token.
     byToken: status === 401 || status === 403 || status === 429,
-    ...(serverAskedMs === undefined ? {} : { serverAskedMs }),
+    ...(serverDelayMs === undefined ? {} : { serverDelayMs }),
   };
 }
 
@@ -378,13 +381,13 @@ function disconnectFromClose(code: number, reason: string): Disconnect {
   const disconnect = {
     code,
     reason,
-    refused: code === CLOSE_TOKEN_REVOKED,
+    isRejected: code === CLOSE_TOKEN_REVOKED,
     byToken: code === CLOSE_TOKEN_REVOKED,
   };
   try {
     const { retryAfterMs } = JSON.parse(reason) as { retryAfterMs?: unknown };
     return typeof retryAfterMs === 'number'
-      ? { ...disconnect, serverAskedMs: retryAfterMs }
+      ? { ...disconnect, serverDelayMs: retryAfterMs }
       : disconnect;
   } catch {
     return disconnect;

@@ -28,8 +28,8 @@ export function planHold(budgets: readonly CallerBudget[], { model, amounts }: C
 }
 
 /**
- * Whether a denied item would fit if running calls settled for less than they hold. A request
- * always settles at what it holds.
+ * Whether a denied item would fit if running calls settled for less than they hold. Never true for
+ * the unit `requests`, whose holds always settle in full.
  */
 export function isBlockedByHolds(
   { limit, used, held = 0 }: Pick<FullBudget, 'limit' | 'used' | 'held'>,

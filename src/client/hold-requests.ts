@@ -66,12 +66,12 @@ export class HoldRequests {
     if (waiting.length > 1 && startMs >= this.unbatchedUntilMs) {
       const body = `{"holds":[${waiting.map(({ hold }) => hold).join()}]}`;
       const withinMs = Math.min(...waiting.map((one) => one.withinMs));
-      const isAnswer = ({ holds }: ServerResult['body']): boolean =>
+      const isBatchResult = ({ holds }: ServerResult['body']): boolean =>
         Array.isArray(holds) && holds.length === waiting.length && holds.every(isHoldResult);
       const outcome = await this.post('/api/v1/hold-batches', {
         body,
         withinMs,
-        isValidBody: isAnswer,
+        isValidBody: isBatchResult,
       });
       if (appliesToEveryHold(outcome)) {
         const result = outcome.isAway ? undefined : splitBatchResponse(outcome);

@@ -20,7 +20,7 @@ export function agentFor(url: string, given: HttpAgent | undefined): Agent {
   return defaults.plain;
 }
 
-/** Adds to the reason for a failed connection that a proxy variable is ignored, if one is. */
+/** Appends a hint to a connection error if a proxy environment variable is set but unused. */
 export function withProxyHint(reason: string, given: HttpAgent | undefined): string {
   const hint = given === undefined ? unusedProxy(process.env) : '';
   return hint === '' ? reason : `${reason}; ${hint}`;

@@ -24,14 +24,14 @@ export class ReconnectPause {
   }
 
   /** 50-100% of the backoff, or the delay that the server requested plus jitter. */
-  nextMs(failure: { readonly refused?: boolean; readonly serverAskedMs?: number } = {}): number {
+  nextMs(failure: { readonly isRejected?: boolean; readonly serverDelayMs?: number } = {}): number {
     const jitter = 0.5 + this.random.fraction() / 2;
-    if (failure.refused === true) return REFUSED_PAUSE_MS * (0.5 + jitter);
+    if (failure.isRejected === true) return REFUSED_PAUSE_MS * (0.5 + jitter);
     const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: PAUSE_MAX_MS };
     const ownMs = backoffMs(this.failures, bounds) * jitter;
-    if (failure.serverAskedMs === undefined) return ownMs;
+    if (failure.serverDelayMs === undefined) return ownMs;
     return (
-      Math.max(0, Math.min(SERVER_DELAY_MAX_MS, failure.serverAskedMs)) + PAUSE_MIN_MS * jitter
+      Math.max(0, Math.min(SERVER_DELAY_MAX_MS, failure.serverDelayMs)) + PAUSE_MIN_MS * jitter
     );
   }
 }

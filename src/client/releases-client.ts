@@ -64,7 +64,7 @@ export function openReleases(options: ReleasesOptions): Releases {
   return new ReleasesClient(options, systemClock, systemRandom);
 }
 
-export class ReleasesClient implements Releases {
+class ReleasesClient implements Releases {
   private readonly calls: ServerCalls;
   private readonly reports: OutcomeReports;
   private readonly reporting: Timer;

@@ -1,10 +1,11 @@
 /**
- * What a gateway sees of a run besides its metrics: for which users the candidate works, and what
- * keeps the gateway from taking part. Pure. The server merges these to stop an obvious failure.
+ * A gateway's observations of a run other than metrics: the users for whom the candidate works or
+ * fails, and the values or metrics that the gateway lacks. The server merges them to roll back an
+ * obvious failure early.
  */
 import { hash } from 'node:crypto';
 
-/** Users are reported as one of this many numbers. Two that share one count as a single user. */
+/** Users are hashed into this many groups. Users in the same group count as one. */
 export const USER_GROUPS = 1_024;
 /** A release has at most 16 metrics, and few values. */
 export const GAPS_MAX = 32;
@@ -16,7 +17,7 @@ export interface Gap {
   readonly name: string;
 }
 
-/** What happened since the previous report. */
+/** The observations since the previous report. */
 export interface Observations {
   /** Users for whom a candidate call succeeded. */
   readonly worked: readonly number[];
@@ -28,14 +29,20 @@ export interface Observations {
 export class RunObserver {
   private readonly worked = new Set<number>();
   private readonly failed = new Map<number, number>();
-  /** Failures since the last call to the current value. The next one confirms or discards them. */
+  /**
+   * Candidate failures since the last call to the current value. The next such call confirms them
+   * if it succeeds, and discards them if it fails.
+   */
   private readonly unconfirmed = new Map<number, number>();
   private readonly gaps = new Map<string, Gap>();
   private isCurrentFailing = false;
 
   constructor(private readonly run: string) {}
 
-  /** A failure counts only between two successes of the current value: never in an outage. */
+  /**
+   * A candidate failure counts only while the current value works, so a provider outage is not
+   * blamed on the candidate.
+   */
   add(arm: 'current' | 'candidate', user: string, hasFailed: boolean): void {
     if (arm === 'current') {
       if (!hasFailed) for (const [group, calls] of this.unconfirmed) add(this.failed, group, calls);
@@ -53,7 +60,7 @@ export class RunObserver {
     if (this.gaps.size < GAPS_MAX) this.gaps.set(`${gap.kind}/${gap.name}`, gap);
   }
 
-  /** Returns and forgets what is new, or undefined if nothing is. */
+  /** Returns and clears the new observations. Undefined if there are none. */
   take(): Observations | undefined {
     const { worked, failed, gaps } = this;
     if (worked.size + failed.size + gaps.size === 0) return undefined;

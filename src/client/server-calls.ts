@@ -107,14 +107,14 @@ export class ServerCalls {
 
 function parseOutcome(
   { status, headers, text }: ServerResponse,
-  { isValidBody: isAnswer, needsRoute }: CallOptions,
+  { isValidBody, needsRoute }: CallOptions,
   clock: Clock,
 ): ServerResult | Unavailable {
   const body = objectIn(text);
   const code = body?.['code'];
   const isRejection = status >= 400 && status < 500 && typeof code === 'string';
   const lacksRoute = needsRoute === true && status === 404;
-  if (body !== undefined && !lacksRoute && (status < 300 ? isAnswer(body) : isRejection)) {
+  if (body !== undefined && !lacksRoute && (status < 300 ? isValidBody(body) : isRejection)) {
     return { isAway: false, status, body, headers };
   }
   const isStoreFull = code === 'store_full';
@@ -129,7 +129,7 @@ function parseOutcome(
   };
 }
 
-function objectIn(text: string): Record<string, unknown> | undefined {
+export function objectIn(text: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? (value as never) : undefined;

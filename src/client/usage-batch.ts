@@ -46,7 +46,9 @@ export const RECORD_BYTES_MAX = 8 * 1024;
 export const AGE_MAX_MS = 7 * 86_400_000;
 /** Permanent errors: nothing in the batch was counted, and a retry would fail too. */
 export const PERMANENT_ERRORS: ReadonlySet<number> = new Set([400, 413, 422]);
-/** Left free for the settlements of one call, which must be in the same batch as its record. */
+/**
+ * Capacity reserved for the settlements of one call, which must be in the same batch as its record.
+ */
 const CALL_RESERVE = { records: 64, bytes: 128 * 1024 };
 
 /** Persists batches across process restarts. No method throws. */
@@ -99,14 +101,14 @@ export function rejectionCount({ id }: UsageBatch): number {
 export function createRetryBatch(
   batch: UsageBatch,
   records: string[],
-  { refusedAtMs, dueAtMs }: { readonly refusedAtMs: number; readonly dueAtMs: number },
+  { rejectedAtMs, dueAtMs }: { readonly rejectedAtMs: number; readonly dueAtMs: number },
 ): UsageBatch {
   const [root] = batch.id.split('.');
   return {
     id: `${root}.${rejectionCount(batch) + 1}`,
     records,
     bytes: bytesOf(records),
-    refusedSinceMs: batch.refusedSinceMs ?? refusedAtMs,
+    refusedSinceMs: batch.refusedSinceMs ?? rejectedAtMs,
     dueAtMs,
   };
 }

@@ -41,7 +41,7 @@ const RESPONSE_TIMEOUT_MS = 8_000;
 /**
  * How long to retry after `budget_unknown`. A new policy reaches every replica within this time.
  */
-export const UNKNOWN_MAX_MS = 600_000;
+const UNKNOWN_MAX_MS = 600_000;
 /** How often a rejected token is read again. */
 const TOKEN_POLL_MS = 1_000;
 const UNKNOWN_PAUSE_MIN_MS = 1_000;
@@ -54,7 +54,7 @@ export interface UsageQueueOptions {
   readonly bytesMax: number;
   readonly spool: UsageSpool | undefined;
   readonly onEvent: (event: UsageEvent) => void;
-  /** Takes the call records out of a batch that is closed. */
+  /** Receives a batch when it closes, and must remove its call records. */
   readonly onCalls?: (batch: UsageBatch, isAdopted: boolean) => void;
 }
 
@@ -120,7 +120,10 @@ export class UsageQueue {
     if (!this.isInCall) this.options.spool?.add(batch, [text]);
   }
 
-  /** Saves a call record and what `settle` adds in one write, so a crash keeps both or none. */
+  /**
+   * Saves a call record and the usage that `settle` adds in one write, so a crash keeps both or
+   * neither.
+   */
   addCall(record: string, settle?: () => void): void {
     if (this.isClosed) {
       settle?.();
@@ -293,13 +296,13 @@ export class UsageQueue {
   private postpone(batch: UsageBatch, outcome: Unavailable | ServerResult): void {
     const { clock } = this.options;
     const { status } = outcome;
-    const serverAskedMs = outcome.isAway ? outcome.retryAfterMs : undefined;
+    const serverDelayMs = outcome.isAway ? outcome.retryAfterMs : undefined;
     this.options.spool?.catchUp();
     this.pause.ended(0);
     const retryInMs = Math.round(
       this.pause.nextMs({
-        refused: status === 401 || status === 403,
-        ...(serverAskedMs === undefined ? {} : { serverAskedMs }),
+        isRejected: status === 401 || status === 403,
+        ...(serverDelayMs === undefined ? {} : { serverDelayMs }),
       }),
     );
     this.pausedUntilMs = clock.monotonicMs() + retryInMs;
@@ -326,12 +329,12 @@ export class UsageQueue {
 
   private handleResponse(batch: UsageBatch, { status, body }: ServerResult): void {
     const { clock, spool } = this.options;
-    const refused = status === 200 ? recordErrorsIn(body) : rejectAllRecords(batch, body);
+    const rejected = status === 200 ? recordErrorsIn(body) : rejectAllRecords(batch, body);
     const sinceMs = batch.refusedSinceMs ?? clock.wallMs();
-    const shouldRetry = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, refused);
+    const shouldRetry = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, rejected);
     const toRetry: string[] = [];
     let counted = batch.records.length;
-    for (const { index, code } of refused) {
+    for (const { index, code } of rejected) {
       const record = batch.records[index];
       if (record === undefined) continue;
       counted -= 1;
@@ -346,7 +349,7 @@ export class UsageQueue {
     if (toRetry.length > 0) {
       const bounds = { backoffMinMs: UNKNOWN_PAUSE_MIN_MS, backoffMaxMs: UNKNOWN_PAUSE_MAX_MS };
       const dueAtMs = clock.monotonicMs() + backoffMs(rejectionCount(batch) + 1, bounds);
-      const part = createRetryBatch(batch, toRetry, { refusedAtMs: sinceMs, dueAtMs });
+      const part = createRetryBatch(batch, toRetry, { rejectedAtMs: sinceMs, dueAtMs });
       // Saved before the original is removed. After a crash, both are sent and each counts once.
       if (![...this.batches].some(({ id }) => id === part.id)) {
         spool?.add(part, part.records);
@@ -360,9 +363,9 @@ export class UsageQueue {
   }
 
   /** Records of unknown budgets get half the capacity, so that they crowd out no other usage. */
-  private mayRetry(batch: UsageBatch, refused: readonly { readonly index: number }[]): boolean {
-    if (refused.length === 0 || batch.refusedSinceMs !== undefined) return true;
-    let bytes = bytesOf(refused.map(({ index }) => batch.records[index] ?? ''));
+  private mayRetry(batch: UsageBatch, rejected: readonly { readonly index: number }[]): boolean {
+    if (rejected.length === 0 || batch.refusedSinceMs !== undefined) return true;
+    let bytes = bytesOf(rejected.map(({ index }) => batch.records[index] ?? ''));
     for (const other of this.batches) if (other.refusedSinceMs !== undefined) bytes += other.bytes;
     return bytes <= this.options.bytesMax / 2;
   }

@@ -20,6 +20,7 @@ import { join } from 'node:path';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type { CallBatch, CallSpool } from './call-queue.js';
+import { objectIn } from './server-calls.js';
 import { SpoolFolder } from './spool-folder.js';
 import { bytesOf, isBatchId, type UsageBatch, type UsageSpool } from './usage-batch.js';
 
@@ -127,7 +128,10 @@ export class DiskSpool implements UsageSpool, CallSpool {
     }
   }
 
-  /** Returns false if the batch's file may still count as the home of these call records. */
+  /**
+   * Moves call records from the usage batch's file into their own. Returns false if that failed, in
+   * which case another process may still adopt them from the usage batch's file.
+   */
   moveCalls(from: UsageBatch, calls: CallBatch): boolean {
     try {
       if (!this.saveCalls(calls)) return false;
@@ -303,13 +307,4 @@ function isLinked(descriptor: number): boolean {
 
 function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? String(error);
-}
-
-function objectIn(line: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === 'object' && value !== null ? (value as never) : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -21,8 +21,8 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
 ]);
 
 /**
- * The hint for an error code; undefined if the server's detail is more useful. A hint replaces the
- * detail, which for these codes only repeats the title.
+ * The hint for an error code, or undefined if it has none. A hint replaces the server's detail,
+ * which for these codes only repeats the title.
  */
 export function problemAdvice(
   code: string | undefined,

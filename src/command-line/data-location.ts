@@ -69,7 +69,7 @@ export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | 
 }
 
 /** The server's default signing key path. PostgreSQL has no default. */
-export function keyFileIn(where: DataLocation): string | undefined {
+function keyFileIn(where: DataLocation): string | undefined {
   return 'dataDir' in where ? join(where.dataDir, SIGNING_KEY_NAME) : undefined;
 }
 

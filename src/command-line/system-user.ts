@@ -1,7 +1,6 @@
-/** The operating system user who runs a command without a server. */
 import { userInfo } from 'node:os';
 
-/** Falls back to the UID if the user has no name, as in many containers. */
+/** The operating system user's name, or its UID if it has no name, as in many containers. */
 export function systemUser(): string {
   try {
     return userInfo().username;

@@ -11,7 +11,10 @@ export function unknownUserText(user: string): string {
   return `unknown user ${user}: no such user has signed in, enrolled a device or been provisioned`;
 }
 
-/** Whether the server reports the user as unknown. A failure must not hold up the command. */
+/**
+ * Whether the server reports the user as unknown. False after an API error, which must not fail the
+ * command.
+ */
 export async function isUnknownUser(api: Api, user: string): Promise<boolean> {
   try {
     const found = await api.get(`/api/v1/users/${encodeURIComponent(user)}`);

@@ -1,6 +1,7 @@
 /** Evaluates requests against a validated policy. Pure: the caller reads the files. */
 
 import type { JsonObject } from '../audit-format/canonical-json.js';
+import { BoundedCache } from '../runtime/collections/bounded-cache.js';
 import type { Clock } from '../runtime/time/clock.js';
 import { isGuarded } from './analysis/guarded-arguments.js';
 import type { Reach } from './analysis/reachability.js';
@@ -17,7 +18,7 @@ import {
 } from './engine/restarting-engine.js';
 import { nameOf, ResultCache } from './engine/result-cache.js';
 import { idIn, type ScopedPolicy } from './engine/slices.js';
-import { shapeOf, ValidationCache } from './engine/validation-cache.js';
+import { SHAPES_MAX, shapeOf } from './engine/validation-cache.js';
 import { type EntityUid, entityKey } from './entity-uid.js';
 import { DeclaredTexts } from './files/declared-entities.js';
 import type { HookSettings } from './files/halos-file.js';
@@ -158,7 +159,10 @@ function deniedFor(why: string): PolicyVerdict {
   return { decision: 'deny', reasons: [`evaluation_failed: ${why}`] };
 }
 
-/** An error reason may describe details of one request, so its class must not share it. */
+/**
+ * An error reason may describe one specific request, so it must not be cached for the request's
+ * equivalence class.
+ */
 function isRequestSpecific({ reasons }: PolicyVerdict): boolean {
   return reasons.some((reason) => reason.includes(' '));
 }
@@ -172,7 +176,8 @@ class CedarPolicy implements Policy {
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
   private readonly known = new ResultCache<PolicyVerdict>();
-  private readonly shapes = new ValidationCache();
+  /** Request shapes that have passed schema validation. */
+  private readonly shapes = new BoundedCache<string, true>(SHAPES_MAX);
   private readonly classes: RequestClasses;
   private readonly server: ServerContext;
   private readonly faults: RequestFaults;
@@ -316,7 +321,7 @@ class CedarPolicy implements Policy {
         result.errors.map(({ message }) => withoutValues(message)).join('; ');
       return { decision: 'deny', reasons: [`request_invalid: ${why}`.slice(0, REASON_MAX)] };
     }
-    if (shape !== undefined && !isKnown) this.shapes.add(shape);
+    if (shape !== undefined && !isKnown) this.shapes.set(shape, true);
     const { decision, diagnostics } = result.response;
     // A forbid that could not be evaluated would otherwise count as one that does not apply.
     const failed = diagnostics.errors.map(
@@ -331,7 +336,7 @@ class CedarPolicy implements Policy {
     if (needingApproval.length > 0) return { decision: 'needs_approval', reasons: needingApproval };
     const unconfirmed = reasons.filter((id) => this.ready.confirmations.has(id));
     if (unconfirmed.length === 0) return { decision: 'allow', reasons };
-    // A denial, so that a caller that cannot ask its user needs no special case.
+    // Reported as a denial, so that a client that cannot prompt its user needs no special case.
     return { decision: 'deny', reasons: [CONFIRMATION_REQUIRED, ...unconfirmed] };
   }
 

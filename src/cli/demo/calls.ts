@@ -16,7 +16,7 @@ const MODELS = [
 ] as const;
 const TOOLS = ['github/search_code', 'github/create_pull_request', 'tickets/get_issue'];
 
-/** What one user or agent spent on one day. */
+/** The spend of one user or agent on one day. */
 export interface DaySpend {
   readonly caller: Pick<CallRecord, 'user' | 'team' | 'agent'>;
   readonly daysAgo: number;

@@ -24,13 +24,15 @@ function eventOf(command: string): string {
   return JSON.stringify({ ...event, tool_input: { command } });
 }
 
-/** Runs the real hook on the last command. Nothing runs the command itself. */
+/**
+ * The shell command that runs the real hook on the `terraform apply` event. Terraform never runs.
+ */
 export function hookCommand({ directory }: Demo): string {
   const [state, event] = [STATE, EVENT].map((name) => shellWord(join(directory, name)));
   return `npx halod hook claude-code --state-dir ${state} < ${event}`;
 }
 
-/** Must follow `agentSample`, whose `personal` list it continues. */
+/** Must follow `agentSample`, because it appends to that sample's `personal` list. */
 export const hookSample: Sample = {
   policy: {
     'schema.cedarschema': EGRESS + HOOK_SCHEMA,
@@ -39,7 +41,8 @@ export const hookSample: Sample = {
       '  - { agent: claude-code, scope: [], audiences: ["halo:gateway"], everyone: true }\n',
   },
   async seed(demo) {
-    // The device of the demo's employee, so that the admin and the approver may both approve.
+    // Uses the employee's device, because the admin and the approver cannot approve their own
+    // calls.
     const credential = demo.deviceCredentials[12];
     const source = { client: 'claude-code', home: HOME, gatewayServers: [] } as const;
     for (const command of COMMANDS) {

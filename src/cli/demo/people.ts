@@ -55,11 +55,11 @@ export const userSample: Sample = {
         { schemas: [`urn:ietf:params:scim:schemas:core:2.0:${type}`], ...body },
         demo.tokens.scim,
       );
-    const people = await Promise.all(
+    const users = await Promise.all(
       USERS.map((userName) => create('User', { userName, active: true })),
     );
     for (const [team, displayName] of TEAMS.entries()) {
-      const members = people.filter((_, index) => index % TEAMS.length === team);
+      const members = users.filter((_, index) => index % TEAMS.length === team);
       await create('Group', { displayName, members: members.map(({ id }) => ({ value: id })) });
     }
   },
@@ -70,7 +70,7 @@ interface Enrolled {
   readonly credential: string;
 }
 
-async function enroll(
+export async function enroll(
   demo: Demo,
   user: string,
   [model, platform]: readonly [string, string],

@@ -25,7 +25,7 @@ const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
 const DAYS = 30;
 const ACTIVE_USERS = USERS.slice(0, -1);
 
-/** Budgets accept usage for a week. */
+/** Empty for days that are older than a week, because budgets reject such usage. */
 function usageOf({ caller: { user, agent }, daysAgo, microusd: amount }: DaySpend): object[] {
   const at = new Date(systemClock.wallMs() - daysAgo * DAY_MS).toISOString();
   const budget = agent === undefined ? USER_BUDGET : AGENT_BUDGET;

@@ -16,10 +16,12 @@ import { Server } from '../../server/server.js';
 import type { ReadyFacts } from '../../service/ready-file.js';
 import { Demo, type DemoGateway } from '../demo/demo.js';
 import { callModel, DEMO_MODEL, startDemoGateway } from '../demo/demo-gateway.js';
+import { enroll } from '../demo/people.js';
 import { prepareServer, tokenIn } from '../demo/server-files.js';
 import { examplePolicy } from './example-policy.js';
 
 const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: day, limit: 500000}]\n';
+const LAPTOP = ['laptop', 'linux'] as const;
 const WORD_MS = 60;
 const KILL_AFTER_WORDS = 7;
 const POLL_MS = 25;
@@ -69,7 +71,7 @@ export async function runDemo(console: Console): Promise<void> {
 }
 
 async function showBudget(demo: Demo, gateway: DemoGateway, { out }: Console): Promise<void> {
-  const credential = await enroll(demo, 'ann');
+  const { credential } = await enroll(demo, 'ann', LAPTOP);
   out('\n1. Ann calls a model, with her device credential as the API key.\n');
   const first = await callModel(gateway, credential, {});
   out(`   ${first.status} ${((await first.json()) as Chunk).choices?.[0]?.message?.content}\n`);
@@ -88,7 +90,7 @@ async function showBudget(demo: Demo, gateway: DemoGateway, { out }: Console): P
 }
 
 async function showKill(demo: Demo, gateway: DemoGateway, { out }: Console): Promise<void> {
-  const credential = await enroll(demo, 'bob');
+  const { credential } = await enroll(demo, 'bob', LAPTOP);
   out('\n3. Bob streams a response, and an administrator kills his access.\n   ');
   const response = await callModel(gateway, credential, { stream: true, max_tokens: 500 });
   let words = 0;
@@ -109,7 +111,7 @@ async function showKill(demo: Demo, gateway: DemoGateway, { out }: Console): Pro
 }
 
 async function showApproval(demo: Demo, gateway: DemoGateway, { out }: Console): Promise<void> {
-  const credential = await enroll(demo, 'carol');
+  const { credential } = await enroll(demo, 'carol', LAPTOP);
   const params = { name: 'deploy', arguments: { service: 'web', replicas: 3 } };
   const deploy = async (): Promise<string | null> => {
     const response = await fetch(new URL('/mcp/ops', gateway.url), {
@@ -127,14 +129,6 @@ async function showApproval(demo: Demo, gateway: DemoGateway, { out }: Console):
   out('   The agent waits. An administrator approves, and the agent repeats the call.\n');
   await demo.call('POST', `/api/v1/decisions/${ref}/approve`, { reason: 'Planned release.' });
   await deploy();
-}
-
-async function enroll(demo: Demo, user: string): Promise<string> {
-  const { token } = await demo.call<{ token: string }>('POST', '/api/v1/enrollment-tokens', {
-    user,
-  });
-  const device = { token, name: 'laptop', platform: 'linux' };
-  return (await demo.call<{ credential: string }>('POST', '/api/v1/enroll', device)).credential;
 }
 
 async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {

@@ -1,16 +1,9 @@
 /** The policy that `init` writes and the demo runs with. It covers models, tools and hosts. */
 
-const SCHEMA = `// What halo-gateway asks about. If you have a schema already, merge this into it.
-entity Team;
-entity User in [Team];
-entity Agent in [User, Team];
-entity Model;
-entity Mcp_Server;
-entity Tool in [Mcp_Server];
-entity Host;
+import { BASE_SCHEMA } from '../init/policy-files.js';
 
-action "model:call" appliesTo { principal: [User, Agent], resource: [Model] };
-action "mcp:use" appliesTo { principal: [User, Agent], resource: [Mcp_Server] };
+const SCHEMA = `// What halo-gateway asks about. If you have a schema already, merge this into it.
+${BASE_SCHEMA}
 action "egress" appliesTo { principal: [User, Agent], resource: [Host] };
 action "tool:call" appliesTo {
   principal: [User, Agent],

@@ -29,7 +29,7 @@ interface StarterProvider {
   readonly name: string;
   readonly dialect: 'openai' | 'anthropic';
   readonly cloud: Cloud | undefined;
-  /** Its entry's lines after the dialect. */
+  /** The YAML lines that follow `dialect` in its `providers` entry. */
   readonly lines: string;
 }
 
@@ -70,7 +70,7 @@ export async function init(given: GivenOptions<string>, console: Console): Promi
 
   const { firstPublishedPrice } = await import('../../pricing/published-prices.js');
   const { catalogNames, isRegional } = await import('../../gateway/clouds/cloud.js');
-  // A regional provider is written with a factor, which applies to list prices.
+  // A regional provider gets a `priceFactor` in its entry, so look up the global list price.
   const priced = { dialect, cloud, priceFactor: isRegional(cloud) ? 1 : undefined };
   const models = names.map((name) => ({
     name,

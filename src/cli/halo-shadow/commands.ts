@@ -71,7 +71,7 @@ const decryptPairs: ShadowCommand = {
 };
 
 /** Works line by line, so an export can be any size. Stops at the first line that fails. */
-export async function decryptLines(
+async function decryptLines(
   input: Readable,
   keyFile: string | undefined,
   console: Console,

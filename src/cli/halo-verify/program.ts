@@ -22,13 +22,13 @@ import type { FileFormatProblem } from './file-format.js';
 import { notesOn } from './notes.js';
 import { readPinnedCheckpoint, readPinnedKey } from './pins.js';
 
-export const EXIT_VERIFIED = 0;
+const EXIT_VERIFIED = 0;
 /** A record was modified, removed, inserted or reordered. */
-export const EXIT_TAMPERED = 10;
+const EXIT_TAMPERED = 10;
 /** The records are valid, but the beginning or end is missing. */
-export const EXIT_INCOMPLETE = 11;
+const EXIT_INCOMPLETE = 11;
 /** The log cannot be read or has a newer format, so there is no verdict. */
-export const EXIT_UNREADABLE = 12;
+const EXIT_UNREADABLE = 12;
 
 const EXIT_CODES: Readonly<Record<Status, number>> = {
   verified: EXIT_VERIFIED,

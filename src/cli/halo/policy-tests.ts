@@ -38,8 +38,8 @@ const entity = optional(
 const absolute = optional(
   refine(text(1_024), 'path', (one) => one.startsWith('/') || 'must be an absolute path'),
 );
-/** At the top of the file, or in a test. */
-const circumstances = {
+/** Fields that a test can set, and that the top of the file can set for all tests. */
+const sharedFields = {
   agent: optional(name),
   user: optional(name),
   teams: optional(array(name)),
@@ -50,14 +50,14 @@ const circumstances = {
 };
 const KINDS = ['shell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
 const example = object({
-  ...circumstances,
+  ...sharedFields,
   ...{ shell: long, read: long, write: long, fetch: long, tool: long, action: optional(name) },
   ...{ principal: entity, resource: entity, attrs: json, context: json, arguments: json },
   expect: word(...RESULTS),
   /** A policy that must be among the reasons. */
   policy: optional(name),
 });
-const testsFile = object({ ...circumstances, tests: array(example) });
+const testsFile = object({ ...sharedFields, tests: array(example) });
 
 type Example = Infer<typeof example>;
 
@@ -136,7 +136,7 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
   }
 }
 
-/** No file exists, so the result is the same on every machine. */
+/** Treats every file as absent, so the result is the same on every machine. */
 function callOf(one: Example, home: string, directory: string): LocalCall {
   const workspace = { home, directory, realPath: (path: string) => path, exists: () => false };
   const call = (tool: string, input: JsonObject): LocalCall =>
@@ -152,7 +152,8 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
 function decide(policy: Policy, one: Example, sent: PolicyRequest, all?: JsonObject): Outcome {
   const { type, id } = sent.principal;
   const isAgent = isAgentType(type);
-  // An agent that is named as the principal is a workload, unless there is a user.
+  // Without an explicit `user`, an agent that is given as `principal` is a workload and has no
+  // user.
   const named = one.user ?? (one.principal === undefined ? 'ann' : undefined);
   const user = isUserType(type) ? id : named && canonicalUser(named);
   const agent = { ...(user && { user }), actor: id, actors: [id], depth: 0, scope: [] };
@@ -172,7 +173,7 @@ function decide(policy: Policy, one: Example, sent: PolicyRequest, all?: JsonObj
       teamsOf: (other) => (other === user && one.teams) || listed(other),
     },
   );
-  // Only a hook can ask, and Codex's cannot.
+  // Only a hook call can prompt its user for confirmation, and Codex does not support that.
   const result = resultOf(verdict, one.action === undefined && id !== 'codex');
   return { result, reasons: verdict.reasons, request };
 }

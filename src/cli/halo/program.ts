@@ -130,113 +130,56 @@ function buildProgram(console: Console, end: ExitStatus): Command {
     .description('Manage a running Halos server.')
     .version(packageVersion())
     .addHelpText('after', EPILOGUE);
-  addSetup(program, console, end);
-  addCommand(program, STATUS, console, end);
-  const devices = program
-    .command('devices')
-    .description('List, show, revoke and rotate devices')
-    .copyInheritedSettings(program);
-  for (const spec of DEVICE_COMMANDS) addCommand(devices, spec, console, end);
-  addCommand(program, ENROLL_TOKEN_COMMAND, console, end);
-  addKeys(program, console, end);
-  addFleet(program, console, end);
-  const user = program
-    .command('user')
-    .description('Show, deprovision, reinstate and relink users')
-    .copyInheritedSettings(program);
-  for (const spec of USER_COMMANDS) addCommand(user, spec, console, end);
-  addCommand(program, LOGIN_LINK_COMMAND, console, end);
-  const session = program
-    .command('session')
-    .description('List and end sign-in sessions')
-    .copyInheritedSettings(program);
-  for (const spec of SESSION_COMMANDS) addCommand(session, spec, console, end);
-  addCommand(program, TEAMS_COMMAND, console, end);
-  const token = program
-    .command('token')
-    .description('Exchange, issue, explain and revoke agent tokens')
-    .copyInheritedSettings(program);
-  for (const spec of TOKEN_COMMANDS) addCommand(token, spec, console, end);
-  const request = program
-    .command('request')
-    .description('Request and approve just-in-time access')
-    .copyInheritedSettings(program);
-  for (const spec of REQUEST_COMMANDS) addCommand(request, spec, console, end);
-  for (const spec of killListCommands(waitForGateways)) addCommand(program, spec, console, end);
-  const gateway = program
-    .command('gateway')
-    .description('List, create, rotate, remove and watch gateways')
-    .copyInheritedSettings(program);
-  for (const spec of GATEWAY_COMMANDS) addCommand(gateway, spec, console, end);
-  for (const spec of decisionCommands(withDecisions)) addCommand(program, spec, console, end);
-  addMandate(program, console, end);
-  for (const spec of CALL_COMMANDS) addCommand(program, spec, console, end);
-  const budget = program
-    .command('budget')
-    .description('Show budget usage, override limits and adjust usage')
-    .copyInheritedSettings(program);
-  for (const spec of BUDGET_COMMANDS) addCommand(budget, spec, console, end);
-  const policy = program
-    .command('policy')
-    .description('Validate policies before deployment, and show accepted policies')
-    .copyInheritedSettings(program);
-  for (const spec of POLICY_COMMANDS) addCommand(policy, spec, console, end);
-  const leader = program
-    .command('leader')
-    .description('List leases, show leader history, or request a step-down')
-    .copyInheritedSettings(program);
-  for (const spec of LEADER_COMMANDS) addCommand(leader, spec, console, end);
-  const exp = program
-    .command('exp')
-    .description('Watch and steer experiments and rollouts')
-    .copyInheritedSettings(program);
-  for (const spec of EXP_COMMANDS) addCommand(exp, spec, console, end);
-  addAudit(program, console, end);
-  addCommand(program, CHAOS_COMMAND, console, end);
-  return program;
-}
-
-function addSetup(program: Command, console: Console, end: ExitStatus): void {
+  const setExitCode = (exitCode: number): void => {
+    end.exitCode = exitCode;
+  };
+  const add = (...specs: CommandSpec[]): void => {
+    for (const spec of specs) addCommand(program, spec, console, end);
+  };
+  const group = (name: string, description: string, specs: readonly CommandSpec[]): Command => {
+    const command = program.command(name).description(description).copyInheritedSettings(program);
+    for (const spec of specs) addCommand(command, spec, console, end);
+    return command;
+  };
   declareInit(program, console);
-  declareUp(program, console, (exitCode) => {
-    end.exitCode = exitCode;
-  });
-}
-
-function addKeys(program: Command, console: Console, end: ExitStatus): void {
-  const key = program
-    .command('key')
-    .description('List, create and revoke API keys for gateway calls')
-    .copyInheritedSettings(program);
-  for (const spec of KEY_COMMANDS) addCommand(key, spec, console, end);
-}
-
-function addFleet(program: Command, console: Console, end: ExitStatus): void {
-  const fleet = program
-    .command('fleet')
-    .description('Show device posture and versions, and sign release pointers')
-    .copyInheritedSettings(program);
-  for (const spec of FLEET_COMMANDS) addCommand(fleet, spec, console, end);
-}
-
-function addMandate(program: Command, console: Console, end: ExitStatus): void {
-  const mandate = program
-    .command('mandate')
-    .description('Sign, list and revoke mandates: approvals given in advance')
-    .copyInheritedSettings(program);
-  for (const spec of mandateCommands(withDecisions)) addCommand(mandate, spec, console, end);
-}
-
-function addAudit(program: Command, console: Console, end: ExitStatus): void {
-  const audit = program
-    .command('audit')
-    .description('Read, export and verify the audit log; manage its checkpoints and keys')
-    .copyInheritedSettings(program);
-  for (const spec of auditCommands(withChain)) addCommand(audit, spec, console, end);
+  declareUp(program, console, setExitCode);
+  add(STATUS);
+  group('devices', 'List, show, revoke and rotate devices', DEVICE_COMMANDS);
+  add(ENROLL_TOKEN_COMMAND);
+  group('key', 'List, create and revoke API keys for gateway calls', KEY_COMMANDS);
+  group('fleet', 'Show device posture and versions, and sign release pointers', FLEET_COMMANDS);
+  group('user', 'Show, deprovision, reinstate and relink users', USER_COMMANDS);
+  add(LOGIN_LINK_COMMAND);
+  group('session', 'List and end sign-in sessions', SESSION_COMMANDS);
+  add(TEAMS_COMMAND);
+  group('token', 'Exchange, issue, explain and revoke agent tokens', TOKEN_COMMANDS);
+  group('request', 'Request and approve just-in-time access', REQUEST_COMMANDS);
+  add(...killListCommands(waitForGateways));
+  group('gateway', 'List, create, rotate, remove and watch gateways', GATEWAY_COMMANDS);
+  add(...decisionCommands(withDecisions));
+  group(
+    'mandate',
+    'Sign, list and revoke mandates: approvals given in advance',
+    mandateCommands(withDecisions),
+  );
+  add(...CALL_COMMANDS);
+  group('budget', 'Show budget usage, override limits and adjust usage', BUDGET_COMMANDS);
+  group(
+    'policy',
+    'Validate policies before deployment, and show accepted policies',
+    POLICY_COMMANDS,
+  );
+  group('leader', 'List leases, show leader history, or request a step-down', LEADER_COMMANDS);
+  group('exp', 'Watch and steer experiments and rollouts', EXP_COMMANDS);
+  const audit = group(
+    'audit',
+    'Read, export and verify the audit log; manage its checkpoints and keys',
+    auditCommands(withChain),
+  );
   const verify = audit.command('verify').copyInheritedSettings(audit);
-  declareVerify(verify, console, { isTerminal: console.isTerminal === true }, (exitCode) => {
-    end.exitCode = exitCode;
-  });
+  declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
+  add(CHAOS_COMMAND);
+  return program;
 }
 
 function addCommand(parent: Command, spec: CommandSpec, console: Console, end: ExitStatus): void {

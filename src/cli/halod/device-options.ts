@@ -1,4 +1,4 @@
-/** The options with which every command finds this device. */
+/** The options that all commands share to locate the enrolled device and its CA. */
 import { X509Certificate } from 'node:crypto';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -12,7 +12,10 @@ import { type Call, CallError, isRejected, type ServerClient } from './server-cl
 import type { Identity, StateDirectory } from './state.js';
 
 const ROTATION_MS = 7 * 24 * 3_600_000;
-/** The server's maximum, because agents cache what `halod token` printed. */
+/**
+ * How long the old credential stays valid. This is the server's maximum, because agents cache the
+ * output of `halod token`.
+ */
 const OVERLAP_SECONDS = 3_600;
 /** Agents give their API key helper only a few seconds. */
 const PROBE_MS_MAX = 3_000;
@@ -60,7 +63,10 @@ export class Device {
     return isAccepted ? nextCredential : credential;
   }
 
-  /** A rotation time far in the future means that the clock was wrong. */
+  /**
+   * Also true if the last rotation is dated a week or more ahead, which means that the clock was
+   * wrong.
+   */
   get isRotationDue(): boolean {
     const ageMs = this.host.clock.wallMs() - this.identity.rotatedAtMs;
     return this.identity.nextCredential !== undefined || Math.abs(ageMs) >= ROTATION_MS;

@@ -17,9 +17,9 @@ export const PLATFORM = PLATFORMS[process.platform] ?? process.platform;
 /** The server's limits. A file that would exceed them is skipped, so the report still counts. */
 const FACTS_MAX = 64;
 const REPORT_BYTES_MAX = 4_096;
-/** For the kind and time that accompany the facts. */
+/** Reserved for the report's `kind` and `at` fields. */
 const ENVELOPE_BYTES = 64;
-/** Leaves room for UTF-16 and indentation. */
+/** Far above the report limit, to allow for UTF-16 and indentation. */
 const FILE_BYTES_MAX = 65_536;
 const FACT_NAME = /^(?! )[^\p{C}\p{Zl}\p{Zp}]{1,64}(?<! )$/u;
 

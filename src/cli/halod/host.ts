@@ -1,4 +1,4 @@
-/** What `halod` needs from the machine. Tests replace parts of it to inject faults. */
+/** The system dependencies of `halod`. Tests replace some of them to inject faults. */
 import { realpathSync } from 'node:fs';
 import { type Random, systemRandom } from '../../runtime/random.js';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
@@ -6,7 +6,7 @@ import { type FileSystem, systemFileSystem } from '../../storage/file/directory/
 
 export interface Host {
   readonly version: string;
-  /** The words that run this program, whatever the caller's `PATH`. */
+  /** The command and arguments that run this program without relying on `PATH`. */
   readonly program: () => readonly string[];
   readonly clock: Clock;
   readonly random: Random;
@@ -17,7 +17,7 @@ export interface Host {
 
 export const systemHost: Host = {
   version: '0.0.0',
-  // The link in a package's .bin folder can be temporary, as with npx.
+  // Resolves the link in a package's .bin folder, which can be temporary, as with npx.
   program: () => [process.execPath, realpathSync(process.argv[1] ?? '')],
   clock: systemClock,
   random: systemRandom,

@@ -18,7 +18,8 @@ export async function run(args: readonly string[]): Promise<number> {
     const { runHalod } = await import('./program.js');
     return runHalod(args, processConsole(), { version });
   }
-  // Most hooks print nothing and never pause, so neither is prepared in advance.
+  // Most hooks print nothing and never wait on a timer, so the output streams and the keep-alive
+  // handle are created only when needed.
   const console: Console = {
     environment: process.env,
     out: (text) => void process.stdout.write(text),
@@ -42,7 +43,10 @@ export async function run(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Parses a command, so that cached code includes the parser even after a call of another tool. */
+/**
+ * Parses a sample command, so that the code cache includes the shell parser even if this hook call
+ * did not use it.
+ */
 export async function compileHook(): Promise<void> {
   const { shellCall } = await import('../local-actions/shell.js');
   shellCall(SAMPLE, { home: '/', directory: '/', realPath: (path) => path, exists: () => false });

@@ -75,7 +75,9 @@ export interface ServerAccess {
   readonly ca?: string | undefined;
   readonly environment: Console['environment'];
   readonly stop?: AbortSignal | undefined;
-  /** Paths are then relative to `url`, and any success counts. */
+  /**
+   * Paths are then relative to `url` instead of `/api/v1`, and a 2xx response needs no JSON body.
+   */
   readonly isGateway?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The state directory. Only the holder of its lock writes. Files are replaced atomically, so
- * `halod token` and `halod status` read them without the lock.
+ * The state directory. The identity, key and status files are written only under its lock, and are
+ * replaced atomically, so `halod token` and `halod status` read them without the lock.
  */
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

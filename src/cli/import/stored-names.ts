@@ -42,7 +42,7 @@ export const STORED_NAMES: Readonly<
     'call-approval': 'as it is',
     'call-index': 'as it is',
     'call-round': 'as it is',
-    // These three are then moved into their own tables.
+    // The import then moves these three kinds into their own tables.
     'call-batches': 'as it is',
     'call-records': 'as it is',
     'call-total': 'as it is',

@@ -28,7 +28,6 @@ export interface Provider {
   readonly key: string | undefined;
 }
 
-/** What the user chose. */
 export interface Choices {
   readonly providers: readonly Provider[];
   /** The first administrator. */

@@ -39,7 +39,7 @@ export async function init(directory: string, given: Given, console: Console): P
   const user = given.text('user') ?? systemUser();
   if (!userName().is(user)) throw new UsageError('--user must be a user name');
   const providers = await readProviders(given);
-  // Checked before the prompt, so that nobody enters a key in vain.
+  // Checked before the prompt, so that the user does not enter a key for nothing.
   const existing = starterFiles({ providers, user, domain }, systemRandom)
     .map(([path]) => join(directory, path))
     .find(exists);

@@ -1,8 +1,8 @@
 /** The policy directory that `halo init` writes. */
 import { HOOK_POLICY, HOOK_SCHEMA, HOOK_SETTINGS, POLICY_TESTS } from './hook-policy.js';
 
-const SCHEMA = `// The entities and actions that policies can name.
-entity Team;
+/** The declarations that the starter schemas of `halo init` and `halo-gateway init` share. */
+export const BASE_SCHEMA = `entity Team;
 entity User in [Team];
 entity Agent in [User, Team];
 entity Model;
@@ -11,7 +11,10 @@ entity Tool in [Mcp_Server];
 entity Host;
 
 action "model:call" appliesTo { principal: [User, Agent], resource: [Model] };
-action "mcp:use" appliesTo { principal: [User, Agent], resource: [Mcp_Server] };
+action "mcp:use" appliesTo { principal: [User, Agent], resource: [Mcp_Server] };`;
+
+const SCHEMA = `// The entities and actions that policies can name.
+${BASE_SCHEMA}
 // \`local\` is present if a hook asks, and absent if the gateway does.
 action "egress" appliesTo { principal: [User, Agent], resource: [Host], context: { local?: Bool } };
 action "tool:call" appliesTo {

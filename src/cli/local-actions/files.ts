@@ -12,7 +12,10 @@ export interface Workspace {
   exists(path: string): boolean;
 }
 
-/** Text of which part may be known only at run time. That part appears as it was written. */
+/**
+ * If `computed`, part of the text is known only at run time, and `value` has a placeholder or the
+ * source text for that part.
+ */
 export interface Text {
   readonly value: string;
   readonly computed: boolean;
@@ -20,15 +23,15 @@ export interface Text {
 
 export type Access = 'file:read' | 'file:write';
 
-/** Every relative `cd` can double the possibilities. */
+/** A limit is needed because every relative `cd` can double the number of possible directories. */
 const DIRECTORIES_MAX = 128;
 const STREAM = /^\/dev\/(?:null|zero|u?random|tty|std(?:in|out|err)|fd\/\d+)$/;
 const PATCHED_FILE = /^[ \t]*\*\*\* (?:(?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
 export class Files {
   /**
-   * Every directory that the call may be in, and whether it is computed. A `cd` only adds to them,
-   * because it can fail or be skipped.
+   * Every possible working directory, and whether its path is computed. A `cd` adds entries and
+   * removes none, because it can fail or be skipped.
    */
   private directories: Map<string, boolean>;
   private readonly roots: readonly string[];
@@ -52,7 +55,7 @@ export class Files {
     }
   }
 
-  /** A `cd` in a subshell ends with it. */
+  /** Restores the working directories afterward, because a `cd` does not outlast its subshell. */
   inSubshell(work: () => void): void {
     const outer = new Map(this.directories);
     work();
@@ -69,7 +72,8 @@ export class Files {
       const key = `${action} ${computed} ${value}`;
       if (STREAM.test(value) || this.seen.has(key)) continue;
       this.seen.add(key);
-      // The system follows a link before the `..` after it.
+      // The OS resolves a link before a following `..`, so such a path must not be normalized
+      // first.
       const target = /^\/.*\/\.\.\//.test(path.value) ? path.value : value;
       for (const one of [value, this.workspace.realPath(target)]) {
         const inside = !computed && this.roots.some((root) => join(one, sep).startsWith(root));

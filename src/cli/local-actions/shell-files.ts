@@ -10,9 +10,9 @@ const READERS = names('cat tac head tail less more nl od xxd strings base64 wc s
 const WRITERS = names(
   'rm rmdir unlink shred trash touch mkdir tee sponge truncate chmod chown chgrp mv',
 );
-/** They write their last operand, or into it. */
+/** Programs that write to their last operand, which is a file or a directory. */
 const COPIERS = names('cp mv ln install rsync scp');
-/** Their first operand is a pattern or a program, unless an option supplies that. */
+/** Programs whose first operand is a pattern or a script, unless an option supplies it. */
 const FILTERS = names('grep egrep fgrep rg ag sed gsed awk gawk jq yq');
 /** By program, the options whose value is a file that it writes. */
 const OUTPUTS = new Map([
@@ -32,7 +32,10 @@ const NOT_READ = new Map([
   ['find', names('-name -iname -path')],
 ]);
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
-/** Far below `PATH_LENGTH_MAX`: longer text, such as base64, is data. */
+/**
+ * Longer arguments, such as base64, are treated as data. This is far below `PATH_LENGTH_MAX`, which
+ * blocks the call.
+ */
 const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
 
 export function addFilesOf(program: string, args: readonly Text[], files: Files): void {

@@ -66,7 +66,7 @@ function alternatives(part: WordPart, home: string): Text[] {
   }
 }
 
-/** Also has `-r` and `-f` for `-rf`, and `--name` and `value` for `--name=value`. */
+/** The arguments, plus `-r` and `-f` for `-rf`, and `--name` and `value` for `--name=value`. */
 export function argumentSet(args: readonly Text[]): string[] {
   const all = new Set<string>();
   for (const { value } of args) {

@@ -6,7 +6,7 @@ interface Wrapper {
   readonly valued?: string;
   /** How many operands precede the command. */
   readonly operands?: number;
-  /** If one of these is present, the command follows it. */
+  /** Markers such as `--`. If one is present, the command follows it. */
   readonly after?: string;
 }
 
@@ -58,7 +58,7 @@ function afterDashes(name: string): [string, Wrapper] {
   return [name, { after: '--' }];
 }
 
-/** What a command runs besides its own program. */
+/** The command or script that a wrapper or shell runs. */
 export type Inner =
   | { readonly command: readonly Argument[]; readonly options: readonly Argument[] }
   /** Shell source, which is these arguments joined by spaces. */
@@ -86,13 +86,16 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
   return program === 'watch' ? { script: command } : { command, options: args.slice(0, start) };
 }
 
-/** The commands of `find -exec`, and what Node or a package manager runs, such as `halod.js`. */
+/**
+ * The commands of `find -exec`, the script that Node runs, or a Halos program that pnpm or Yarn
+ * runs.
+ */
 export function embeddedCommands(program: string, args: readonly Argument[]): Argument[][] {
   if (program === 'node') {
     const at = args.findIndex(isOperand);
     return /^\S+\.[cm]?js$/.test(args[at]?.value ?? '') ? [args.slice(at)] : [];
   }
-  // Both run a package's program by its name alone.
+  // pnpm and Yarn can run a package's program without `exec`.
   if (['pnpm', 'yarn'].includes(program) && /^halo/.test(args[0]?.value ?? '')) return [[...args]];
   if (program !== 'find') return [];
   const commands: Argument[][] = [];
@@ -125,7 +128,10 @@ function commandStart(wrapper: Wrapper, args: readonly Argument[], from: number)
   return args.length;
 }
 
-/** Empty if there is none, or if its value is attached, as in `-uroot`. */
+/**
+ * The first option in a cluster such as `-Eu` that takes a value. Empty if there is none, or if its
+ * value is attached, as in `-uroot`.
+ */
 function firstValued(options: string, valued: readonly string[]): string {
   const at = [...options].findIndex((letter) => valued.includes(`-${letter}`));
   return at === options.length - 1 ? `-${options[at]}` : '';

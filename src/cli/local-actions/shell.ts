@@ -31,10 +31,13 @@ import {
 import { embeddedCommands, innerOf } from './shell-wrappers.js';
 
 /** The program of a command that is unparsable, or whose name is computed. */
-export const UNKNOWN_PROGRAM = '?';
-/** With here-documents, in which agents write whole files. */
+const UNKNOWN_PROGRAM = '?';
+/** Large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
-/** Wrappers and nested shells together. Each level repeats the text of those inside it. */
+/**
+ * The nesting limit for wrappers and shells combined. Each level repeats the text of the levels
+ * inside it.
+ */
 const DEPTH_MAX = 12;
 
 /** Throws `UnusableCall` beyond a limit. */
@@ -44,7 +47,7 @@ export function shellCall(source: string, workspace: Workspace): LocalCall {
   const found = { actions, files: new Files(workspace, actions), home: workspace.home };
   const command = new Script(source, found, 0, false).scan();
   requireSize(command, COMMAND_BYTES_MAX);
-  // Such as a comment or an assignment. `:` is the shell's command that does nothing.
+  // The source has no command, only comments or assignments. `:` is the shell's no-op.
   if (actions.all.length === 0) actions.add(runOf(':', [], false));
   return { actions: actions.all, arguments: { command } };
 }
@@ -137,7 +140,8 @@ class Script {
     const inner = innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
     const within = { ...outer, depth: outer.depth + 1 };
-    // The inner command comes first, so that it names a call whose actions all have one result.
+    // The inner command is added first, so that a call is reported under it when all actions have
+    // the same result.
     let shown = args;
     if (inner === undefined) {
       actions.add(runOf(program, args, computed));
@@ -224,7 +228,7 @@ class Script {
 
   private hide({ pos, body }: HereDoc): void {
     if (this.scripts.has(pos) || body.text === '') return;
-    // A substitution in it runs, so an approver must see that.
+    // Command substitutions in a here-document are executed, so they stay visible to an approver.
     const commands = (body.parts ?? []).filter(({ text, type }) => {
       return type !== 'Literal' && /\$\(|`/.test(text);
     });
@@ -242,7 +246,10 @@ class Script {
   }
 }
 
-/** `text` is made from `source`, which elides substitutions. An approval is bound to them too. */
+/**
+ * `text` derives from `source`, in which substitutions are elided. Appending a digest of the
+ * `written` original binds an approval to those substitutions too.
+ */
 function bound(text: string, source: Text, written: string): string {
   return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;
 }

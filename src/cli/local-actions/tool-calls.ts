@@ -31,7 +31,10 @@ const TOOLS = new Map<string, Mapping>([
   ['WebFetch', fetchCall],
 ]);
 
-/** `mcp__ops__deploy` is `ops/deploy`, and a built-in tool is such as `codex/update_plan`. */
+/**
+ * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
+ * `codex/update_plan`.
+ */
 export function toolId(client: HookClient, tool: string): string {
   const [, server = client, name = tool] = /^mcp__(.+?)__(.+)$/s.exec(tool) ?? [];
   return `${server}/${name}`;
@@ -48,7 +51,8 @@ export function localCall(
   const mapping = tool === 'Monitor' && 'command' in input ? shell : TOOLS.get(tool);
   if (mapping !== undefined) return mapping(input, workspace);
   const resource = toolId(client, tool);
-  // A built-in tool's description is free text, which a repeated call may word differently.
+  // A built-in tool's description is omitted: a repeated call may word it differently, and would no
+  // longer match its approval.
   const { description: _, ...bound } = input;
   const all = tool.startsWith('mcp__') ? input : bound;
   return { actions: [{ action: 'tool:call', resource }], arguments: all };
@@ -86,7 +90,7 @@ function accessOf(
   const files = new Files(workspace, actions);
   for (const value of paths) files.add(action, { value, computed: false });
   const { all } = actions;
-  // A stream such as /dev/null is left out of a command, but a call needs an action.
+  // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];
 }
 

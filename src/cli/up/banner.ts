@@ -1,4 +1,4 @@
-/** What `halo up` prints once it is ready. */
+/** The banner that `halo up` prints once it is ready. */
 import { resolve } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
 import { DEFAULT_SETUP_DIR, type LocalServer } from '../../command-line/local-server.js';

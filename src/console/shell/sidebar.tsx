@@ -27,7 +27,9 @@ function Account(): VNode {
   );
 }
 
-/** Users without a role see only the portal. The others see every screen, locked or not. */
+/**
+ * Users without a role see only the screens that need none. Others see every screen, some locked.
+ */
 export function Sidebar(): VNode {
   const { path } = useLocation();
   const { may } = useSession();

@@ -106,7 +106,7 @@ function ancestorTypesOf(schema: SchemaJson<string>): Map<string, Set<string>> {
       all.set(inNamespace(namespace, name), new Set(type.memberOfTypes));
     }
   }
-  // Iteration also visits what is added during it.
+  // Computes the transitive closure: iterating a `Set` also visits items added meanwhile.
   for (const types of all.values()) {
     for (const type of types) for (const next of all.get(type) ?? []) types.add(next);
   }

@@ -21,7 +21,7 @@ export function conditionsOf({ conditions }: PolicyJson): Conditions {
   return folding.readsParties(all) ? 'parties' : 'others';
 }
 
-/** The number of a true expression. Negating an expression negates its number. */
+/** The value number of `true`. Negating an expression negates its value number. */
 const ALWAYS = 1;
 const PARTIES: readonly unknown[] = ['principal', 'resource'];
 

@@ -17,7 +17,7 @@ import { isRecord } from '../../runtime/is-record.js';
 export const CONDITION_DEPTH_MAX = 64;
 
 /** Limit on repeated operator evaluations in one policy: about 2 ms per decision. */
-export const REPEATED_MAX = 1_000;
+const REPEATED_MAX = 1_000;
 
 /** Whether evaluating the policy could overflow the stack or take very long. */
 export function isTooDeep({ conditions }: PolicyJson): boolean {

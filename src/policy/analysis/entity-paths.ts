@@ -12,7 +12,7 @@ export type EntityPaths =
   | ReadonlyMap<string, EntityPaths>;
 
 /** Canonicalizes the user names at these paths. */
-export function canonicalIn(value: Json, places: EntityPaths | undefined): Json {
+function canonicalIn(value: Json, places: EntityPaths | undefined): Json {
   if (places === undefined || typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
     if (typeof places !== 'object' || !('each' in places)) return value;

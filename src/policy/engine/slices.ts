@@ -84,12 +84,12 @@ export class Slices {
     }
     const isFull = this.size + numbers.length >= CACHED_POLICIES_MAX;
     if (isFull && numbers.length * EVALUATIONS_PER_PARSE > this.policies.length) {
-      this.whole ??= this.make('whole', this.policies);
+      this.whole ??= this.build('whole', this.policies);
       return this.whole;
     }
     this.evict(numbers.length);
     const policies = numbers.flatMap((number) => this.policies[number] ?? []);
-    const slice = this.make(this.freeNames.pop() ?? `${this.held.size}`, policies);
+    const slice = this.build(this.freeNames.pop() ?? `${this.held.size}`, policies);
     this.held.set(key, slice);
     this.size += policies.length + 1;
     return slice;
@@ -105,7 +105,7 @@ export class Slices {
     }
   }
 
-  private make(name: string, policies: readonly ScopedPolicy[]): Slice {
+  private build(name: string, policies: readonly ScopedPolicy[]): Slice {
     this.hold(name, textOf(policies));
     return { name, policies, reach: jointReach(policies.map(({ reach }) => reach)) };
   }

@@ -8,22 +8,9 @@
  */
 
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 
 /** Bounded because callers choose the names in the context. */
-const SHAPES_MAX = 1_000;
-
-export class ValidationCache {
-  private readonly fitting = new BoundedCache<string, true>(SHAPES_MAX);
-
-  has(shape: string): boolean {
-    return this.fitting.has(shape);
-  }
-
-  add(shape: string): void {
-    this.fitting.set(shape, true);
-  }
-}
+export const SHAPES_MAX = 1_000;
 
 /**
  * The same string for values with the same types and attribute names; undefined if the value must

@@ -1,4 +1,4 @@
-/** What a coding agent's tool call does on its device, as the actions that policies decide. */
+/** The actions that describe a coding agent's tool call on its device, for policy evaluation. */
 import { hash } from 'node:crypto';
 import type { JsonObject } from '../../audit-format/canonical-json.js';
 
@@ -14,11 +14,11 @@ export const RESOURCE_TYPES = {
 export const HOOK_CLIENTS = ['claude-code', 'codex'] as const;
 export type HookClient = (typeof HOOK_CLIENTS)[number];
 
-/** Each takes the policy engine a fraction of a millisecond, and blocks other decisions. */
+/** The limit per call. Each action blocks other decisions for a fraction of a millisecond. */
 export const ACTIONS_MAX = 512;
-/** Leaves room for the rest of a context within `VALUES_MAX`. */
+/** Leaves capacity for the rest of the context within `VALUES_MAX`. */
 export const ARGS_MAX = 900;
-/** Without here-documents. An audit record holds a command up to three times. */
+/** Excludes here-documents. An audit record contains a command up to three times. */
 export const COMMAND_BYTES_MAX = 64 * 1024;
 /** `PATH_MAX` on Linux. */
 export const PATH_LENGTH_MAX = 4_096;
@@ -32,13 +32,13 @@ export type LocalAction = {
   readonly args?: readonly string[] | undefined;
   /** Whether a file is in the working directory. */
   readonly inside?: boolean | undefined;
-  /** Part of it is known only at run time. */
+  /** Part of the command or path is known only at run time. */
   readonly computed?: boolean | undefined;
 };
 
 export interface LocalCall {
   readonly actions: readonly LocalAction[];
-  /** What an approval is bound to, and what its approver sees. */
+  /** The arguments that an approval is bound to, and that its approver sees. */
   readonly arguments: JsonObject;
 }
 

@@ -10,7 +10,7 @@ import { type LocalAction, RESOURCE_TYPES } from './actions.js';
 export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
 export type LocalResult = (typeof RESULTS)[number];
 
-/** The first reason of a denial that the caller's own confirmation would lift. */
+/** The first reason of a denial that a client may override once its user confirms the call. */
 export const CONFIRMATION_REQUIRED = 'confirmation_required';
 /** The API's limit for an entity ID. */
 const ID_LENGTH_MAX = 256;
@@ -33,8 +33,11 @@ export function localRequest(
   return { ...request, hidesUndeclared: true };
 }
 
-/** A path can be longer than an ID and contain any character. `context.path` stays exact. */
-export function entityId(text: string): string {
+/**
+ * Converts a path, which can be too long or contain control characters, into a valid entity ID.
+ * `context.path` keeps the exact path.
+ */
+function entityId(text: string): string {
   const plain = text.replace(CONTROL, '?');
   if (plain === text && text.length <= ID_LENGTH_MAX) return text;
   return `${plain.slice(0, 200).toWellFormed()}…${hash('sha256', text).slice(0, 32)}`;
@@ -48,7 +51,7 @@ export function resultOf(
   return needsConfirmation && canConfirm ? 'confirm' : decision;
 }
 
-/** The first of the strictest. `items` must not be empty. */
+/** The first item with the strictest result. `items` must not be empty. */
 export function strictest<Item extends { readonly result: LocalResult }>(
   items: readonly Item[],
 ): Item {

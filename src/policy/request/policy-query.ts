@@ -44,12 +44,12 @@ export function normalizeRequest(
   const { resource } = request;
   const { type, id, attrs: supplied = NOTHING } = resource;
   const attrs = canonicalMembers(supplied, actions.inAttributes.get(type));
-  const context = contextAsRead(actions, actionKey, request);
+  const context = normalizedContext(actions, actionKey, request);
   if (attrs === resource.attrs && context === request.context) return request;
   return { ...request, resource: { type, id, attrs }, context };
 }
 
-function contextAsRead(
+function normalizedContext(
   { inContexts }: ActionFacts,
   actionKey: string,
   { context = NOTHING }: PolicyRequest,
@@ -66,7 +66,7 @@ export function toQuery(
   const { principal, resource } = request;
   const action = resolvedAction(actions, request.action);
   const actionKey = entityKey(action);
-  const all = contextAsRead(actions, actionKey, request);
+  const all = normalizedContext(actions, actionKey, request);
   const supplied = request.hidesUndeclared ? only(all, actions.contextNames.get(actionKey)) : all;
   const names = actions.serverNames.get(actionKey);
   return {

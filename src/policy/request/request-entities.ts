@@ -12,7 +12,7 @@ import { type PolicyQuery, uidOf } from './policy-query.js';
 import { resourceGroups } from './resource-groups.js';
 import { isTeamType, isUserType } from './user-name.js';
 
-/** What `teams.yaml` and a credential add to `halos.yaml`. */
+/** Memberships from `teams.yaml` and the credential, in addition to those in `halos.yaml`. */
 export interface Membership {
   /** The user that an agent acts for. */
   readonly actsFor: string | undefined;
@@ -37,7 +37,7 @@ export class RequestEntities {
     };
     const { principal, resource } = query;
     if (actions.ancestorTypes.get(resource.type)?.size) {
-      // Groups that nothing names are left out, so that such requests share a cached result.
+      // Omits groups that no policy file names, so that more requests share a cached result.
       add(
         resource,
         resourceGroups(resource).filter((group) => mentioned.has(entityKey(group))),
@@ -53,7 +53,10 @@ export class RequestEntities {
     return Object.keys(groups).length === 0 ? query : { ...query, groups };
   }
 
-  /** The users whose teams a policy can test: the parties, and those in their attributes. */
+  /**
+   * The users whose teams a policy can test: the principal, the resource, and users in their
+   * attributes or in the context.
+   */
   private usersIn(query: PolicyQuery): EntityUid[] {
     const { principal, resource, context } = query;
     const attrsOf = this.attrsOf(query);

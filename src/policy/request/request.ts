@@ -10,7 +10,7 @@ export interface PolicyRequest {
   readonly action: string;
   readonly resource: EntityUid & { readonly attrs?: JsonObject };
   readonly context?: JsonObject;
-  /** Policies see only the context that the schema declares, and the rest is no error. */
+  /** Hides context fields that the schema does not declare, instead of rejecting the request. */
   readonly hidesUndeclared?: boolean;
   /** Set by `withArguments`. */
   readonly misfits?: readonly Misfit[];

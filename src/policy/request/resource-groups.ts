@@ -19,7 +19,10 @@ export function resourceGroups({ type, id }: EntityUid): EntityUid[] {
   return serverType === undefined ? [] : [{ type: serverType, id: id.slice(0, slash) }];
 }
 
-/** `a.example.com:443` is in `a.example.com`, `*.example.com`, `*.com` and `*`, with any port. */
+/**
+ * `a.example.com:443` is in `a.example.com`, `*.example.com`, `*.com` and `*`, each with and
+ * without its port.
+ */
 export function hostGroups(id: string): string[] {
   const host = canonicalHost(id, 443);
   if (host === undefined) return [];

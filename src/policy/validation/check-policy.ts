@@ -76,7 +76,7 @@ export interface ReadyPolicy {
   readonly settings: SettingsByFile;
   /** From `declaredTexts`. */
   readonly declared: ReadonlyMap<string, string>;
-  /** `entityKey` of each entity that policies or `halos.yaml` name. */
+  /** `entityKey` of each entity that policies, `halos.yaml` or `teams.yaml` name. */
   readonly mentioned: ReadonlySet<string>;
   /** The IDs of the `Model` entities among them. */
   readonly models: readonly string[];
@@ -234,7 +234,10 @@ function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): Scoped
   return scoped;
 }
 
-/** A host is in the patterns that match it, without the schema having to declare that. */
+/**
+ * Makes each host type a member of itself, so that a host can be `in` a pattern such as
+ * `*.example.com` without the schema declaring that.
+ */
 function addHostGroups(schema: SchemaJson<string>): void {
   for (const [namespace, { entityTypes }] of Object.entries(schema)) {
     for (const [name, type] of Object.entries(entityTypes)) {

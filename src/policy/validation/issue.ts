@@ -36,9 +36,9 @@ export const POLICY_ISSUE_CODES = [
   'settings_invalid',
   /** Entity tags are not supported. */
   'tags_unknown',
-  /** It compares with an entity that neither `halos.yaml` nor a request can name. */
+  /** A policy compares with an entity that no file declares and no request can supply. */
   'entity_unnamed',
-  /** A name or value is spelled in a way that no request has. */
+  /** A name or value is spelled in a way that can match no request. */
   'never_matches',
   /** `context.agent` resembles its built-in type, but differs from it. */
   'agent_shape',

@@ -13,7 +13,7 @@ import type { PolicyIssue } from './issue.js';
 /** A policy that was written for other data may cause thousands. */
 const WARNINGS_MAX = 20;
 
-/** `named`: the `entityKey` of each entity in `halos.yaml`. */
+/** `named`: the `entityKey` of each entity in `halos.yaml` and `teams.yaml`. */
 export function vacuousIssues(
   schema: SchemaJson<string>,
   policies: readonly SourcePolicy[],

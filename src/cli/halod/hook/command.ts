@@ -5,7 +5,9 @@ import { HOOK_CLIENTS } from '../../../policy/local/actions.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 
-/** With a hook's own deadlines, the maximum stays within the clients' timeout of ten minutes. */
+/**
+ * The maximum leaves time for the hook's server calls within the clients' ten-minute hook timeout.
+ */
 const WAIT_BOUNDS = { minMs: 0, maxMs: 8 * 60_000 };
 
 export const HOOK_OPTIONS = [

@@ -6,7 +6,7 @@ import { type HookClient, type LocalCall, UnusableCall } from '../../../policy/l
 import { isRecord } from '../../../runtime/is-record.js';
 import { localCall, toolId } from '../../local-actions/tool-calls.js';
 
-/** An event has the whole content of a write. */
+/** Large, because the event for a file write includes the file's whole content. */
 const EVENT_BYTES_MAX = 16 * 1024 * 1024;
 /** The server's limit for arguments. */
 const CALL_BYTES_MAX = 1024 * 1024;
@@ -53,7 +53,7 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
   if (!isAbsolute(directory)) throw new UnusableCall('the event’s cwd is not an absolute path');
   const sent = event['tool_input'];
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
-  // A free-form tool of Codex takes text.
+  // Codex's free-form tools have text as their input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
   const server = tool.startsWith('mcp__') ? toolId(client, tool).split('/')[0] : undefined;
   const call = gatewayServers.some((name) => server && isSameName(name, server))
@@ -62,7 +62,7 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
-  // Codex runs the tool if a hook tells it to ask.
+  // Codex ignores an `ask` decision and runs the tool.
   const canConfirm = client !== 'codex' && !UNATTENDED_MODES.includes(event['permission_mode']);
   return { ...call, agent: client, session, tool, directory, canConfirm };
 }

@@ -16,7 +16,7 @@ import { type HookResult, responseOf } from './responses.js';
 const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
 const INPUT_MS_MAX = 10_000;
-/** With its retries, a call ends within half a minute. */
+/** The timeout of one attempt; a call has up to four. */
 const CALL_MS_MAX = 5_000;
 const POLL_MS = 1_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
@@ -87,7 +87,7 @@ class Hook {
       if (result.onOutage !== undefined) state.allowsDuringOutage = result.onOutage === 'allow';
       return result;
     } catch (error) {
-      // A killed or revoked device must not pass by going offline.
+      // A killed or revoked device must not regain access by going offline.
       const isRejected = error instanceof CallError && error.code.startsWith('device_');
       if (isRejected) state.allowsDuringOutage = false;
       throw error;
@@ -111,7 +111,10 @@ class Hook {
   }
 }
 
-/** No server responded, or it is unavailable. An internal error may be the call's own fault. */
+/**
+ * True if no server responded or it is unavailable. A 500 is not an outage, because the call itself
+ * may have caused it.
+ */
 function isOutage(error: unknown): boolean {
   return (
     error instanceof CallError && error.isTransient && [0, 502, 503, 504].includes(error.status)

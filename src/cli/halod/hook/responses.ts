@@ -1,4 +1,4 @@
-/** What the client is told. Both clients read the same format. */
+/** Formats the hook's standard output. Claude Code and Codex read the same format. */
 import { printable } from '../../../command-line/console.js';
 import type { LocalResult } from '../../../policy/local/requests.js';
 

@@ -4,17 +4,20 @@ import { shellWord } from '../../../command-line/shell-word.js';
 import { checkClaudeHook, hookSetting, trustCodexHook } from './hook-settings.js';
 import type { Setting } from './settings.js';
 
-/** What a client's settings are built from. */
+/** The inputs from which a client's settings are built. */
 export interface Target {
   readonly home: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The program and arguments that run `halod` with these words, for this device. */
+  /** Returns the full command line that runs `halod` with these arguments for this device. */
   readonly halod: (...words: string[]) => string[];
   readonly agent: string;
   readonly gatewayUrl: string;
   /** Whether every model of the client's dialect allows the provider's web search. */
   readonly allowsWebSearch: boolean;
-  /** Undefined if the policy does not decide local actions, so that a hook would deny them all. */
+  /**
+   * Undefined if the policy does not cover local actions. No hook is installed then, because it
+   * would deny every call.
+   */
   readonly hookMode: string | undefined;
   readonly mcp: readonly { readonly name: string; readonly url: string }[];
 }
@@ -25,7 +28,7 @@ export interface Client {
   readonly dialect: 'anthropic' | 'openai';
   /** Environment variables that take precedence over the settings. */
   readonly overrides: readonly string[];
-  /** The environment variable that moves its settings. */
+  /** The environment variable that overrides its settings directory. */
   readonly directoryVariable: string;
   /** The main settings file comes first. */
   settings(target: Target): Setting[];
@@ -55,7 +58,7 @@ export function movedDirectory(
   return directory ? resolve(directory) : undefined;
 }
 
-export function shellCommand(words: readonly string[]): string {
+function shellCommand(words: readonly string[]): string {
   return words.map(shellWord).join(' ');
 }
 
@@ -95,7 +98,7 @@ function codex(target: Target): Setting[] {
   const base = { name: 'Halos', base_url: `${target.gatewayUrl}/v1`, wire_api: 'responses' };
   return [
     { file, path: ['model_provider'], value: 'halos' },
-    // Codex offers this tool in every request, so the gateway would reject them all.
+    // Codex includes this tool in every request, so the gateway would otherwise reject them all.
     ...(target.allowsWebSearch ? [] : [{ file, path: ['web_search'], value: 'disabled' }]),
     { file, path: ['model_providers', 'halos'], value: { ...base, auth } },
     ...hookSettings(target, file),
@@ -112,7 +115,7 @@ function clientName(name: string): string {
   return name.replaceAll('.', '-');
 }
 
-/** By the name of the client, which is also its agent's name. */
+/** Keyed by the client's name, which is also its agent name. */
 export const CLIENTS = {
   'claude-code': {
     title: 'Claude Code',

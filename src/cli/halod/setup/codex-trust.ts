@@ -1,11 +1,11 @@
-/** Codex records its trust in a hook under the hook's position, so trust must move with it. */
+/** Codex keys its trust in a hook by the hook's list position, so a moved hook needs a new key. */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isTable, type Table, valueAt } from './table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
 export const TRUST = ['hooks', 'state'];
-/** The file, the group and the hook in it. */
+/** Captures the settings file, the index of the hook group, and the hook's index in that group. */
 const KEY = /^(.+):pre_tool_use:(\d+):(\d+)$/s;
 
 /** Call this after removing groups from the list `before`. Returns the changed paths. */

@@ -30,10 +30,13 @@ export interface Checked {
   readonly warning?: string;
 }
 
-/** Both clients have the same format. Without `onFailure`, a hook that cannot start allows all. */
+/**
+ * Both clients use this format. Without `onFailure`, every tool call is allowed if the hook cannot
+ * start.
+ */
 export function hookSetting(file: string, words: readonly string[]): Setting {
   const command = words.map(shellWord).join(' ');
-  // In alphabetical order, as Codex hashes it.
+  // The keys are in alphabetical order, because `trustCodexHook` must reproduce Codex's hash.
   const handler = { command, onFailure: 'block', timeout: TIMEOUT_SECONDS, type: 'command' };
   return { file, path: HOOKS, value: { hooks: [handler] }, isItem: true };
 }
@@ -44,8 +47,9 @@ export async function checkClaudeHook({ file }: Setting): Promise<Checked> {
 }
 
 /**
- * Codex silently skips a hook until its hash is recorded as trusted. The installed Codex is asked
- * for that hash, which also shows that it loads the hook. `setting` must be written already.
+ * Codex silently skips a hook until its hash is recorded as trusted. This queries the installed
+ * Codex for the hash, which also proves that it loads the hook, and otherwise computes it. The
+ * hook's setting must already be written.
  */
 export async function trustCodexHook(
   { file, value }: Setting,
@@ -69,7 +73,7 @@ export async function trustCodexHook(
 
 /** Undefined if Codex is not installed, or too old to list its hooks. */
 async function codexHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[] | undefined> {
-  // Without a PATH, Node would search its own.
+  // Without a PATH in `env`, Node would search a default one.
   if (env['PATH'] === undefined) return undefined;
   const child = spawn('codex', ['app-server'], { env, stdio: ['pipe', 'pipe', 'ignore'] });
   const lines = createInterface(child.stdout);

@@ -1,6 +1,6 @@
 /**
- * Enrolls this machine with the `halo up` that runs on it. Whoever can read its admin token could
- * create the enrollment token anyway.
+ * Enrolls this machine with a local `halo up`, using its admin token. This grants nothing new: a
+ * user who can read that token can already create enrollment tokens.
  */
 import { hostname } from 'node:os';
 import { printable } from '../../../command-line/console.js';
@@ -15,13 +15,16 @@ import { enroll } from '../enroll.js';
 import { ServerClient } from '../server-client.js';
 import type { Setup } from './setup.js';
 
-interface Wanted {
+interface EnrollOptions {
   readonly directory: string | undefined;
   readonly user: string | undefined;
 }
 
-/** Keeps an existing identity, unless the local server has started over and no longer knows it. */
-export async function enrollIfLocal({ directory, user }: Wanted, setup: Setup): Promise<void> {
+/** Keeps an existing identity, unless the local server was reset and no longer recognizes it. */
+export async function enrollIfLocal(
+  { directory, user }: EnrollOptions,
+  setup: Setup,
+): Promise<void> {
   const { state, console, host } = setup;
   const local = findLocalServer(directory);
   const identity = state.identity();

@@ -95,7 +95,7 @@ function otherItems(items: readonly unknown[], { value }: Setting): unknown[] {
   return items.filter((item) => !isSame(item, value));
 }
 
-/** Creates the tables on the way, and removes those that a removal leaves empty. */
+/** Creates missing parent tables, and removes those that a deletion leaves empty. */
 function put(table: Table, setting: Setting, value: unknown, depth = 0): void {
   const key = setting.path[depth] as string;
   let inner = value;

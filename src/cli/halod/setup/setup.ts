@@ -77,7 +77,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   console.out(lines.map((line) => `${printable(line)}\n`).join(''));
 }
 
-/** For other machines, so nothing depends on this one's paths. */
+/** Prints settings for use on other machines, so they contain none of this machine's paths. */
 export async function printSettings(setup: Setup, device: Device): Promise<void> {
   const { console } = setup;
   const halod = (...words: string[]) => ['halod', ...words];
@@ -114,7 +114,7 @@ async function targetOf(setup: Setup, device: Device): Promise<Target> {
   const { items = [] } = await device.client.retrying(() =>
     device.call<{ items: Catalog[] }>({ path: '/catalog' }),
   );
-  // A gateway's loopback address is useless on another machine.
+  // Prefers gateways with a public URL, because a loopback URL works only on the gateway's machine.
   const all = items
     .filter((one) => setup.gateway === undefined || one.name === setup.gateway)
     .toSorted((one, other) => Number(isLocal(one)) - Number(isLocal(other)));

@@ -4,7 +4,7 @@ import { isSame, isTable, type Table, valueAt } from './table.js';
 
 type Path = readonly string[];
 
-/** A header, a key with its value, or a line with neither, which has no path. */
+/** A table header or a key with its value. Blank lines and comments have no `path`. */
 interface Statement {
   readonly text: string;
   readonly path?: Path;
@@ -12,7 +12,10 @@ interface Statement {
 }
 
 const KEY = /^(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^="'])+/;
-/** Strings and comments, in which brackets and line breaks have no meaning; then those that do. */
+/**
+ * Matches brackets, braces and line breaks. Strings and comments are matched whole, so that such
+ * characters inside them are skipped.
+ */
 const TOKEN =
   /"""(?:[^\\]|\\.)*?"{3,5}|'{3}.*?'{3,5}|"(?:[^"\\]|\\.)*"|'[^']*'|#[^\n]*|[[\]{}\n]/gs;
 

@@ -1,4 +1,4 @@
-/** The parts that show calls and client sessions. */
+/** Shared components for calls and client sessions. */
 import type { VNode } from 'preact';
 import { path, type Query, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -12,7 +12,7 @@ import { UserLink } from '../links.js';
 import { dollars, type Scope } from '../spend/report.js';
 
 const RECENT_SESSIONS = 5;
-/** A UUID is recognized by its beginning. */
+/** The number of leading characters shown, which is enough to recognize a UUID. */
 const SESSION_SHOWN = 8;
 const NEUTRAL = /^(?:client_closed|approval_pending|confirmation_required|would_\w+)$/;
 
@@ -66,7 +66,7 @@ export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean })
   );
 }
 
-/** Links to what stopped the call, as far as the caller's roles allow. */
+/** Links to the call's decision, budget or kill, if the viewer's roles allow opening them. */
 export function CauseLinks({ call }: { readonly call: Call }): VNode {
   const { may } = useSession();
   const { decision, budget, subject = '', kill } = call;

@@ -1,4 +1,4 @@
-/** What the running gateways serve, at which prices, and how clients connect. */
+/** The models and prices of the running gateways, and client setup instructions. */
 import type { VNode } from 'preact';
 import { useResource } from '../../api/resource.js';
 import type { Catalog } from '../../api/types.js';

@@ -1,4 +1,4 @@
-/** A user's agents. Halos has no registry of agents: it learns them from authorization requests. */
+/** The agents that have acted for a user, derived from recent decisions in the audit log. */
 import type { VNode } from 'preact';
 import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

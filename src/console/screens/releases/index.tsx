@@ -175,7 +175,7 @@ function ReleaseList(): VNode {
   );
 }
 
-/** What keeps an active run from a verdict. */
+/** Explains why an active run has no verdict yet, or is waiting for approval. */
 function Notices({ trial: { state, reason, verdict } }: { readonly trial: Trial }): VNode | null {
   if (!['running', 'waiting', 'paused'].includes(state)) return null;
   const isWaiting = state === 'waiting';

@@ -7,9 +7,9 @@ import { View } from '../../components/view.js';
 import { compactAmount } from '../../text/format.js';
 import { DAY_MS, type Dimension, dollars, nameOf, type Scope, useSpend } from './report.js';
 
-/** As many as there are colors. */
+/** One series per chart color. */
 const SERIES_MAX = 6;
-/** Totals are kept no longer. */
+/** The server's retention period for daily totals. */
 const DAYS_MAX = 400;
 const LABEL = new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric', timeZone: 'UTC' });
 

@@ -8,7 +8,10 @@ import { DAY_MS, dollars } from './report.js';
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 
-/** Undefined unless a report can cover exactly what the budget counts. */
+/**
+ * The first day of the budget's current period. Undefined if a spend report cannot cover exactly
+ * the usage that the budget counts.
+ */
 function firstDayOf({ unit, models, period, zone = 'UTC', weekStart }: Budget): string | undefined {
   if (unit !== 'microusd' || models !== undefined) return undefined;
   const today = new Date(nowMs()).toLocaleDateString('sv-SE', { timeZone: zone });

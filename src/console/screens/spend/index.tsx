@@ -1,4 +1,4 @@
-/** Who spent what on which model: a daily chart and a ranking, in any grouping and period. */
+/** The spend report: a daily chart and a ranking, for any grouping and period. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { get, type Query, withQuery } from '../../api/client.js';

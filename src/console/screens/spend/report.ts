@@ -12,10 +12,10 @@ export type SpendItem = SpendReport['items'][number];
 const REPORT_POLL_MS = 15_000;
 export const DAY_MS = 86_400_000;
 
-/** Whose calls are shown. */
+/** Selects the calls to show. */
 export interface Scope {
   readonly filter: Query;
-  /** The signed-in user's own, which needs no role. */
+  /** Shows only the signed-in user's calls, which needs no role. */
   readonly isOwn?: boolean;
 }
 

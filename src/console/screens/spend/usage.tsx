@@ -1,4 +1,4 @@
-/** What one user, agent or team has spent and done, for their own screens. */
+/** The spend chart and recent sessions on the screen of a user, agent or team. */
 import type { VNode } from 'preact';
 import { withQuery } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
