@@ -20,10 +20,7 @@ function inPlace(name: string): string {
 t.test('the page shows the code that is run here', async (t) => {
   const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-  t.same(
-    shown,
-    ['schemas', 'contract', 'problems', 'state', 'audit-events', 'actor', 'routes'].map(inPlace),
-  );
+  t.same(shown, ['contract', 'actor'].map(inPlace));
 });
 
 onEachBackend(

@@ -23,7 +23,9 @@ keepAlive(t);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
 const LINES_MAX = 30;
-const PAGE = readFileSync(join(ROOT, 'docs/guides/budgets.md'), 'utf8');
+const PAGE = ['guides/budgets.md', 'reference/budget-api.md']
+  .map((page) => readFileSync(join(ROOT, 'docs', page), 'utf8'))
+  .join('\n');
 const [PROGRAM = '', COST_OF_THREE = ''] = [...PAGE.matchAll(/```js\n([\s\S]*?)```/g)].map(
   ([, block]) => block,
 );

@@ -134,7 +134,7 @@ t.test('two replicas start as documented and share their state', skip, async (t)
     t.equal(statSync(join(secrets, name)).mode & 0o077, 0, `${name} is private`);
   }
   await checkRights(t, server);
-  t.match(second, '--listen 127.0.0.1:8081 --metrics-listen 127.0.0.1:9466');
+  t.match(second, '--listen 127.0.0.1:8081 --metrics-listen 127.0.0.1:9474');
   const one = await startReplica(t, first, env);
   const other = await startReplica(t, second, env);
   const check = checking
