@@ -71,7 +71,9 @@ const ALONE = [
   'server/shutdown-deadline',
   'server/unready',
   'storage/postgres-timing',
-].map((name) => `${name}.system.test.js`);
+]
+  .map((name) => `${name}.system.test.js`)
+  .concat('load/open-loop.long.test.js');
 
 /** What the portable front end emulates is in these, so they run on both. */
 const ON_BOTH_FRONTS = [

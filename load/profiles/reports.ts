@@ -2,11 +2,12 @@
  * The requests of the Spend, Activity, person, agent and team screens on 400 days of totals and a
  * thousand calls per user, and admissions while the largest report runs without a pause.
  */
+
+import { CallDocuments } from '../../src/actors/spending/calls/call-documents.js';
 import type { Call } from '../../src/actors/spending/calls/contract.js';
 import { Days } from '../../src/actors/spending/calls/days.js';
 import { dailyTotals } from '../../src/actors/spending/calls/state.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
-import { CallDocuments } from '../../src/storage/call-documents.js';
 import { DAY_MS, TOTALS_DAYS } from '../../src/storage/call-store.js';
 import type { Store } from '../../src/storage/store.js';
 import { postJson } from '../data/devices.js';

@@ -2,19 +2,6 @@ import { join } from 'node:path';
 import t from 'tap';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
-t.test('device churn on two replicas causes no incorrect response', async (t) => {
-  const directory = folder(t);
-  const json = join(directory, 'report.json');
-  const ended = await run(
-    directory,
-    ...['device-auth-churn', '--rate', '300', '--duration', '2', '--devices', '40'],
-    ...['--json', json],
-  );
-  const { kinds, facts } = checkedReport(t, ended, json);
-  t.ok(facts['sent']! >= 600 && kinds!.some(({ kind }) => kind === 'enroll'));
-  t.match(ended.stderr, /seed \d+/);
-});
-
 t.test('session and device authentication are compared on one server', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
@@ -51,18 +38,6 @@ t.test('posture enforcement, reports and startup are measured', async (t) => {
     json,
   );
   for (const name of ['cpuOfDeviceAuth', 'p95Ratio', 'replayRatio']) t.ok(facts[name]! > 0, name);
-});
-
-t.test('the overload profile runs and reports its results', async (t) => {
-  const directory = folder(t);
-  const json = join(directory, 'report.json');
-  const ended = await run(
-    directory,
-    ...['overload', '--duration', '1', '--devices', '40', '--json', json],
-  );
-  const { facts } = checkedReport(t, ended, json);
-  t.ok(facts['capacityPerSecond']! > 0 && facts['acceptedPerSecond']! > 0);
-  t.ok(facts['revocations']! > 0 && facts['rssPeakMb']! >= facts['rssBeforeMb']!);
 });
 
 t.test('audit events are enqueued and appended, and the audit log verifies', async (t) => {

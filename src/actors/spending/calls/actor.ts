@@ -17,10 +17,10 @@ import {
 import { isWriteOf } from '../../../runtime/actors/contract.js';
 import { refused } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { CallDocuments } from '../../../storage/call-documents.js';
 import { type CallStore, DAY_MS } from '../../../storage/call-store.js';
 import type { Store } from '../../../storage/store.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import { CallDocuments } from './call-documents.js';
 import { type AddCalls, calls, type ListCalls, type ReportRequest } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';

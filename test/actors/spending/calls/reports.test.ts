@@ -1,10 +1,11 @@
 /** Call records and spend reports give the same results on both backends. */
+
+import { CallDocuments } from '../../../../src/actors/spending/calls/call-documents.js';
 import { type Call, calls } from '../../../../src/actors/spending/calls/contract.js';
 import { addDays, Days } from '../../../../src/actors/spending/calls/days.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
-import { CallDocuments } from '../../../../src/storage/call-documents.js';
 import { DAY_MS } from '../../../../src/storage/call-store.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 

@@ -2,9 +2,8 @@
  * Call records and daily totals as documents, for a backend with a single process. Queries run on a
  * copy in memory, which is loaded on first use, so that it does not delay startup.
  */
-import { CodedError } from '../runtime/failure.js';
-import type { Clock } from '../runtime/time/clock.js';
-import { CallIndex } from './call-index.js';
+import { CodedError } from '../../../runtime/failure.js';
+import type { Clock } from '../../../runtime/time/clock.js';
 import {
   addMeasures,
   BATCH_KEPT_MS,
@@ -21,8 +20,14 @@ import {
   type SpendRow,
   type StoredCall,
   TOTALS_DAYS,
-} from './call-store.js';
-import { type DocumentChange, documentName, type Store, type StoredDocument } from './store.js';
+} from '../../../storage/call-store.js';
+import {
+  type DocumentChange,
+  documentName,
+  type Store,
+  type StoredDocument,
+} from '../../../storage/store.js';
+import { CallIndex } from './call-index.js';
 
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
 /** Documents per read or deletion: a few milliseconds of work. */
