@@ -3,7 +3,7 @@
  * threads.
  */
 
-/** Upper bounds in milliseconds: from a catch-up on loopback to the longest deadline. */
+/** Upper bounds in milliseconds, from a catch-up read on loopback to a call near its deadline. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 5000,
 ];

@@ -14,7 +14,9 @@ export interface ProblemFacts {
    * 503 has one.
    */
   readonly retryAfterSeconds?: number;
-  /** Marks an invalid credential, which counts as a failed attempt. Names what was attempted. */
+  /**
+   * Marks an invalid credential, which counts as a failed attempt. The value is its `FailureClass`.
+   */
   readonly failedAttempt?: string;
   /** Markdown, as is `usualCause`. */
   readonly meaning: string;

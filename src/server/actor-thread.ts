@@ -47,7 +47,7 @@ export interface ActorThreadData {
   readonly policyDir: string | null;
 }
 
-const { name, events, data, left } = threadStart<ActorThreadData>();
+const { name, events, data, retained } = threadStart<ActorThreadData>();
 const log = openLog(name, data.logLevel);
 const clock = systemClock;
 const random = systemRandom;
@@ -58,15 +58,15 @@ const policySource =
   data.policyDir === null
     ? undefined
     : new PolicyWatch(data.policyDir, clock, policyPool(), log, {
-        last: left as CheckedPolicy | undefined,
-        leave: (value) => {
-          events.postMessage({ type: 'leaves', value });
+        last: retained as CheckedPolicy | undefined,
+        retain: (value) => {
+          events.postMessage({ type: 'retain', value });
           const shared: SharedSettings = {
             digest: value.digest,
             files: value.ready?.settings ?? {},
             timeZone: value.ready?.timeZone,
           };
-          events.postMessage({ type: 'shares', name: value.digest, value: shared });
+          events.postMessage({ type: 'share', name: value.digest, value: shared });
         },
       });
 const settings = new AcceptedSettings(data.policyDir !== null);

@@ -94,7 +94,7 @@ const control: FrontControl = {
   attach: (thread: string, hosted: readonly string[], port: MessagePort) => {
     actors.attach(thread, hosted, port);
   },
-  heard: (shared) => settings.accept(shared as SharedSettings),
+  receiveShared: (shared) => settings.accept(shared as SharedSettings),
   detach: (thread: string) => actors.detach(thread),
   update: (update: FrontUpdate) => {
     updatedAtMs = systemClock.monotonicMs();

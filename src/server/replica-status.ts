@@ -62,7 +62,10 @@ export class StatusPublisher {
     });
   }
 
-  /** Removes the document at shutdown, so that a rollout is not reported as a failure. */
+  /**
+   * Removes the published status at shutdown, so that a rolling restart is not reported as a
+   * failure.
+   */
   async withdraw(): Promise<void> {
     this.isWithdrawn = true;
     await this.writing;

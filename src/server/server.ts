@@ -97,7 +97,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     return super.stop();
   }
 
-  /** Leases go first, so that another replica leads while this one finishes its requests. */
+  /** Releases leases first, so that another replica leads while this one finishes its requests. */
   protected override stepsBeforeDrain(): ReadonlyArray<() => Promise<unknown> | undefined> {
     return [
       () => this.leadership?.stop(),
@@ -219,9 +219,9 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private readinessHooks(supervisor: Supervisor<FrontControl>): ReadinessHooks {
     return {
       problems: async () => {
-        const { actors, store, heard, problems } = await supervisor.inspect();
+        const { actors, store, sharedNames, problems } = await supervisor.inspect();
         this.actors = actors;
-        this.settingsDigests = heard;
+        this.settingsDigests = sharedNames;
         this.hintsListening = (store['hintsListening'] ?? 0) > 0;
         return [...problems, ...policyProblems(actors), ...evidenceProblems(actors)];
       },
@@ -268,7 +268,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     };
   }
 
-  /** The metrics of whatever else runs in this process. */
+  /** Lets a subclass add the metrics of other components in this process. */
   protected async moreMetrics(): Promise<MetricsSnapshot['others']> {
     return [];
   }

@@ -13,7 +13,9 @@ import type { KnownTokens } from './token-files.js';
 
 export interface FrontOptions extends KnownTokens {
   readonly host: string;
-  /** If not 0, all HTTP threads share the port. The main thread first checks that it is free. */
+  /**
+   * All HTTP threads share it, after the main thread has checked that it is free. Tests may pass 0.
+   */
   readonly port: number;
   /** Addresses or CIDRs whose `Forwarded` and `X-Forwarded-For` headers are trusted. */
   readonly trustedProxies: readonly string[];

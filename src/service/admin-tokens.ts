@@ -1,8 +1,8 @@
 /**
  * Loads `--admin-token-file` at startup, creates it if missing, and reloads it when its content
  * changes, so that tokens rotate without a restart. It polls, because a file watcher misses the
- * symbolic link swap that orchestrators use to update a mounted secret. A folder holds one token
- * per file.
+ * symbolic link swap that orchestrators use to update a mounted secret. The path may also be a
+ * folder of token files.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -168,7 +168,7 @@ async function makeIfMissing(path: string, kind: SecretKind, random: Random): Pr
 
 interface ReadTokens {
   readonly tokens: readonly AdminToken[];
-  /** Equal if and only if the names and tokens are. */
+  /** Equal if and only if the names, roles and tokens are. */
   readonly fingerprint: string;
 }
 
@@ -191,7 +191,7 @@ function withPath(path: string, error: unknown): unknown {
   return new CodedError(error.code, `${path}: ${error.message}`);
 }
 
-/** One token per file, named by the file. */
+/** Reads every token file in the folder. An unnamed token takes its file's name. */
 async function readFolder(path: string): Promise<AdminToken[]> {
   const names = (await readdir(path)).filter((name) => !IGNORED_FILE.test(name)).sort();
   const found: FoundToken[] = [];

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { posix } from 'node:path';
 import { usableMemoryBytes } from './heap.js';
 
-/** A core gets about one thread, and a thread's heap limit is at least this. */
+/** Each core gets about one thread, and a thread's heap limit is at least this. */
 const MEMORY_BYTES_PER_CORE = 256 * 1_048_576;
 const CGROUPS = '/sys/fs/cgroup';
 

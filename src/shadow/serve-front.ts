@@ -97,7 +97,7 @@ function controlOf({ front, worker, actors, killed }: Parts): ShadowFrontControl
       actors.attach(thread, hosted, port);
     },
     detach: (thread: string) => actors.detach(thread),
-    heard: () => undefined,
+    receiveShared: () => undefined,
     update: ({ readiness, tokens }) => front.update(readiness, tokens),
     snapshot: () => ({
       ...front.snapshot(),

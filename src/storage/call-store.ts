@@ -1,6 +1,6 @@
 /**
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
- * use documents. One caller uses it, and makes one call at a time.
+ * use documents. Only the calls actor uses it, and never concurrently.
  */
 import { parseNumberedId } from '../runtime/numbered-id.js';
 
@@ -32,7 +32,7 @@ export type CallFilter = { readonly [Name in (typeof CALL_FILTERS)[number]]?: st
 /** As a filter, this outcome matches every one but `ok`. */
 export const FAILED = 'failed';
 
-/** Its other fields are stored as they are. */
+/** A call record. Fields that are not declared here are stored unchanged. */
 export interface StoredCall extends CallFilter {
   readonly atMs: number;
   readonly requestId: string;
@@ -47,7 +47,7 @@ export interface NewCalls {
   /** A batch with an ID is added at most once. */
   readonly batchId: string | undefined;
   readonly records: readonly StoredCall[];
-  /** To be added to the stored ones. No two have the same day and key. */
+  /** Amounts to add to the stored totals. No two have the same day and key. */
   readonly totals: readonly DailyTotal[];
 }
 
@@ -59,7 +59,7 @@ export interface SpendQuery {
   readonly filter: { readonly [Name in Dimension]?: string | undefined };
   /** Every other value of this dimension is grouped as null. */
   readonly only?: { readonly dimension: Grouping; readonly values: readonly string[] };
-  /** More groups than this may be left out. */
+  /** The result may be incomplete once it has more than this many groups. */
   readonly limit: number;
 }
 
@@ -103,7 +103,10 @@ export interface CallStore {
   calls(query: CallQuery): Promise<StoredCall[]>;
   /** The sessions of the newest `SESSION_CALLS_MAX` matching calls, most recently active first. */
   sessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
-  /** Deletes a bounded part of what is too old or too much. Returns true if more may be left. */
+  /**
+   * Deletes a bounded batch of rows that exceed the retention limits. Returns true if more may be
+   * left.
+   */
   prune(retention: Retention): Promise<boolean>;
 }
 
@@ -111,11 +114,14 @@ export interface CallStore {
 export const SESSION_CALLS_MAX = 5_000;
 export const DAY_MS = 86_400_000;
 export const TOTALS_DAYS = 400;
-/** A day longer than gateways retry a batch. */
+/** How long a batch ID is kept for deduplication: a day longer than gateways retry a batch. */
 export const BATCH_KEPT_MS = 8 * DAY_MS;
 const SERIES_HEX_DIGITS = 256;
 
-/** The batch's bit among those of its series. An ID that is not numbered is its own series. */
+/**
+ * The series and bit under which a batch is marked as added (`numbered-id.ts`). Any other kind of
+ * ID gets a series of its own.
+ */
 export function batchBit(batchId: string): { readonly series: string; readonly bit: bigint } {
   const { series = `=${batchId}`, number = 0 } = parseNumberedId(batchId) ?? {};
   return { series, bit: 1n << BigInt(number) };
@@ -129,7 +135,7 @@ export function noMeasures(): Measures {
   return Object.fromEntries(MEASURES.map((name) => [name, 0])) as Measures;
 }
 
-/** Written out, because reports run it for every row. */
+/** Unrolled instead of looping over `MEASURES`, because reports run it for every row. */
 export function addMeasures(sum: Measures, more: Measures): void {
   sum.calls += more.calls;
   sum.inputTokens += more.inputTokens;

@@ -55,10 +55,10 @@ export async function openStore(
       return new FileStore(source.connection, environment.clock);
     }
     case 'postgres': {
-      const { openPostgresStore } = await import('./postgres/postgres-store.js');
+      const { PostgresStore } = await import('./postgres/postgres-store.js');
       const { backend: _, ...options } = source;
       const evidenced = evidence === undefined ? {} : { evidence };
-      return openPostgresStore({ ...options, ...environment, ...evidenced });
+      return new PostgresStore({ ...options, ...environment, ...evidenced });
     }
   }
 }
@@ -70,21 +70,18 @@ export interface Hints {
   close(): Promise<void>;
 }
 
-/** Notifications need PostgreSQL, and a connection that bypasses any pooler. */
-export function canHint(source: StoreSource): boolean {
-  return source.backend === 'postgres' && (source.directUrl !== undefined || !source.pooled);
-}
-
 /**
- * Starts listening, or returns undefined unless `canHint`. `onHint` receives the stream, or
- * undefined if any may have changed. Uses one connection in addition to the store's share.
+ * Starts listening. Returns undefined without PostgreSQL and a connection that bypasses any pooler.
+ * `onHint` receives the stream, or undefined if any may have changed. Uses one connection in
+ * addition to the store's share.
  */
 export async function openHints(
   source: StoreSource,
   environment: StoreEnvironment,
   onHint: (stream: string | undefined) => void,
 ): Promise<Hints | undefined> {
-  if (source.backend !== 'postgres' || !canHint(source)) return undefined;
+  if (source.backend !== 'postgres') return undefined;
+  if (source.pooled && source.directUrl === undefined) return undefined;
   const { clientConfig } = await import('./postgres/connection/client-config.js');
   const { NotificationListener } = await import('./postgres/connection/listener.js');
   const { url, directUrl, insecureTls, urlFiles, currentServer } = source;

@@ -1,6 +1,6 @@
 /**
- * The checkpoints that this replica has published, which are binding. They are kept outside the
- * database, so that a restore to a point before one of them is detected.
+ * The checkpoints that this replica has published, which the audit log must continue to contain.
+ * They are kept outside the database, so that a restore to a point before one of them is detected.
  */
 
 export interface PublishedCheckpoint {
@@ -10,7 +10,10 @@ export interface PublishedCheckpoint {
   readonly hash: string;
 }
 
-/** Per audit log. The newest is binding; older ones show how far a restored log still matches. */
+/**
+ * Per audit log. The newest detects a restore; older ones show how far the restored log still
+ * matches.
+ */
 const CHECKPOINTS_KEPT_MAX = 16;
 /** Over all audit logs, about 100 KB. Those of the least recently updated log are dropped first. */
 const ALL_KEPT_MAX = 512;
@@ -47,7 +50,7 @@ export function withoutLost(
   return kept.filter(({ hash }) => !hashes.has(hash));
 }
 
-/** For simulations, and processes that publish nothing. */
+/** For tests and simulations. */
 export function checkpointsInMemory(
   before: readonly PublishedCheckpoint[] = [],
 ): PublishedCheckpoints {

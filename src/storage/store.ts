@@ -292,7 +292,7 @@ export interface Store {
   commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed>;
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
-  /** Absent if the backend has no tables for them. They are then kept as documents. */
+  /** Dedicated tables for call records and totals. If absent, they are stored as documents. */
   readonly callTables?: CallStore;
   /** All leases, including expired ones, sorted by name. */
   leases(): Promise<LeaseRow[]>;

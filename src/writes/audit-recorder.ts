@@ -29,7 +29,7 @@ export interface EvidenceRecorder {
   /**
    * Masks and encodes an event under a new ref. Throws `evidence_too_large` or `evidence_invalid`.
    */
-  event(act: Attribution): EvidenceEvent;
+  event(attribution: Attribution): EvidenceEvent;
   /**
    * Masks text as it would be masked in an event field of that name, for storing outside the audit
    * log.

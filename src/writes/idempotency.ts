@@ -13,14 +13,18 @@ import { idempotencyProblems } from './idempotency-problems.js';
 /** An `Idempotency-Key`, as an HTTP thread passes it to an actor. */
 export interface Idempotency {
   /**
-   * The caller: `admin:<name>`, `user:<name>`, `enrollment:<token digest>` or `device:<ID in the
-   * path>`. A device is named by its ID, because its idempotency key must outlive the credential it
-   * was sent with.
+   * The caller, such as `admin:<name>`, `user:<name>`, `gateway:<ID>`, `enrollment:<token digest>`
+   * or `device:<ID in the path>`. A device is named by its ID, because its idempotency key must
+   * outlive the credential it was sent with.
    */
   readonly principal: string;
-  /** Method, path and the client's key, joined by a space. */
+  /**
+   * Identifies the call. For an HTTP request: the method, path and client's key, joined by spaces.
+   */
   readonly call: string;
-  /** HMAC of the canonical body, hexadecimal. */
+  /**
+   * A hexadecimal fingerprint of the input. For an HTTP request: the HMAC of its canonical body.
+   */
   readonly bodyHmac: string;
 }
 
@@ -37,7 +41,7 @@ export interface IdempotencyRow<Answer> {
   readonly bodyHmac: string;
   /** The response without its secrets, which are stored only as digests. */
   readonly answer?: Answer;
-  /** The call's audit event. */
+  /** The ref of the call's audit event. */
   readonly ref?: string;
   readonly superseded?: true;
 }

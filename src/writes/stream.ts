@@ -205,7 +205,7 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
   };
 }
 
-/** The parts that pass to the behavior unchanged. */
+/** Forwards the optional parts to the behavior, with defaults for those that are absent. */
 function hooksOf<C extends ActorContract, State, Draft, Settings>(
   parts: StreamParts<C, State, Draft, Settings>,
 ): Pick<StreamBehavior<State, StorageTypes>, Hook> {

@@ -102,15 +102,16 @@ t.test('shared state reaches all threads, including those that start later', asy
   const all = { 'actors-0': 'word', 'front-0': 'word' };
   const receivedByAll = async () => {
     let received = {};
-    while (Object.keys(received).length < 2) ({ heard: received } = await supervisor.inspect());
+    while (Object.keys(received).length < 2)
+      ({ sharedNames: received } = await supervisor.inspect());
     return received;
   };
   t.same(await receivedByAll(), all);
-  t.equal(await ask('heard'), 'a new word');
+  t.equal(await ask('lastShared'), 'a new word');
   await ask('exit');
   await untilAnswered(ask);
   t.same(await receivedByAll(), all);
-  t.equal(await ask('heard'), 'a new word', 'its successor was notified');
+  t.equal(await ask('lastShared'), 'a new word', 'its successor was notified');
 });
 
 for (const death of ['exit', 'throw', 'exhaust-memory']) {
@@ -179,7 +180,7 @@ t.test('a thread that never finishes loading fails the start', async (t) => {
       random: systemRandom,
       log: silentLog,
       onFatal: (reason) => fatal.push(reason),
-      answers: { ...IMPATIENT, loadWithinMs: 200 },
+      pingTimeouts: { ...IMPATIENT, loadWithinMs: 200 },
     },
     async () => undefined,
   );

@@ -9,10 +9,10 @@ export interface KnownCredentials {
 }
 
 /**
- * `Asked` holds the request data that is needed after the request's handler has returned. Methods
- * without an `asked` parameter run inside that handler, and read `currentHeaders`.
+ * `RequestData` is what must be copied from a request for use after its handler has returned.
+ * Methods without it as a parameter run inside that handler, and read `currentHeaders`.
  */
-export interface Credentials<Answer extends Allowed, Asked> {
+export interface Credentials<Answer extends Allowed, RequestData> {
   /** Served for any method. A trailing `/*` matches all subpaths. */
   readonly paths: readonly string[];
 
@@ -20,7 +20,7 @@ export interface Credentials<Answer extends Allowed, Asked> {
   digest(req: HttpRequest, known: KnownCredentials): string;
 
   /** Captures the request data for later use. Called after `digest`. */
-  asked(method: string, req: HttpRequest): Asked;
+  capture(method: string, req: HttpRequest): RequestData;
 
   /** The error for a request whose `digest` was ''. */
   missingCredentialError(): ProblemResponse;
@@ -28,13 +28,13 @@ export interface Credentials<Answer extends Allowed, Asked> {
   allowed(packed: string): Answer;
 
   /** After the actor denies a credential, returns the error to send or the next digest to try. */
-  afterDenial(asked: Asked, refusal: ProblemResponse): ProblemResponse | string;
+  afterDenial(request: RequestData, denial: ProblemResponse): ProblemResponse | string;
 
   /**
-   * Denies an authenticated caller. Without `asked`, it evaluates the current handler's request.
+   * Denies an authenticated caller. Without `request`, it evaluates the current handler's request.
    */
-  authorize?(allowed: Answer, asked?: Asked): ProblemResponse | undefined;
+  authorize?(allowed: Answer, request?: RequestData): ProblemResponse | undefined;
 
   /** A URL to redirect to instead of sending the error. */
-  redirectUrl?(asked: Asked, problem: Problem): string | undefined;
+  redirectUrl?(request: RequestData, problem: Problem): string | undefined;
 }

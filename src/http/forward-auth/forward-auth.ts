@@ -48,18 +48,18 @@ interface Endpoint {
   readonly durationMs: Histogram;
 }
 
-class Pending<Answer extends Allowed, Asked> implements PendingAuthentication {
+class Pending<Answer extends Allowed, RequestData> implements PendingAuthentication {
   /** The response was sent or the client disconnected, so nothing more may be written. */
   isDone = false;
   isCached = false;
   readonly accept = currentHeaders.accept;
 
   constructor(
-    private readonly forwardAuth: ForwardAuth<Answer, Asked>,
+    private readonly forwardAuth: ForwardAuth<Answer, RequestData>,
     readonly endpoint: Endpoint,
     readonly res: HttpResponse,
     readonly startedMs: number,
-    readonly asked: Asked,
+    readonly request: RequestData,
     public digest: string,
     readonly requestId: string,
     readonly traceparent: string,
@@ -82,7 +82,7 @@ export interface ForwardAuthHost {
 }
 
 /** Serves one kind of credential. Its only state is the cache and the requests in flight. */
-export class ForwardAuth<Answer extends Allowed, Asked> {
+export class ForwardAuth<Answer extends Allowed, RequestData> {
   private readonly cache: CredentialCache<Answer>;
   private readonly host: ExchangeHost;
   private readonly failures: FailureCounter;
@@ -91,7 +91,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
 
   constructor(
     actor: AuthenticatingActor,
-    private readonly credentials: Credentials<Answer, Asked>,
+    private readonly credentials: Credentials<Answer, RequestData>,
     { exchanges, failures, clock }: ForwardAuthHost,
   ) {
     this.host = exchanges;
@@ -165,7 +165,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
         endpoint,
         res,
         this.clock.nowMs(),
-        credentials.asked(endpoint.method, req),
+        credentials.capture(endpoint.method, req),
         digest,
         currentHeaders.requestId,
         currentHeaders.traceparent,
@@ -193,7 +193,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  answer(pending: Pending<Answer, Asked>, answer: unknown, freshSinceMs: number): void {
+  answer(pending: Pending<Answer, RequestData>, answer: unknown, freshSinceMs: number): void {
     if (pending.isDone) return;
     try {
       if (isFailure(answer) || (!pending.isCached && typeof answer !== 'string')) {
@@ -209,9 +209,9 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  private onActorDenial(pending: Pending<Answer, Asked>, failure: Failure): void {
+  private onActorDenial(pending: Pending<Answer, RequestData>, failure: Failure): void {
     const { retryAfterSeconds, about } = failure;
-    const next = this.credentials.afterDenial(pending.asked, {
+    const next = this.credentials.afterDenial(pending.request, {
       problem: problemFor(failure.failure, this.host.catalog),
       ...(about === undefined ? {} : { about }),
       extras: retryAfterSeconds === undefined ? {} : { retryAfterSeconds },
@@ -241,8 +241,8 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     endpoint.durationMs.observe(0);
   }
 
-  private allow(pending: Pending<Answer, Asked>, allowed: Answer): void {
-    const objection = this.credentials.authorize?.(allowed, pending.asked);
+  private allow(pending: Pending<Answer, RequestData>, allowed: Answer): void {
+    const objection = this.credentials.authorize?.(allowed, pending.request);
     if (objection !== undefined) {
       this.deny(pending, objection);
       return;
@@ -265,7 +265,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     if (fields !== undefined) this.host.log.debug(fields, 'Request authenticated.');
   }
 
-  private deny(pending: Pending<Answer, Asked>, denial: ProblemResponse): void {
+  private deny(pending: Pending<Answer, RequestData>, denial: ProblemResponse): void {
     const failureClass = failureClassOf(denial.problem);
     if (failureClass === undefined) {
       this.writeDenial(pending, denial);
@@ -281,11 +281,11 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     });
   }
 
-  private writeDenial(pending: Pending<Answer, Asked>, denial: ProblemResponse): void {
+  private writeDenial(pending: Pending<Answer, RequestData>, denial: ProblemResponse): void {
     const { code } = denial.problem;
-    const { endpoint, res, incoming, asked } = pending;
+    const { endpoint, res, incoming, request } = pending;
     const requestId = this.requestIdOf(pending);
-    const location = this.credentials.redirectUrl?.(asked, denial.problem);
+    const location = this.credentials.redirectUrl?.(request, denial.problem);
     const response = {
       ...(location === undefined
         ? errorResponse(denial, requestId, pending.accept)
@@ -304,14 +304,14 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     log.info(fields, 'Request completed.');
   }
 
-  private abort(pending: Pending<Answer, Asked>): void {
+  private abort(pending: Pending<Answer, RequestData>): void {
     pending.incoming?.abort();
     if (pending.isDone) return;
     this.settle(pending);
     this.host.metrics.aborted += 1;
   }
 
-  private settle(pending: Pending<Answer, Asked>): void {
+  private settle(pending: Pending<Answer, RequestData>): void {
     pending.isDone = true;
     this.host.metrics.inFlight -= 1;
   }
@@ -327,14 +327,14 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
     }
   }
 
-  private requestIdOf({ requestId }: Pending<Answer, Asked>): string {
+  private requestIdOf({ requestId }: Pending<Answer, RequestData>): string {
     return requestId !== '' && isValidRequestId(requestId)
       ? requestId
       : this.host.requestIds.next();
   }
 
   private logFields(
-    pending: Pending<Answer, Asked>,
+    pending: Pending<Answer, RequestData>,
     status: number,
     requestId: string,
   ): Record<string, unknown> {
@@ -353,7 +353,7 @@ export class ForwardAuth<Answer extends Allowed, Asked> {
   }
 
   /** Call this before responding. Afterward the library no longer has the address. */
-  private clientOf({ res, forwarded, xForwardedFor }: Pending<Answer, Asked>): string {
+  private clientOf({ res, forwarded, xForwardedFor }: Pending<Answer, RequestData>): string {
     return this.host.addresses.of(res.getRemoteAddress(), { forwarded, xForwardedFor });
   }
 }

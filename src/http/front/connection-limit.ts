@@ -17,7 +17,7 @@ import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
  * connections are not evicted.
  */
 export const CROWDED_SHARE = 0.8;
-/** How often a paused thread checks for capacity, which matches how often clients retry. */
+/** How often a paused thread checks whether it can accept connections again. */
 const POLL_MS = 250;
 /** The overload counts as ended after this long without a pause. */
 const QUIET_MS = 10_000;

@@ -83,7 +83,7 @@ export type Handler = (res: HttpResponse, req: HttpRequest) => void;
 
 export type ListenSocket = object;
 
-/** Routes end in a literal segment, or in `/*`. */
+/** A route pattern is a literal path, or a prefix followed by `/*`. */
 export interface TemplatedApp {
   get(pattern: string, handler: Handler): TemplatedApp;
   post(pattern: string, handler: Handler): TemplatedApp;

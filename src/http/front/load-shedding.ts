@@ -27,8 +27,8 @@ import { isValidRequestId, type RequestIds } from '../request/request-id.js';
 import type { HttpResponse } from './front-library.js';
 
 /**
- * How long an iteration keeps accepting requests even beyond its allowance. It shrinks in
- * proportion to the allowance.
+ * For this long, an iteration accepts requests even beyond its allowance. It shrinks in proportion
+ * to the allowance.
  */
 export const ACCEPT_WINDOW_MS = 1;
 /**

@@ -33,8 +33,8 @@ type LowerLayerCode = Exclude<RuntimeCode | StoreCode | EvidenceCode, keyof type
  */
 const RETRY_AFTER_SECONDS = 1;
 /**
- * The documented `Retry-After` is a block's full duration. The limiter supplies the actual
- * remaining time.
+ * The `Retry-After` that the docs show: the whole time for which an address is blocked. Responses
+ * carry the limiter's remaining time instead.
  */
 const BLOCK_SECONDS = 60;
 

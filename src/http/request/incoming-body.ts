@@ -25,7 +25,9 @@ import {
 const STALL_MS = 50;
 /** A response waits at most this many intervals: 2 s, since the bundled proxies time out at 3 s. */
 const WAIT_INTERVALS_MAX = 40;
-/** The most bytes to discard after an early response, as when a file goes to the wrong route. */
+/**
+ * The most bytes to discard after an early response, such as to a file uploaded to the wrong route.
+ */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
 /** The longest time to keep discarding. By then the library drops clients slower than 16 KB/s. */
 const DROPPING_MAX_MS = 10_000;

@@ -191,7 +191,10 @@ export class Exchange {
     this.settle(SWITCHING_PROTOCOLS, undefined);
   }
 
-  /** Sends JSON, or only headers if `body` is ''. At most one response is ever written. */
+  /**
+   * Sends the response, as JSON unless `headers` has a content type. Ignored if one was already
+   * sent.
+   */
   answer(status: number, headers = NO_HEADERS, body: string | Buffer = ''): void {
     let text = '';
     if (status !== 204 && !isRedirection(status) && headers['content-type'] === undefined) {

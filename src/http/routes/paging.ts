@@ -62,8 +62,8 @@ export interface Paging<Position> {
 }
 
 /**
- * `what` is the plural name of the items. The default page size is 100 and the maximum 500, which
- * stays well under a megabyte even with full-length names.
+ * `what` is the plural name of the items. Unless overridden, the default page size is 100 and the
+ * maximum 500, which stays well under a megabyte even with full-length names.
  */
 export function paging<Position>(
   what: string,

@@ -224,10 +224,13 @@ function isBoundedByMailbox({ call: { route, exchange }, bearer }: AcceptedCall)
   return isKnownGateway && route.isFrequent === true && isSmall;
 }
 
-/** A kill or a revocation may end the overload, and health checks must get through. */
+/**
+ * Exempt from load shedding: administrative writes, because a kill or a revocation may end the
+ * overload, and public routes, such as health checks.
+ */
 function mayEndOverload({ call: { route }, bearer, session }: AcceptedCall): boolean {
   const kind = typeof bearer === 'object' ? bearer.kind : undefined;
-  // An invalid session costs as much as an invalid token: one actor call.
+  // The session is not verified yet, so an invalid one is exempt too. It costs one actor call.
   const mayAdminister = kind === 'admin' || kind === 'scim' || session !== undefined;
   return route.callers[0] === 'anyone' || (mayAdminister && route.method !== 'GET');
 }

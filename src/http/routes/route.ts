@@ -79,7 +79,7 @@ export interface Answer {
   /** Additional headers, in visible ASCII. */
   readonly headers?: ResponseHeaders;
   readonly stream?: AnswerStream;
-  /** The audit ref, for the access log. */
+  /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
 }
 

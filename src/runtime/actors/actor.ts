@@ -59,7 +59,7 @@ export interface ActorHandlers {
   write(batch: readonly WriteAsk[]): Promise<readonly unknown[]>;
   /** Overrides the response to a call that timed out in the queue behind the batch `running`. */
   expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
-  /** Called about every `BACKGROUND_PERIOD_MS` while running, never concurrently with itself. */
+  /** Called about every `backgroundPeriodMs` while running, never concurrently with itself. */
   background?(): Promise<void>;
   /**
    * Flushes and releases resources. Idempotent; no handler is called afterward. `isReplaced` is
@@ -93,10 +93,9 @@ export interface ActorBounds {
   readonly backgroundPeriodMs: number;
 }
 
-/** Every queue that API requests reach holds a burst of this many. */
+/** Every queue that API requests reach must accept a burst of this many calls. */
 export const BURST_DEPTH = 2_048;
 
-/** Background work is for flushes that no caller waits for. */
 export const BACKGROUND_PERIOD_MS = 1_000;
 
 /**

@@ -10,7 +10,8 @@ import type { Clock } from '../time/clock.js';
 export interface AnswerSink {
   /**
    * `answer` is the actor's value or a `Failure`. `freshSinceMs` is the monotonic time at which a
-   * read's catch-up, or a write's batch, began. It is 0 for a failure, which cannot become stale.
+   * read's catch-up, or a write's batch, began, or 0 if the response is exempt from the freshness
+   * check. It has no meaning for a failure.
    */
   answered(answer: unknown, freshSinceMs: number): void;
 }

@@ -65,19 +65,19 @@ export interface ActorFacts {
 
 export interface ActorContract<
   Name extends string = string,
-  Asked extends Calls = Calls,
+  ActorCalls extends Calls = Calls,
   Facts extends ActorFacts = ActorFacts,
 > {
   readonly name: Name;
-  readonly calls: Asked;
+  readonly calls: ActorCalls;
   readonly facts: Facts;
 }
 
 export function actor<
   const Name extends string,
-  Asked extends Calls,
+  ActorCalls extends Calls,
   const Facts extends ActorFacts,
->(name: Name, facts: Facts, calls: Asked): ActorContract<Name, Asked, Facts> {
+>(name: Name, facts: Facts, calls: ActorCalls): ActorContract<Name, ActorCalls, Facts> {
   return { name, calls, facts };
 }
 

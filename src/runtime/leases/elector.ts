@@ -247,8 +247,8 @@ export class Elector {
       const answers = await store.claim(claims, timing.ttlMs);
       this.faults.succeeded();
       answers.forEach((answer, index) => {
-        const asked = due[index];
-        if (asked !== undefined) this.onClaimed(asked[1], answer, sentMs);
+        const claimant = due[index];
+        if (claimant !== undefined) this.onClaimed(claimant[1], answer, sentMs);
       });
     } catch (error) {
       this.faults.failed({ error: describe(error) }, 'Failed to acquire or renew leases.');
@@ -264,14 +264,14 @@ export class Elector {
     }
   }
 
-  private onClaimed(asked: State, answer: ClaimedLease, sentMs: number): void {
+  private onClaimed(claimant: State, answer: ClaimedLease, sentMs: number): void {
     this.recordSeen(answer);
     const state = this.states.get(answer.lease);
     // The state may have changed since the claim was sent. Compare holders, not objects: a
     // notification replaces the object but keeps the term and the holder.
-    if (state?.mode === 'leader' && state.holder === asked.holder) {
+    if (state?.mode === 'leader' && state.holder === claimant.holder) {
       this.onLeaderClaimed(state, answer, sentMs);
-    } else if (state?.mode === 'candidate' && state.holder === asked.holder) {
+    } else if (state?.mode === 'candidate' && state.holder === claimant.holder) {
       this.onCandidateClaimed(state, answer, sentMs);
     } else if (answer.granted) {
       this.releaseInBackground(answer);
@@ -331,8 +331,8 @@ export class Elector {
       .then(() => this.release(fence))
       .finally(() => {
         this.endings.delete(ending);
-        const asideMs = why === 'asked' ? STEP_DOWN_PAUSE_MS : 0;
-        this.campaign(lease, clock.monotonicMs() + asideMs);
+        const pauseMs = why === 'asked' ? STEP_DOWN_PAUSE_MS : 0;
+        this.campaign(lease, clock.monotonicMs() + pauseMs);
         this.schedule();
       });
     this.endings.add(ending);

@@ -22,7 +22,7 @@ export interface Fence {
   readonly token: number;
 }
 
-/** Part of the payload of a call that is declared `fenced`. */
+/** The payload of a call that is declared `fenced` includes this. */
 export interface UnderTerm {
   readonly fence: Fence;
 }

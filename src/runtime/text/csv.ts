@@ -6,7 +6,10 @@ function cell(value: string | number): string {
   return `"${FORMULA.test(value) ? "'" : ''}${value.replaceAll('"', '""')}"`;
 }
 
-/** One line of RFC 4180, in which text stays text. */
+/**
+ * One CSV line (RFC 4180). Text that a spreadsheet would run as a formula gets a leading
+ * apostrophe.
+ */
 export function csvLine(row: readonly (string | number)[]): string {
   return `${row.map(cell).join(',')}\r\n`;
 }

@@ -25,8 +25,8 @@ const OTHER_COMMENT = /^(;|\/\/|--|<!)/;
 /** The characters of a bearer token (RFC 6750 §2.1), including trailing padding. */
 const PLAIN = /[\w.~+/-]|=+$/g;
 /**
- * Matches the symbols left over from another file format, such as quotes. A real password with
- * symbols has more than four, or different ones.
+ * Symbols left over from another file format, such as quotes. A secret with more than four symbols,
+ * or with any other, is taken to be a real password.
  */
 const STRAY_SYNTAX = /^["'`,;:=|#<>(){}[\]]{1,4}$/;
 

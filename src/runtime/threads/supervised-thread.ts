@@ -39,9 +39,9 @@ export interface SupervisionEnvironment {
   /** Storage rejected a thread's write with this fence. */
   readonly onFenced?: (fence: Fence) => void;
   /** A thread published a value for all threads: see `ThreadEvent`. */
-  readonly onShares?: (name: string, value: unknown) => void;
+  readonly onShare?: (name: string, value: unknown) => void;
   /** Default: `PING_TIMEOUTS`. */
-  readonly answers?: PingTimeouts;
+  readonly pingTimeouts?: PingTimeouts;
 }
 
 export interface PingTimeouts {
@@ -78,8 +78,8 @@ export class SupervisedThread<Control extends ThreadControl> {
   private remote: Remote<Control> | undefined;
   private lifetime: Lifetime | undefined;
   private exited: Promise<unknown> = Promise.resolve();
-  /** See `ThreadStart.left`. */
-  private left: unknown;
+  /** See `ThreadStart.retained`. */
+  private retained: unknown;
   private readonly intensity = new RestartIntensity(RESTART_BOUNDS);
 
   constructor(
@@ -102,7 +102,7 @@ export class SupervisedThread<Control extends ThreadControl> {
     const { port1, port2 } = new MessageChannel();
     port1.on('message', (event: ThreadEvent) => this.received(event));
     port1.unref();
-    const start: ThreadStart<unknown> = { name, events: port2, data, left: this.left };
+    const start: ThreadStart<unknown> = { name, events: port2, data, retained: this.retained };
     const worker = new Worker(entry, {
       workerData: start,
       transferList: [port2, ...transferList],
@@ -170,12 +170,12 @@ export class SupervisedThread<Control extends ThreadControl> {
       this.environment.onFenced?.(event.fence);
       return;
     }
-    if (event.type === 'leaves') {
-      this.left = event.value;
+    if (event.type === 'retain') {
+      this.retained = event.value;
       return;
     }
-    if (event.type === 'shares') {
-      this.environment.onShares?.(event.name, event.value);
+    if (event.type === 'share') {
+      this.environment.onShare?.(event.name, event.value);
       return;
     }
     this.environment.log.error(
@@ -201,7 +201,8 @@ export class SupervisedThread<Control extends ThreadControl> {
     const { clock, random } = this.environment;
     await delay(clock, backoffMs(crashes, RESTART_BOUNDS, random));
     if (this.state !== 'restarting') return;
-    // A death while starting comes back here through `died`.
+    // If the thread dies while starting, `died` schedules the next restart. If it only timed out,
+    // it is stuck.
     await this.start().catch(() => {
       if (this.is('starting')) void this.stuck();
     });
@@ -258,7 +259,7 @@ export class SupervisedThread<Control extends ThreadControl> {
   }
 
   private get bounds(): PingTimeouts {
-    return this.environment.answers ?? PING_TIMEOUTS;
+    return this.environment.pingTimeouts ?? PING_TIMEOUTS;
   }
 
   /** A method, so that the compiler does not narrow `state` across an `await`. */

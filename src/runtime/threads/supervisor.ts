@@ -32,7 +32,7 @@ export interface Inspection {
   readonly actors: readonly PlacedActor[];
   readonly store: Readonly<Record<string, number>>;
   /** By thread: the name of the last shared value that it received. */
-  readonly heard: Readonly<Record<string, string>>;
+  readonly sharedNames: Readonly<Record<string, string>>;
   /** Threads that are down or unresponsive, and actors that cannot serve. Empty when healthy. */
   readonly problems: readonly string[];
 }
@@ -51,7 +51,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   private readonly environment: SupervisionEnvironment;
   private readonly actorThreads: ActorThread[];
   private readonly fronts: SupervisedThread<FrontControl>[];
-  private readonly heard = new Map<string, string>();
+  private readonly sharedNames = new Map<string, string>();
   /** Names of the HTTP threads that have opened their port since they last started. */
   private readonly opened = new Set<string>();
   private shared: { readonly name: string; readonly value: unknown } | undefined;
@@ -70,7 +70,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   ) {
     this.environment = {
       ...environment,
-      onShares: (name, value) => {
+      onShare: (name, value) => {
         this.shared = { name, value };
         for (const { thread } of this.actorThreads) void this.sendShared(thread);
         for (const front of this.fronts) void this.sendShared(front);
@@ -134,8 +134,8 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     const { name } = thread.spec;
     if (shared === undefined || thread.state !== 'running') return;
     try {
-      await thread.call((control) => control.heard(shared.value as never) as Promise<void>);
-      this.heard.set(name, shared.name);
+      await thread.call((control) => control.receiveShared(shared.value as never) as Promise<void>);
+      this.sharedNames.set(name, shared.name);
     } catch (error) {
       this.report(name, error);
     }
@@ -170,15 +170,15 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       if (state !== 'running') problems.push(`actor ${name} is ${state}`);
       if (problem !== undefined) problems.push(`actor ${name} ${problem}`);
     }
-    return { actors, store, heard: Object.fromEntries(this.heard), problems };
+    return { actors, store, sharedNames: Object.fromEntries(this.sharedNames), problems };
   }
 
   private snapshotOf(
     thread: SupervisedThread<ActorThreadControl>,
   ): Promise<ActorThreadSnapshot | undefined> {
     const late = delay(this.environment.clock, SNAPSHOT_TIMEOUT_MS).then(() => undefined);
-    const asked = thread.call(async (control) => control.snapshots());
-    return Promise.race([asked.catch(() => undefined), late]);
+    const snapshot = thread.call(async (control) => control.snapshots());
+    return Promise.race([snapshot.catch(() => undefined), late]);
   }
 
   /** Resolves when all mailboxes are empty. Threads that are down count as empty. */
@@ -229,7 +229,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   }
 
   private actorThreadDied(own: ActorThread): void {
-    this.heard.delete(own.spec.name);
+    this.sharedNames.delete(own.spec.name);
     if (this.stopping) return;
     void this.eachFront(async (control) => control.detach(own.spec.name));
     for (const { spec, thread } of this.runningPeers(own)) {
@@ -264,7 +264,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       this.environment,
       () => void this.frontStarted(front),
       () => {
-        this.heard.delete(spec.name);
+        this.sharedNames.delete(spec.name);
         this.opened.delete(spec.name);
       },
     );

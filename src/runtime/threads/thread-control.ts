@@ -15,7 +15,7 @@ import type { ThreadTerms } from '../leases/thread-terms.js';
 
 export interface ThreadControl {
   /** Receives a value that a thread published for all threads: see `ThreadEvent`. */
-  heard(shared: unknown): void;
+  receiveShared(shared: unknown): void;
   /** Resolves when the thread is ready. The control interface responds before that. */
   open(): Promise<void>;
   /** Releases all resources, after which the thread exits. Idempotent. */
@@ -66,17 +66,17 @@ export interface ThreadStart<Data> {
   /** For `ThreadEvent`s to the supervisor. */
   readonly events: MessagePort;
   readonly data: Data;
-  /** The last value that this thread's predecessor sent in a `leaves` event, if any. */
-  readonly left: unknown;
+  /** The last value that this thread's predecessor sent in a `retain` event, if any. */
+  readonly retained: unknown;
 }
 
 /** Notifications from a thread to the supervisor. */
 export type ThreadEvent =
   | { readonly type: 'exhausted'; readonly actor: string; readonly error: string }
-  /** A value for the thread's replacement, should it die: see `ThreadStart.left`. */
-  | { readonly type: 'leaves'; readonly value: unknown }
+  /** A value for the thread's replacement, should it die: see `ThreadStart.retained`. */
+  | { readonly type: 'retain'; readonly value: unknown }
   /** A value for all current and future threads. `name` identifies it on the status page. */
-  | { readonly type: 'shares'; readonly name: string; readonly value: unknown }
+  | { readonly type: 'share'; readonly name: string; readonly value: unknown }
   /** Storage rejected a write with this fence. */
   | { readonly type: 'fenced'; readonly fence: Fence };
 
@@ -94,7 +94,7 @@ export function serveControl(control: ThreadControl): void {
 export function actorThreadControl(
   host: ActorHost,
   terms: ThreadTerms,
-  heard: (shared: unknown) => void,
+  receiveShared: (shared: unknown) => void,
   store: { facts(): Readonly<Record<string, number>>; close(): Promise<void> },
   peers?: FrontActors,
 ): ActorThreadControl {
@@ -109,7 +109,7 @@ export function actorThreadControl(
   };
   return {
     open: () => host.open(),
-    heard,
+    receiveShared,
     attach: (port) => {
       host.subscribe(port);
       serve(port);

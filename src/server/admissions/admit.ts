@@ -172,7 +172,7 @@ class Steps {
       hold: () => this.hold(),
     });
     if (decision.decision === 'allow') return decision;
-    // Another call has used the approval since the hold was taken.
+    // A concurrent call may have used the approval since the hold was taken.
     if (this.isHeld) await release(context.ask, { gateway, id });
     const isPending = decision.decision !== 'deny' || decision.reasons.includes('approval_pending');
     const code = isPending ? 'approval_pending' : 'policy_denied';

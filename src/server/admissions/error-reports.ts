@@ -1,4 +1,7 @@
-/** Turns the error of one admission into its result, since the request as a whole succeeds. */
+/**
+ * Converts one admission's error to its entry in the response. The request as a whole still
+ * succeeds.
+ */
 import {
   countFailure,
   type FailureCounter,

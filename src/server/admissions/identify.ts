@@ -32,15 +32,22 @@ export interface Found {
 export async function identify(request: AdmissionRequest, context: RouteContext): Promise<Found> {
   if (context.settings.isAwaited) throw refused(httpProblems.stale);
   const isToken = request.credential.startsWith('eyJ');
-  const of = isToken ? ofAgent : request.credential.startsWith('halo_key_') ? ofKey : ofDevice;
-  const { credential, isPostureExempt = false, ...found } = await of(request, context);
+  const identifyCaller = isToken
+    ? identifyAgent
+    : request.credential.startsWith('halo_key_')
+      ? identifyKey
+      : identifyDevice;
+  const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
   const budgets = budgetsOf(found.caller, request.budgets ?? [], context.settings);
   return { identified: { ...found, budgets }, credential, isPostureExempt };
 }
 
-type Partly = Omit<Identified, 'budgets'> & Omit<Found, 'identified'>;
+type Identification = Omit<Identified, 'budgets'> & Omit<Found, 'identified'>;
 
-async function ofDevice({ credential }: AdmissionRequest, context: RouteContext): Promise<Partly> {
+async function identifyDevice(
+  { credential }: AdmissionRequest,
+  context: RouteContext,
+): Promise<Identification> {
   const { ask, settings } = context;
   if (!isWellFormedSecret(credential, 'device')) throw refused(deviceProblems.device_unknown);
   const packed = await ask(devices).authenticate(digestOf(credential));
@@ -57,7 +64,10 @@ async function ofDevice({ credential }: AdmissionRequest, context: RouteContext)
   return { caller: { ...caller, teams }, identity, watch, credential: { caller } };
 }
 
-async function ofKey(request: AdmissionRequest, { ask }: RouteContext): Promise<Partly> {
+async function identifyKey(
+  request: AdmissionRequest,
+  { ask }: RouteContext,
+): Promise<Identification> {
   const { credential, audience, recheck: allowsExpired = false } = request;
   if (!isWellFormedSecret(credential, 'key')) throw refused(apiKeyProblems.api_key_unknown);
   const key = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
@@ -74,10 +84,10 @@ async function ofKey(request: AdmissionRequest, { ask }: RouteContext): Promise<
   };
 }
 
-async function ofAgent(
+async function identifyAgent(
   request: AdmissionRequest,
   { ask, agentTokens }: RouteContext,
-): Promise<Partly> {
+): Promise<Identification> {
   const claims = await agentTokens.keys.verify(request.credential);
   if (claims === undefined) throw refused(agentProblems.agent_token_invalid);
   const [caller, { targets, identity }] = [callerOf(claims), holderOf(claims)];
@@ -92,8 +102,9 @@ async function ofAgent(
 }
 
 /**
- * If the gateway lists a budget that differs from the server's definition, the gateway's version is
- * charged, as older gateways do.
+ * The budgets that apply to the caller: those that the gateway lists, plus the server's own that
+ * have a `per`. If both define a name with a different `per` or unit, the gateway's version
+ * applies.
  */
 function budgetsOf(
   caller: Caller,

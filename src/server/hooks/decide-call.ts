@@ -1,4 +1,7 @@
-/** One hook call: the client's agent is the principal, and acts for the device's user. */
+/**
+ * Decides one tool call that a coding agent's hook reports. The agent is the principal, and acts
+ * for the device's user.
+ */
 import type { Infer } from 'superstruct';
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { decide } from '../../actors/control/decisions/decision-flow.js';
@@ -73,7 +76,10 @@ export async function decideHookCall(
   return result;
 }
 
-/** Names programs and hosts. Commands and paths are only in the audit record. */
+/**
+ * The call record's tool and outcome. It names programs and hosts; full commands and paths are only
+ * in the audit record.
+ */
 function activityOf(
   { tool, actions }: Infer<typeof hookCall>,
   { decision, observed, reasons, message, action }: Result,

@@ -1,4 +1,6 @@
-/** The routes of `halod hook`, and the one with which gateways notice that it is missing. */
+/**
+ * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
+ */
 import { optional } from 'superstruct';
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { WITHIN_MS_MAX } from '../../actors/control/decisions/hooks/presence.js';

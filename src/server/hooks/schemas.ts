@@ -44,7 +44,7 @@ export const hookCall = fields({
   tool: name('The client’s name for the tool.'),
   directory: opaque(PATH_LENGTH_MAX, 'The working directory.'),
   arguments: jsonObject('What an approval is bound to, such as the whole command.'),
-  /** Empty for a tool that a gateway decides. */
+  /** Empty for a tool whose calls a gateway authorizes instead. */
   actions: listOf(action, 0, ACTIONS_MAX),
   canConfirm: optional(yesOrNo('Whether the client can ask its user.')),
 });

@@ -18,10 +18,10 @@ export interface RetainedPolicy {
   /** The policy that the previous thread retained. */
   readonly last: CheckedPolicy | undefined;
   /** Called once for each policy that becomes active. */
-  leave(checked: CheckedPolicy): void;
+  retain(checked: CheckedPolicy): void;
 }
 
-const NOTHING_RETAINED: RetainedPolicy = { last: undefined, leave: () => undefined };
+const NOTHING_RETAINED: RetainedPolicy = { last: undefined, retain: () => undefined };
 
 /**
  * Files must be unchanged for this long before they are loaded. It exceeds both the pause between
@@ -61,7 +61,7 @@ export class PolicyWatch implements PolicySource {
 
   async next(activeDigest?: string): Promise<PolicyOutcome | undefined> {
     if (this.candidate !== undefined && this.candidate.digest === activeDigest) {
-      this.retained.leave(this.candidate);
+      this.retained.retain(this.candidate);
       this.candidate = undefined;
     }
     const fingerprint = await fingerprintPolicyDirectory(this.path).catch(

@@ -1,4 +1,4 @@
-/** The overview's problems from what gateways publish. */
+/** Overview problems derived from the model catalogs that gateways publish. */
 import { type Catalog, catalogs } from '../../actors/control/catalog/contract.js';
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
@@ -11,7 +11,7 @@ import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
-/** The Models screen lists all of them. */
+/** The most gateways or models to name per kind of problem. */
 const NAMED_MAX = 3;
 
 export async function checkCatalogs({ ask }: RouteContext): Promise<{ problems: Problem[] }> {
@@ -43,7 +43,10 @@ async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem
     }));
 }
 
-/** Whether a gateway with these models and patterns renames every model that `wanted` matches. */
+/**
+ * Whether `wanted` matches only dated model names that a gateway with these models and patterns
+ * maps to the undated name, so that it can never match a call.
+ */
 function isOnlyAlias(wanted: string, names: readonly string[]): boolean {
   // A budget's `claude-haiku-4-5-*` can only mean that model's dated names.
   const stem = /^(.+)[-@](?:20[\d-]*)?\*$/.exec(wanted)?.[1];

@@ -1,4 +1,4 @@
-/** The overview's problems about device posture and the release pointer. */
+/** Overview problems about device posture and the release pointer. */
 import { fleet } from '../../actors/identity/fleet/contract.js';
 import type { FleetFacts } from '../../actors/identity/fleet/metrics.js';
 import type { PointerStatus } from '../../actors/identity/fleet/pointer/contract.js';
@@ -11,7 +11,9 @@ type Problem = View<typeof overviewProblem>;
 const HOUR_MS = 3_600_000;
 const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
 
-/** Uses the counts behind the metrics, because counting a large fleet every second is costly. */
+/**
+ * Reuses the counts kept for the metrics, because counting a large fleet every second is costly.
+ */
 export async function checkFleet({
   ask,
   status,

@@ -1,4 +1,4 @@
-/** The overview's problems about devices whose coding agents run without their hook. */
+/** Overview problems about devices whose coding agents run without their hook. */
 import { decisions } from '../../actors/control/decisions/contract.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
@@ -6,7 +6,7 @@ import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
-/** One more problem stands for the rest. */
+/** Devices reported individually. One summary problem covers the rest. */
 const NAMED_MAX = 10;
 
 export async function checkHooks({ ask }: RouteContext): Promise<{ problems: Problem[] }> {

@@ -50,7 +50,10 @@ async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
   return session;
 }
 
-/** Empty until the policy is loaded: users must be able to sign in and see why it is not. */
+/**
+ * The user's budgets. Empty, not an error, until a policy is loaded, so that users can still sign
+ * in and see what is wrong.
+ */
 async function budgetsOf(ask: Ask, subject: string): Promise<Me['budgets']> {
   try {
     const ofUsers = (await ask(budgets).list()).filter(({ subjects }) => subjects === 'user');

@@ -1,4 +1,4 @@
-/** Responses of the routes that combine several streams for the console. */
+/** Response schemas of the console routes that combine data from several actors. */
 import { array, boolean, enums, optional, string } from 'superstruct';
 import { selfEnrollment } from '../../actors/identity/devices/schemas.js';
 import { accessRequest } from '../../actors/identity/requests/schemas.js';

@@ -46,7 +46,9 @@ export interface SearchSource {
   readonly find: Find;
 }
 
-/** For short lists that are read whole: matches the name or the ID, and sorts by ID. */
+/**
+ * For short lists that are read in full: matches a prefix of the name or the ID, and sorts by ID.
+ */
 function searchList(
   all: readonly Omit<Hit, 'place'>[],
   { prefix, after, limit }: PrefixPage,
@@ -199,7 +201,9 @@ const findCall: Find = async ({ text: requestId, after }, { ask }) => {
   }));
 };
 
-/** In the order of the results. Devices are numerous, so they follow the other names. */
+/**
+ * In the order of the results. Devices are numerous, so they come last among the prefix searches.
+ */
 export const SEARCH_SOURCES: readonly SearchSource[] = [
   { kind: 'user', role: 'viewer', find: findUser },
   { kind: 'kill', role: 'viewer', find: findKill },

@@ -1,4 +1,4 @@
-/** Lists the users known from the directory, from devices or from sessions. */
+/** Lists the users known from the SCIM directory, from devices or from sessions. */
 import { array, optional } from 'superstruct';
 import { devices } from '../../actors/identity/devices/contract.js';
 import { directory } from '../../actors/identity/directory/contract.js';
@@ -15,7 +15,7 @@ import { listedUser } from './schemas.js';
 
 const pages = paging('Users', BY_KEY);
 
-/** One page of user names, merged from every stream that knows users. */
+/** One page of user names, merged from every actor that stores users. */
 export async function findUsers(ask: Ask, page: PrefixPage): Promise<string[]> {
   const found = await Promise.all([
     ask(directory).userNames(page),

@@ -67,11 +67,7 @@ export interface PostgresStoreOptions extends DatabaseAccess {
 /** One for catch-up reads, and one for everything else. */
 export const CONNECTIONS_MIN = 2;
 
-/** Connects on first use. Throws a `DatabaseError` for an invalid URL. */
-export function openPostgresStore(options: PostgresStoreOptions): PostgresStore {
-  return new PostgresStore(options);
-}
-
+/** Connects on first use. The constructor throws a `DatabaseError` for an invalid URL. */
 export class PostgresStore implements Store {
   readonly backend = 'postgres';
   readonly isShared = true;

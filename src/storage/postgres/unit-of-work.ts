@@ -185,7 +185,7 @@ async function lockAndRead(
 ): Promise<Locked | undefined> {
   const query = catchUpQuery(work.position, CATCH_UP_PAGE_MAX);
   // Read the journal last, so that its clock reading comes after every lock wait.
-  const sent = session.inOnePiece(
+  const sent = session.corked(
     () =>
       [
         begin(session, ...streamLocks(work.streams)),

@@ -39,7 +39,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
       : '';
   }
 
-  asked(): string {
+  capture(): string {
     return this.credential ?? '';
   }
 

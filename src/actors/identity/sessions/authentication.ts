@@ -75,7 +75,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return this.first;
   }
 
-  asked(method: string, req: HttpRequest): SessionCheck {
+  capture(method: string, req: HttpRequest): SessionCheck {
     const { wanted, publicUrl } = this;
     const shouldRedirect = wanted.redirects && method === 'GET' && isPageNavigation(req);
     const signIn = shouldRedirect ? signInAddress(publicUrl, req) : undefined;

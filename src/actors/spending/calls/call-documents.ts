@@ -32,9 +32,12 @@ import { CallIndex } from './call-index.js';
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
 /** Documents per read or deletion: a few milliseconds of work. */
 const PAGE_MAX = 500;
-/** About 120 MB in the index, and again as documents in the storage thread. */
+/** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
-/** Above this fill ratio records are dropped, well before holds are rejected. */
+/**
+ * Above this `Locked.fill`, pruning drops the oldest quarter of the call records, well before
+ * storage is full and rejects budget holds.
+ */
 const FILL_MAX = 0.8;
 const CHUNK_ID_DIGITS = 12;
 
@@ -93,7 +96,7 @@ export class CallDocuments implements CallStore {
     return (await this.loaded()).sessions(query);
   }
 
-  /** The documents of totals expire automatically. */
+  /** Deletes only the documents of call records. Those of totals expire automatically. */
   async prune(retention: Retention): Promise<boolean> {
     const index = await this.loaded();
     const fitting = this.fill > FILL_MAX ? Math.floor(index.recordCount * 0.75) : Infinity;

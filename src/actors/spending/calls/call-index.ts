@@ -71,7 +71,7 @@ export class CallIndex {
     }
   }
 
-  /** `pause` lets the thread's other actors run. Nothing may be changed meanwhile. */
+  /** `pause` yields to the thread's other actors. The index must not change until this resolves. */
   async spend(query: SpendQuery, pause: () => Promise<void>): Promise<SpendRow[]> {
     const { from, to, by, filter, only, limit } = query;
     const filtered = DIMENSIONS.filter((name) => filter[name] !== undefined);
@@ -130,7 +130,7 @@ export class CallIndex {
     return [...rows.values()].sort((one, other) => other.lastAtMs - one.lastAtMs);
   }
 
-  /** Records arrive almost in order, so sorting takes linear time. */
+  /** Records arrive almost in order, so sorting takes nearly linear time. */
   private sorted(): CallIndex['entries'] {
     if (!this.isSorted) this.entries.sort((one, other) => compare(one.call, other.call));
     this.isSorted = true;

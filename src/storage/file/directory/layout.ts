@@ -8,6 +8,7 @@
  * - `lock-<n>.sock`: the directory lock (`directory-lock.ts`).
  * - `chain/<seq>.jsonl`: audit log segments (`../chain/chain-files.ts`). A commit log is removed
  *   only when its audit records are durable in them.
+ * - `chain-index/<seq>.index`: the search indexes of full segments; rebuilt if missing.
  *
  * Other files are left untouched.
  */

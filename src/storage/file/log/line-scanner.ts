@@ -27,18 +27,16 @@ export class LineScanner {
   /** The number of buffered bytes that do not form a complete line yet. */
   private held = 0;
   /** The file offset of the next read. */
-  private position: number;
+  private position = 0;
   private number = 0;
 
-  /** `file` is the name to use in errors. */
+  /** `file` is the name to use in errors. Reading stops at `endOffset`. */
   constructor(
     private readonly fileSystem: FileSystem,
     private readonly descriptor: number,
     private readonly file: string,
     private readonly endOffset: number,
-  ) {
-    this.position = 0;
-  }
+  ) {}
 
   /**
    * Reads one chunk and calls `onLine` for each complete line. Returns false at the end. If

@@ -1,4 +1,6 @@
-/** Opens a data directory: newest snapshot, then the logs after it, each line checked. */
+/**
+ * Loads a data directory: the newest snapshot, then the logs after it, verifying every checksum.
+ */
 import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
@@ -49,7 +51,6 @@ export interface LoadOptions {
 
 const EPOCH_BYTES = 8;
 
-/** An epoch is 16 lowercase hex digits. */
 export function randomEpoch(random: Random): string {
   return Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex');
 }

@@ -1,3 +1,5 @@
+import { countWhile } from '../../../runtime/collections/key-index.js';
+
 /** The sorted IDs of one document kind, maintained so that a page needs no full sort. */
 export class SortedIds {
   private sorted: string[] = [];
@@ -15,7 +17,8 @@ export class SortedIds {
   /** In ascending order. The IDs must not change during iteration. */
   *after(afterId: string): Generator<string> {
     this.merge();
-    for (let i = this.firstAfter(afterId); i < this.sorted.length; i += 1) {
+    const first = countWhile(this.sorted.length, (at) => (this.sorted[at] ?? '') <= afterId);
+    for (let i = first; i < this.sorted.length; i += 1) {
       yield this.sorted[i] ?? '';
     }
   }
@@ -35,16 +38,5 @@ export class SortedIds {
     this.sorted = merged.concat(added.slice(next));
     this.added.clear();
     this.removed.clear();
-  }
-
-  private firstAfter(afterId: string): number {
-    let low = 0;
-    let high = this.sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.sorted[middle] ?? '') > afterId) high = middle;
-      else low = middle + 1;
-    }
-    return low;
   }
 }

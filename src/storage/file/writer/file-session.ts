@@ -26,7 +26,7 @@ import type { HeldUnitOfWork } from './units.js';
 
 type Send = (answer: Answer) => void;
 type CallOf<Type extends CallType> = Extract<CallRequest, { readonly type: Type }>;
-/** Requests that are served immediately from memory. */
+/** Requests that are served immediately, because they write nothing to the commit log. */
 type ReadRequest = Exclude<
   CallRequest,
   CallOf<'lock' | 'write' | 'keyValue' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>

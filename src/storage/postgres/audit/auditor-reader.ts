@@ -8,7 +8,7 @@ import type pg from 'pg';
 import { clientConfig, type DatabaseAccess, SET_FOR_NETWORK } from '../connection/client-config.js';
 import { GuardedClient } from '../connection/guarded-client.js';
 import { toStoreError } from '../database-error.js';
-import { flag, integer, type Row, text } from '../row.js';
+import { flag, integer, type Row, rawText, text } from '../row.js';
 
 /** A row of `halo_audit`. Its other columns should match the fields of `record`. */
 export interface ChainRow {
@@ -135,16 +135,13 @@ export class EvidenceReader {
   private async query(sql: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
     try {
       if (this.lost !== undefined) throw this.lost;
-      const query = { text: sql, values: [...values], rowMode: 'array' as const, types: AS_TEXT };
+      const query = { text: sql, values: [...values], rowMode: 'array' as const, types: rawText };
       return (await this.client.query<(string | null)[]>(query)).rows;
     } catch (error) {
       throw toStoreError(error);
     }
   }
 }
-
-/** Disables pg's type parsing, as `Row` requires. */
-const AS_TEXT = { getTypeParser: () => (value: string) => value };
 
 function chainRowOf(row: Row): ChainRow {
   return {

@@ -136,14 +136,11 @@ const PENDING: Statement = {
 };
 
 /** For a thread without a signing key. */
-const NO_LINKER: ChainLinker = {
-  link: () => {
-    throw new StoreError('incompatible', 'Audit records cannot be appended without a signing key.');
-  },
-  state: () => {
-    throw new StoreError('incompatible', 'Audit records cannot be appended without a signing key.');
-  },
-};
+const NO_LINKER: ChainLinker = { link: noSigningKey, state: noSigningKey };
+
+function noSigningKey(): never {
+  throw new StoreError('incompatible', 'Audit records cannot be appended without a signing key.');
+}
 
 export function evidenceStore(
   connections: Connections,
@@ -170,7 +167,7 @@ async function drain(
   linked: PrelinkedBatch,
 ): Promise<DrainResult> {
   return inTransaction(session, async () => {
-    const sent = session.inOnePiece(
+    const sent = session.corked(
       () =>
         [
           begin(session),
@@ -206,7 +203,7 @@ async function append(
   linker: ChainLinker,
 ): Promise<readonly ChainedRecord[]> {
   return inTransaction(session, async () => {
-    const sent = session.inOnePiece(
+    const sent = session.corked(
       () =>
         [
           begin(session),

@@ -70,7 +70,10 @@ const ADD: Statement = {
     ON CONFLICT (mark, block) DO UPDATE SET numbers = excluded.numbers`,
 };
 
-/** Index: the primary key of `halo_audit_marks`. */
+/**
+ * Finds the blocks, and the records in them, that have a mark. Index: the primary key of
+ * `halo_audit_marks`.
+ */
 function places(order: Order): Statement {
   return {
     name: `halo_audit_index_places_${order.toLowerCase()}`,

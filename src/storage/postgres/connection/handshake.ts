@@ -41,10 +41,10 @@ export interface ServerIdentity extends ServerRun {
 }
 
 /** Rejects with `store_unavailable` for a standby. */
-export async function identify(ask: QueryRow): Promise<ServerIdentity> {
-  const row = await ask(IDENTITY).catch((error: unknown) => {
+export async function identify(query: QueryRow): Promise<ServerIdentity> {
+  const row = await query(IDENTITY).catch((error: unknown) => {
     if (serverError(error)?.severity !== 'ERROR') throw error;
-    return ask(PLAIN_IDENTITY);
+    return query(PLAIN_IDENTITY);
   });
   if (flag(row, 2)) {
     throw new StoreError('store_unavailable', 'The database is a standby or still in recovery.');
@@ -54,8 +54,8 @@ export async function identify(ask: QueryRow): Promise<ServerIdentity> {
   return { ...run, database: text(row, 1) };
 }
 
-export async function handshake(ask: QueryRow): Promise<ServerRun> {
-  const [run] = await Promise.all([identify(ask), ask(SETTINGS)]);
+export async function handshake(query: QueryRow): Promise<ServerRun> {
+  const [run] = await Promise.all([identify(query), query(SETTINGS)]);
   return run;
 }
 

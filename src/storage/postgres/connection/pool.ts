@@ -172,10 +172,10 @@ export class Connections {
 
   private async identified(session: Session): Promise<Session> {
     if (session.isPooled) return session;
-    const ask: QueryRow = async (text) =>
+    const query: QueryRow = async (text) =>
       (await session.send({ name: '', text }, [], CONNECT_MAX_MS))[0] ?? [];
     try {
-      session.server = await handshake(ask);
+      session.server = await handshake(query);
       this.options.current.accept(session.server);
       return session;
     } catch (error) {
@@ -285,11 +285,11 @@ export class Session implements Transactor {
     return (Array.isArray(result) ? result.at(-1) : result)?.command ?? '';
   }
 
-  /** Corks the socket during `ask`, so that its statements go out in one system call. */
-  inOnePiece<T>(ask: () => T): T {
+  /** Corks the socket during `send`, so that its statements go out in one system call. */
+  corked<T>(send: () => T): T {
     this.stream.cork();
     try {
-      return ask();
+      return send();
     } finally {
       this.stream.uncork();
     }
@@ -316,11 +316,11 @@ export class Session implements Transactor {
     return this.client.connection.stream;
   }
 
-  private async bounded<T>(boundMs: number, ask: () => Promise<T>): Promise<T> {
+  private async bounded<T>(boundMs: number, query: () => Promise<T>): Promise<T> {
     const entry = this.watch.begin(boundMs, () => this.abandon());
     this.unfinished += 1;
     try {
-      return await ask();
+      return await query();
     } catch (error) {
       queryErrors.add(error as object);
       if (losesStatements(error)) this.abandon();

@@ -85,7 +85,7 @@ export interface ProbeOptions extends DatabaseAccess {
 /** The next connection opens before the previous one closes. */
 export const PROBE_CONNECTIONS_MAX = 2;
 
-/** The readiness thread pings twice a second, one ping at a time. */
+/** The main thread's readiness check pings twice a second, one ping at a time. */
 export class PostgresProbe {
   private readonly viaUrl: DedicatedConnectionOptions;
   private readonly viaDirectUrl: DedicatedConnectionOptions | undefined;

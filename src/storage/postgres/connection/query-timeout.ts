@@ -33,8 +33,8 @@ export class QueryTimeout {
    * Whether a connection last used at that time may be half-open, because a later query on another
    * connection timed out. The fault that broke one may have broken all.
    */
-  mayBeSilent(heardMs: number): boolean {
-    return heardMs <= this.silentSinceMs;
+  mayBeSilent(lastUsedMs: number): boolean {
+    return lastUsedMs <= this.silentSinceMs;
   }
 
   /** On the monotonic clock, for `mayBeSilent`. */

@@ -69,7 +69,10 @@ export async function requireOutboxSequence(client: pg.Client): Promise<void> {
   );
 }
 
-/** Settings that are off, so that a crash of the database host can lose data. */
+/**
+ * The durability settings that are off. With any of them, a crash of the database host can lose
+ * data.
+ */
 export async function readHazards(client: pg.Client): Promise<string[]> {
   const { rows } = await client.query<{ name: string }>(HAZARDS);
   return rows.map(({ name }) => name);

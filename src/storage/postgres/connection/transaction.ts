@@ -20,7 +20,7 @@ export interface Transactor {
   readonly isBroken: boolean;
   send(statement: Statement, values: readonly unknown[], boundMs: number): Promise<Row[]>;
   script(text: string, boundMs: number): Promise<string>;
-  inOnePiece<T>(ask: () => T): T;
+  corked<T>(send: () => T): T;
   abandon(): void;
 }
 
@@ -70,7 +70,7 @@ export async function runStandalone(
   boundMs: number,
 ): Promise<Row[]> {
   if (!session.isPooled) return session.send(statement, values, boundMs);
-  const sent = session.inOnePiece(
+  const sent = session.corked(
     () =>
       [
         begin(session),
@@ -96,7 +96,7 @@ export async function commitTogether(
   writes: readonly Write[],
 ): Promise<Row[][]> {
   const wasBroken = session.isBroken;
-  const sent = session.inOnePiece(() => {
+  const sent = session.corked(() => {
     const all = writes.map(([statement, values]) =>
       session.send(statement, values, ROUND_TRIP_MAX_MS),
     );

@@ -1,4 +1,7 @@
-/** The file backend keeps call records and totals as documents. Here they have their own tables. */
+/**
+ * Moves imported call records and totals from documents, where the file backend keeps them, to
+ * their own tables.
+ */
 import { addTotals, insertCalls } from '../tables/calls.js';
 
 const bodies = (kind: string): string =>

@@ -17,7 +17,9 @@ const TABLE_LOCK_MS = 250;
 const VACUUM_LOCK_MS = 1_200;
 const PAUSE_MS = 2_000;
 
-/** Timeouts meant for ordinary queries must not end a migration. The second needs PostgreSQL 17. */
+/**
+ * Disables timeouts meant for ordinary queries. `transaction_timeout` exists from PostgreSQL 17 on.
+ */
 export const UNBOUNDED = `
   SELECT set_config(name, '0', true) FROM pg_settings
   WHERE name IN ('statement_timeout', 'transaction_timeout')`;

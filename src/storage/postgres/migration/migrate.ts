@@ -43,7 +43,7 @@ export interface MigrationPlan {
   /** This release's schema version. */
   readonly target: number;
   readonly pending: readonly { readonly version: number; readonly name: string }[];
-  /** Settings that are off, so that a crash of the database host can lose data. */
+  /** The durability settings that are off: see `readHazards`. */
   readonly hazards: readonly string[];
 }
 

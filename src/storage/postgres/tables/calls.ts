@@ -1,4 +1,7 @@
-/** Call records and daily totals. Column names in queries come only from the lists in this file. */
+/**
+ * Call records and daily totals. Column names in queries come from fixed lists, never from user
+ * input.
+ */
 import {
   BATCH_KEPT_MS,
   batchBit,
@@ -71,7 +74,7 @@ const ADD: Statement = {
     SELECT count(*) FROM fresh`,
 };
 
-/** The oldest record that the count allows. Index: the primary key. */
+/** Finds the oldest record that the record count limit keeps. Index: the primary key. */
 const OLDEST_KEPT: Statement = {
   name: 'halo_calls_oldest_kept',
   text: `
@@ -100,7 +103,7 @@ const PRUNE: Statement = {
     SELECT greatest((SELECT count(*) FROM records), (SELECT count(*) FROM totals))`,
 };
 
-/** Collects the values of a query whose text is assembled. */
+/** Collects the parameters of a dynamically built query, and returns their placeholders. */
 class Values {
   readonly all: unknown[] = [];
 
@@ -110,7 +113,9 @@ class Values {
 }
 
 export class CallTables implements CallStore {
-  /** The bound of a pruning that is not finished. Finding it reads the whole index. */
+  /**
+   * The cutoff of an unfinished pruning. Kept between batches, because finding it scans the index.
+   */
   private pruneBefore: readonly [atMs: number, requestId: string] | undefined;
 
   constructor(private readonly connections: Connections) {}

@@ -85,7 +85,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return token.length > TOKEN_BYTES_MAX ? '' : token;
   }
 
-  asked(): Required {
+  capture(): Required {
     return this.required;
   }
 
