@@ -29,11 +29,11 @@ export interface ChaosOptions {
 }
 
 const SEED_STEP = 10_007;
-/** A failed delivery is retried within seconds. */
+/** The time limit for audit export. A failed delivery is retried within seconds. */
 const FORWARDED_WITHIN_MS = 15_000;
 /** An inconclusive scenario runs up to this many times. */
 const ATTEMPTS_MAX = 3;
-/** A longer machine stall can explain a late response or delivery. */
+/** A machine stall longer than this can explain a late response or delivery. */
 const LATE_MS = 1_000;
 const ORACLE_GUARANTEES: readonly OracleGuarantee[] = [
   'acknowledged writes persist',
@@ -114,7 +114,7 @@ async function runScenario(
     log(`${where}: THE FAULT WAS NOT INJECTED: ${error.message}`);
     findings.faultNotInjected(where, error.message);
   }
-  const overMs = performance.now();
+  const endedMs = performance.now();
   await checkService(scenario);
   await stage.learnNames();
   const forwarding = checkForwarding(scenario);
@@ -128,8 +128,10 @@ async function runScenario(
   );
   // Check again, to catch a replica that reacts to the fault late.
   await checkService(scenario);
-  const faultMs = Math.round(overMs - beganMs);
-  log(`  ${faultMs} ms, plus ${Math.round(performance.now() - overMs)} ms to check the guarantees`);
+  const faultMs = Math.round(endedMs - beganMs);
+  log(
+    `  ${faultMs} ms, plus ${Math.round(performance.now() - endedMs)} ms to check the guarantees`,
+  );
 }
 
 /** Records the violations that the workload's oracle has found since the last call. */
@@ -168,12 +170,16 @@ function checkLeadership({ stage, findings, where }: ScenarioRun, beganMs: numbe
   const { receiver, watcher, replicaOf, continued, stalls } = stage;
   const samples = watcher.since(beganMs - 1_000);
   const deliveries = receiver.deliveries.filter(({ atMs }) => atMs >= beganMs);
-  const [acted] = deposedDeliveries(deliveries, samples, SINK_LEASE, replicaOf, continued);
+  const [violation] = deposedDeliveries(deliveries, samples, SINK_LEASE, replicaOf, continued);
   const stalledMs = stalls.since(beganMs);
   // The delivery may have been in flight throughout the stall.
-  if (acted !== undefined && stalledMs > LATE_MS) {
-    findings.inconclusive('only the leader exports', where, `${acted}, ${stallNote(stalledMs)}`);
-  } else if (deliveries.length > 0) findings.tested('only the leader exports', where, acted);
+  if (violation !== undefined && stalledMs > LATE_MS) {
+    findings.inconclusive(
+      'only the leader exports',
+      where,
+      `${violation}, ${stallNote(stalledMs)}`,
+    );
+  } else if (deliveries.length > 0) findings.tested('only the leader exports', where, violation);
   findings.tested('stale leaders are fenced', where, cursorFault(samples));
   findings.tested('fencing tokens increase', where, tokenFault(watcher.samples));
 }

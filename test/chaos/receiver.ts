@@ -15,7 +15,7 @@ export interface Delivery {
 
 export class Receiver {
   readonly deliveries: Delivery[] = [];
-  /** The newest record without a gap before it. */
+  /** The highest sequence number received. */
   seq = -1;
   /** Descriptions of gaps in the received sequence numbers. */
   readonly gaps: string[] = [];

@@ -11,7 +11,9 @@ export class ReleaseStage {
   readonly serverOptions: readonly string[];
   /** The number of rollouts so far. */
   rollouts = 0;
-  /** The case that the first rollout played; the others follow in order. */
+  /**
+   * The index in `CASES` (`rollback.ts`) of the first rollout. Later rollouts take the next ones.
+   */
   firstCase: number | undefined;
   private readonly webhook: string;
 

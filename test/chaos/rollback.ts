@@ -10,7 +10,7 @@ import { RELEASE, type ReleaseStage } from './release-stage.js';
 import { CONTROLLER_LEASE, FaultNotInjected } from './stage.js';
 
 const WITHIN_MS = 30_000;
-/** Enough for a verdict. */
+/** Enough reporters for the rollout controller to find the candidate worse. */
 const REPORTERS = 24;
 
 const CASES = (['SIGKILL', 'SIGSTOP'] as const).flatMap((signal) =>
@@ -77,7 +77,7 @@ async function confirm(condition: Trap['isSprung'], otherwise: string): Promise<
   });
 }
 
-/** Returns the run, once its start has been announced. */
+/** Starts a rollout, and returns its run ID once the webhook has announced it. */
 async function startRollout(server: HaloServer, releases: ReleaseStage): Promise<string> {
   const get = async (path: string) => (await server.admin('GET', `/api/v1/${path}`)).json;
   await confirm(async () => (await get('releases')).items?.length > 0, 'no release was stored');
@@ -134,7 +134,10 @@ async function trapKill(scenario: ScenarioRun, run: string, moment: Case['moment
   };
 }
 
-/** A paused leader's call continues when it is released; a killed one's is lost. */
+/**
+ * Holds the leader's HTTP call in a proxy. On release it continues if the leader was paused, and is
+ * dropped if it was killed.
+ */
 function trapCall(
   releases: ReleaseStage,
   effect: keyof ReleaseStage['proxies'],

@@ -80,13 +80,13 @@ async function run({ seed, rounds, replicas, scenarios }: RunOptions): Promise<n
     `seed ${seed}, ${replicas} replicas, running each scenario ${times}: ${scenarios.join(', ')}`,
   );
   const beganMs = performance.now();
-  const judged = await playChaos({ seed, rounds, replicas, scenarios, log });
-  const exitCode = exitCodeOf(judged);
+  const results = await playChaos({ seed, rounds, replicas, scenarios, log });
+  const exitCode = exitCodeOf(results);
   const verdict = exitCode === 0 ? 'Every guarantee held' : 'Not every guarantee held';
   const tookSeconds = Math.round((performance.now() - beganMs) / 1_000);
-  const text = `${verdictText(judged)}${verdict}; seed ${seed}, ${tookSeconds} s.\n`;
+  const text = `${verdictText(results)}${verdict}; seed ${seed}, ${tookSeconds} s.\n`;
   const held = exitCode === 0;
-  const keyed = judged.map((one) => ({ ...one, guarantee: jsonKeyOf(one.guarantee) }));
+  const keyed = results.map((one) => ({ ...one, guarantee: jsonKeyOf(one.guarantee) }));
   console.log(JSON.stringify({ seed, rounds, replicas, scenarios, held, judged: keyed, text }));
   return exitCode;
 }
@@ -102,7 +102,7 @@ function parseOrReport(): RunOptions | undefined {
   }
 }
 
-const what = parseOrReport();
-if (what === undefined) process.exitCode = EXIT_USAGE;
-else if (what.isListed) console.log(JSON.stringify(listed()));
-else process.exitCode = await run(what);
+const runOptions = parseOrReport();
+if (runOptions === undefined) process.exitCode = EXIT_USAGE;
+else if (runOptions.isListed) console.log(JSON.stringify(listed()));
+else process.exitCode = await run(runOptions);

@@ -27,7 +27,10 @@ import {
 type Scenario = (scenario: ScenarioRun) => Promise<string>;
 
 const CHAIN_WITHIN_MS = 3_000;
-/** Longer, because PostgreSQL takes two seconds to end a stalled transaction. */
+/**
+ * The same limit for a paused leader. Longer, because PostgreSQL takes two seconds to end its
+ * transaction.
+ */
 const CHAIN_STOPPED_MS = 5_000;
 /** A delivery takes a few milliseconds, and the next starts a second later. */
 const BETWEEN_MS = 150;

@@ -15,7 +15,6 @@ export interface Sample {
   readonly headSeq: number;
 }
 
-/** A lease's row. */
 export interface LeaseRow {
   readonly holder: string;
   readonly token: number;

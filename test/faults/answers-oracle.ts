@@ -11,10 +11,10 @@ import type { Replica } from './site.js';
 interface Resource {
   readonly name: string;
   /** The valid states: two while a write is in flight or its outcome is unknown. */
-  may: readonly string[];
-  /** Fetches the resource. `word` maps the response to a state. */
+  validStates: readonly string[];
+  /** Fetches the resource. `stateOf` maps the response to a state. */
   read(replica: Replica): Promise<HaloResponse | undefined>;
-  word(answer: HaloResponse): string;
+  stateOf(answer: HaloResponse): string;
   /**
    * Cleans up once it is no longer tracked, so that long runs stay below gateway and kill limits.
    */
@@ -42,11 +42,11 @@ const CALL = {
 };
 
 function checkState(world: World, what: string, resource: Resource, answer: HaloResponse): void {
-  const word = resource.word(answer);
-  if (resource.may.includes(word)) return;
-  const guarantee = word === IN ? 'revocations are enforced' : 'acknowledged writes persist';
-  const should = resource.may.join(' or ');
-  world.fail(`${what} should be ${should}, but is ${word}: ${answer.text}`, guarantee);
+  const state = resource.stateOf(answer);
+  if (resource.validStates.includes(state)) return;
+  const guarantee = state === IN ? 'revocations are enforced' : 'acknowledged writes persist';
+  const should = resource.validStates.join(' or ');
+  world.fail(`${what} should be ${should}, but is ${state}: ${answer.text}`, guarantee);
 }
 
 async function runConcurrently(calls: readonly (() => Promise<unknown>)[]): Promise<void> {
@@ -57,7 +57,6 @@ async function runConcurrently(calls: readonly (() => Promise<unknown>)[]): Prom
   await Promise.all(Array.from({ length: CONCURRENT_READS }, work));
 }
 
-/** One for each run. */
 export class AnswersOracle implements Oracle {
   readonly name = 'answers';
   private resources: Resource[] = [];
@@ -87,13 +86,13 @@ export class AnswersOracle implements Oracle {
 
   private async readBack(world: World, replica: Replica, resource: Resource): Promise<void> {
     const what = `${resource.name} at ${replica.name}`;
-    let may: readonly string[];
+    let validStates: readonly string[];
     let answer: HaloResponse | undefined;
     do {
-      may = resource.may;
+      validStates = resource.validStates;
       answer = await world.retryUntilAvailable(what, () => resource.read(replica));
       // Retry if its client wrote to it meanwhile. A client makes only a few writes.
-    } while (may !== resource.may);
+    } while (validStates !== resource.validStates);
     if (answer !== undefined) checkState(world, what, resource, answer);
   }
 
@@ -107,10 +106,10 @@ export class AnswersOracle implements Oracle {
     resource: Resource,
     { becomes, write, answered }: Step,
   ): Promise<boolean> {
-    resource.may = [...new Set([...resource.may, becomes])];
+    resource.validStates = [...new Set([...resource.validStates, becomes])];
     const answer = await write();
     if (answer?.status !== 200) return false;
-    resource.may = [becomes];
+    resource.validStates = [becomes];
     answered?.(answer);
     const read = await resource.read(replica);
     if (read !== undefined && read.status !== 503) {
@@ -138,9 +137,9 @@ export class AnswersOracle implements Oracle {
     let token: string = enrolled.json.credential;
     const resource: Resource = {
       name: id,
-      may: [IN],
+      validStates: [IN],
       read: (replica) => world.call(replica, 'GET', '/api/v1/auth/device', { token }),
-      word: ({ status }) => (status === 200 ? IN : status === 403 ? OUT : `HTTP ${status}`),
+      stateOf: ({ status }) => (status === 200 ? IN : status === 403 ? OUT : `HTTP ${status}`),
     };
     this.resources.push(resource);
     const kill = `/api/v1/kill-list/device/${id}`;
@@ -163,7 +162,7 @@ export class AnswersOracle implements Oracle {
     for (const step of steps.slice(0, dice.whole(0, steps.length))) {
       if (!(await this.step(world, world.any(dice), resource, step))) return;
     }
-    if (resource.may.includes(OUT)) resource.clear = () => admin('DELETE', kill);
+    if (resource.validStates.includes(OUT)) resource.clear = () => admin('DELETE', kill);
   }
 
   /** Creates a gateway, requests a decision, and eventually removes the gateway. */
@@ -180,9 +179,9 @@ export class AnswersOracle implements Oracle {
     const { ref, decision } = decided.json;
     const resource: Resource = {
       name: `${ref} of ${id}`,
-      may: [decision],
+      validStates: [decision],
       read: (replica) => world.call(replica, 'GET', `${path}/${ref}`, { token }),
-      word: ({ status, json }) => (status === 200 ? json.decision : `HTTP ${status}`),
+      stateOf: ({ status, json }) => (status === 200 ? json.decision : `HTTP ${status}`),
     };
     this.resources.push(resource);
     const remove = () => admin('DELETE', `/api/v1/gateways/${id}`);

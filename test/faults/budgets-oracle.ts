@@ -13,7 +13,7 @@ const LIMIT = 20;
 const AMOUNT_MAX = 5;
 /** Denials per subject before switching to a new one. */
 const DENIALS_MAX = 4;
-/** A gateway abandons and releases a hold after this many calls without a response. */
+/** After this many attempts without a response, a gateway gives up on a hold and releases it. */
 const HOLD_TRIES = 3;
 /** Usage reports and releases are retried for longer than any fault lasts. */
 const ANSWERED_WITHIN_MS = 90_000;
@@ -33,7 +33,7 @@ class Ledger {
   abandoned = 0;
   /** Used without a hold. */
   reported = 0;
-  refusals = 0;
+  denials = 0;
   /** Calls in progress. */
   open = 0;
 
@@ -45,7 +45,7 @@ export const BUDGET_POLICY = { 'budgets.yaml': BUDGETS };
 export class BudgetsOracle implements Oracle {
   readonly name = 'budgets';
   private token = '';
-  private book = new Ledger('s0');
+  private ledger = new Ledger('s0');
   /** Subjects that get no new calls. */
   private readonly closed: Ledger[] = [];
   private ids = 0;
@@ -55,32 +55,32 @@ export class BudgetsOracle implements Oracle {
   }
 
   async act(world: World, dice: Dice): Promise<void> {
-    if (this.book.refusals >= DENIALS_MAX) this.nextSubject();
-    const { book } = this;
+    if (this.ledger.denials >= DENIALS_MAX) this.nextSubject();
+    const { ledger } = this;
     const gateway = new Gateway(world, dice, this.token);
-    book.open += 1;
+    ledger.open += 1;
     try {
-      await (dice.chance(0.15) ? report : spend)(gateway, book, this.newId('c'));
+      await (dice.chance(0.15) ? report : spend)(gateway, ledger, this.newId('c'));
     } finally {
-      book.open -= 1;
+      ledger.open -= 1;
     }
   }
 
   async settled(world: World): Promise<void> {
     this.nextSubject();
-    for (const book of this.closed.splice(0)) {
-      const what = `the last calls of ${book.subject}`;
-      await eventually(() => book.open === 0, 2 * ANSWERED_WITHIN_MS, what);
+    for (const ledger of this.closed.splice(0)) {
+      const what = `the last calls of ${ledger.subject}`;
+      await eventually(() => ledger.open === 0, 2 * ANSWERED_WITHIN_MS, what);
       await Promise.all([
-        compare(world, book, 'tight', book.granted),
-        compare(world, book, 'wide', book.granted + book.reported),
+        compare(world, ledger, 'tight', ledger.granted),
+        compare(world, ledger, 'wide', ledger.granted + ledger.reported),
       ]);
     }
   }
 
   private nextSubject(): void {
-    this.closed.push(this.book);
-    this.book = new Ledger(this.newId('s'));
+    this.closed.push(this.ledger);
+    this.ledger = new Ledger(this.newId('s'));
   }
 
   private newId(prefix: string): string {
@@ -89,47 +89,48 @@ export class BudgetsOracle implements Oracle {
   }
 }
 
-async function compare(world: World, book: Ledger, budget: string, spent: number): Promise<void> {
-  const path = `/api/v1/budgets/${budget}?explain=${book.subject}`;
+async function compare(world: World, ledger: Ledger, budget: string, spent: number): Promise<void> {
+  const path = `/api/v1/budgets/${budget}?explain=${ledger.subject}`;
   for (const replica of world.site.replicas) {
     const answer = await world.retryUntilAvailable(path, () => world.admin(replica, 'GET', path));
     if (answer === undefined) continue;
     const { used, held } = answer.json;
-    if (used === spent && held === book.abandoned) continue;
+    if (used === spent && held === ledger.abandoned) continue;
     const actual = `${replica.name} has counted ${used} (${held} held) of ${budget}`;
-    world.fail(`${actual} for ${book.subject}, expected ${spent} (${book.abandoned} held)`);
+    world.fail(`${actual} for ${ledger.subject}, expected ${spent} (${ledger.abandoned} held)`);
   }
 }
 
 /** Simulates a model call: takes a hold, then settles, releases or abandons it. */
-async function spend(gateway: Gateway, book: Ledger, id: string): Promise<void> {
+async function spend(gateway: Gateway, ledger: Ledger, id: string): Promise<void> {
   const { world, dice } = gateway;
-  const { subject } = book;
+  const { subject } = ledger;
   const amount = dice.whole(1, AMOUNT_MAX);
   const items = ['wide', 'tight'].map((budget) => ({ budget, subject, amount }));
   const outcome = await gateway.hold({ id, items, ttlSeconds: 1 });
   world.count(`holds ${outcome}`);
-  if (outcome === 'refused') book.refusals += 1;
+  if (outcome === 'refused') ledger.denials += 1;
   // Releases the hold if it exists, and blocks it if the request is still in flight.
   if (outcome === 'in doubt') await gateway.release(id);
   if (outcome !== 'granted') return;
-  book.granted += amount;
-  if (book.granted > LIMIT) world.fail(`${book.granted} of ${LIMIT} were granted to ${subject}`);
+  ledger.granted += amount;
+  if (ledger.granted > LIMIT)
+    world.fail(`${ledger.granted} of ${LIMIT} were granted to ${subject}`);
   const what = dice.weighted(SHARES);
   if (what === 'die') {
-    book.abandoned += amount;
+    ledger.abandoned += amount;
     return;
   }
   const used = what === 'settle' ? dice.whole(0, amount) : 0;
-  book.granted -= amount - used;
+  ledger.granted -= amount - used;
   const records = items.map((item) => ({ ...item, amount: used, hold: id }));
   await (what === 'settle' ? gateway.report(id, records) : gateway.release(id));
 }
 
-async function report(gateway: Gateway, book: Ledger, id: string): Promise<void> {
+async function report(gateway: Gateway, ledger: Ledger, id: string): Promise<void> {
   const amount = gateway.dice.whole(1, AMOUNT_MAX);
-  book.reported += amount;
-  await gateway.report(id, [{ budget: 'wide', subject: book.subject, amount }]);
+  ledger.reported += amount;
+  await gateway.report(id, [{ budget: 'wide', subject: ledger.subject, amount }]);
 }
 
 /** Calls random replicas, sometimes two concurrently, and retries with the same ID. */

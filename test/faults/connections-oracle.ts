@@ -6,7 +6,7 @@ import { CONNECTIONS_MAX } from './site.js';
 /** Time for the database to notice that a connection was dropped. */
 const GONE_WITHIN_MS = 5_000;
 
-/** Makes no calls. */
+/** Generates no load of its own. */
 export class ConnectionsOracle implements Oracle {
   readonly name = 'database connections';
 

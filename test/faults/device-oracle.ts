@@ -47,7 +47,7 @@ export class DeviceOracle implements Oracle {
     if (what === 'enrol') await this.enrol(world, this.pickEnrollmentReplicas(world, dice));
     else if (what === 'authenticate') await this.authenticate(world, replica, device);
     else if (what === 'enter') await this.enter(world, device);
-    else if (what === 'guess') await this.guess(world, replica);
+    else if (what === 'guess') await this.tryInvalidCredential(world, replica);
     // The first device is never revoked, so that every round ends with an active one.
     else if (device !== this.recent[0]) await this.revoke(world, replica, device, what);
   }
@@ -140,7 +140,7 @@ export class DeviceOracle implements Oracle {
     if (status === 401 || status === 429) world.fail(`${where} did not recognize ${id}: ${text}`);
   }
 
-  private async guess(world: World, replica: Replica): Promise<void> {
+  private async tryInvalidCredential(world: World, replica: Replica): Promise<void> {
     const token = 'halo_device_nobody-has-this-credential-which-is-a-guess-000000';
     const answer = await world.call(replica, 'GET', '/api/v1/auth/device', { token });
     if (answer?.status === 200) {

@@ -16,7 +16,7 @@ export interface Injection {
 interface Fault {
   /** Relative probability of being chosen. */
   readonly weight: number;
-  /** Two faults in one round never share a target. */
+  /** The kind of target. Two faults in one round never share a target. */
   readonly hits: 'replica' | 'database';
   /** Injects the fault, and resolves when it has ended. */
   inject(injection: Injection): Promise<void>;
@@ -89,7 +89,7 @@ const silent: Fault = {
 };
 
 /** Half-open connections: existing ones drop all traffic, and new ones work. */
-const forgotten: Fault = {
+const halfOpen: Fault = {
   weight: 3,
   hits: 'replica',
   inject: async ({ replica: { proxy }, holdMs }) => {
@@ -110,7 +110,7 @@ const slow: Fault = {
 };
 
 /** A commit succeeds, but its response is lost. */
-const unanswered: Fault = {
+const commitResponsesLost: Fault = {
   weight: 3,
   hits: 'replica',
   inject: ({ replica: { proxy }, holdMs, dice }) => {
@@ -181,7 +181,7 @@ const failover: Fault = {
 const BROKEN_WITHIN_BITS = 20;
 
 /** Breaks connections at a random byte offset, in either direction, even mid-message. */
-const broken: Fault = {
+const truncated: Fault = {
   weight: 3,
   hits: 'replica',
   inject: ({ replica: { proxy }, holdMs, dice }) =>
@@ -198,11 +198,11 @@ const broken: Fault = {
 };
 
 /** Points the pooler at another server with the same schema. Connections opened then stay there. */
-const elsewhere: Fault = {
+const poolerMisrouted: Fault = {
   weight: 3,
   hits: 'database',
   inject: async ({ site, holdMs }) => {
-    for (const { pooler } of site.replicas) await pooler?.leadElsewhere(holdMs);
+    for (const { pooler } of site.replicas) await pooler?.misroute(holdMs);
   },
 };
 
@@ -214,16 +214,16 @@ export const FAULTS = {
   'replica connections reset': cut,
   'replica refused': refused,
   'replica blackholed': silent,
-  'replica half-open': forgotten,
+  'replica half-open': halfOpen,
   'replica latency': slow,
-  'commit responses lost': unanswered,
+  'commit responses lost': commitResponsesLost,
   'database killed': databaseKilled,
   'database restarted': databaseRestarted,
   'database stopped': databaseStopped,
   'sessions terminated': sessionsEnded,
   'failover with the old primary running': failover,
-  'replica connections truncated': broken,
-  'pooler misrouted': elsewhere,
+  'replica connections truncated': truncated,
+  'pooler misrouted': poolerMisrouted,
 } satisfies Readonly<Record<string, Fault>>;
 
 export type FaultName = keyof typeof FAULTS;

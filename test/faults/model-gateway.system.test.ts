@@ -18,7 +18,7 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const CALLS_PER_ROUND = 30;
 const WITHIN_MS = 60_000;
-/** Most calls share a team's budget of so many calls. */
+/** The request limit of the team `limited`, which most calls belong to. */
 const TEAM_CALLS = Math.floor((ROUNDS * CALLS_PER_ROUND) / 3);
 const BUDGETS = `budgets:
   - {name: spend, unit: microusd, period: total, limit: 1000000}
@@ -28,7 +28,7 @@ const BUDGETS = `budgets:
 const usersOf = (round: number): string[] =>
   Array.from({ length: CALLS_PER_ROUND }, (_, index) => `u${round}-${index}`);
 const everyone = Array.from({ length: ROUNDS }, (_, round) => usersOf(round));
-/** The first four calls of a round must start. */
+/** Excludes the first four users of each round, whose calls must not be denied. */
 const limited = new Set([...everyone.flatMap((users) => users.slice(4)), 'last']);
 const TEAMS = [
   { name: 'limited', users: [...limited] },
@@ -154,7 +154,7 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
   let more = 0;
   const next = () => call(last.url, credential, streamOf('messages', { user: `last-${more}` }));
   while ((await next()).status === 200) more += 1;
-  // Stopping delivers whatever is still buffered, so a record that counts twice shows now.
+  // Stopping a gateway flushes its buffered usage, which reveals any record that is counted twice.
   for (const { process } of gateways) await process.ready().then(() => process.stop());
   t.same(await violations(), []);
   t.same(new Set(reached.values()), new Set([1]), 'no call reached the provider twice');
@@ -165,7 +165,7 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
     await usedOf('team', 'limited'),
     charged.reduce((sum, one) => sum + one),
   );
-  // A hold that was lost with its gateway counts like a call.
+  // A hold that a killed gateway left behind counts as a call.
   const granted = charged.slice(0, -1).filter((one) => one > 0).length + more;
   t.same([granted, await usedOf('calls', 'limited')], [TEAM_CALLS, TEAM_CALLS]);
   const cut = attempts.filter(({ user, isComplete }) => reached.has(user) && !isComplete);

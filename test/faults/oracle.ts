@@ -40,7 +40,7 @@ export interface Violation {
 
 /** The only valid statuses, under any fault. */
 const STATUSES = new Set([200, 201, 401, 403, 429, 503]);
-/** Mutations have the longest deadline, 5 s, and a commit attempt may run past it. */
+/** Writes have the longest deadline, 6 s, and a commit attempt may run past it. */
 const ANSWER_MAX_MS = 12_000;
 /** Only the first failures are kept, since they are the most informative. */
 const FAILURES_MAX = 20;

@@ -113,7 +113,8 @@ async function playRound(
   const backMs = Math.round(performance.now() - overMs);
   const dice = new Dice(round.number);
   const check = (oracle: Oracle) => runStep(world, oracle.name, () => oracle.settled(world, dice));
-  // Concurrently, because each sends its requests one at a time. See `allOracles` for the last.
+  // Concurrently, because each sends its requests one at a time. `allOracles` explains why the last
+  // one runs afterward.
   await Promise.all(oracles.slice(0, -1).map(check));
   await Promise.all(oracles.slice(-1).map(check));
   const tookMs = Math.round(performance.now() - startedMs);

@@ -134,8 +134,11 @@ class Pooler {
     return new Pooler(await startPgbouncer(upstream, ['halo_serving']), upstream, target);
   }
 
-  /** Redirects to another server with the same database name. Only new connections return later. */
-  async leadElsewhere(holdMs: number): Promise<void> {
+  /**
+   * Points the pooler at another server with the same database name for `holdMs`. Connections
+   * opened meanwhile stay on that server.
+   */
+  async misroute(holdMs: number): Promise<void> {
     if (this.otherCluster === undefined) {
       this.otherCluster = await startCluster();
       await this.otherCluster.database();

@@ -1,6 +1,6 @@
 /**
- * Gateways and replicas are killed under load, beside a replica of the last release, and the spend
- * report still equals the budget's settled charges. `ROUNDS` and `SEED` change the run.
+ * Gateways and replicas are killed under load while a replica of the last release runs too, and the
+ * spend report still equals the budget's settled charges. `ROUNDS` and `SEED` change the run.
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -72,7 +72,8 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
     await Promise.all(clients);
     if (isReplicaKilled) replica = await halo.add();
   }
-  // This gateway adopts what the others left, and is sent to the released replica first.
+  // This gateway adopts the usage files of the killed ones, and calls the last release's replica
+  // first.
   const last = await startGateway(old, replica);
   const spooled = () => readdirSync(join(files, 'usage'), { recursive: true }) as string[];
   const isDelivered = () => !spooled().some((name) => /\.(jsonl|calls)$/.test(name));

@@ -1,6 +1,6 @@
 /**
  * Request smuggling with two Content-Length headers. A proxy may use the other length, and then
- * take the response to a request hidden in the body for another client's response.
+ * mistake the response to a request hidden in the body for another client's response.
  */
 import { connect } from 'node:net';
 import t from 'tap';

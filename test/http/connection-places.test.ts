@@ -18,7 +18,8 @@ async function start(t: Test): Promise<{ front: Front; pass: (ms: number) => voi
     schedule: (callback, delayMs) => systemClock.schedule(callback, delayMs),
     afterTurn: (callback) => systemClock.afterTurn(callback),
   };
-  // Like a server whose threads share the port. Only then can it be rebound immediately.
+  // A fixed port outside the ephemeral range, as a real server has, so that it can be rebound after
+  // a pause.
   const port = await proveFreePort('127.0.0.1', 0);
   const front = await startFront({ clock, options: { port, connectionsMax: CONNECTIONS_MAX } });
   t.teardown(() => front.close());

@@ -54,16 +54,16 @@ function sendThenRead(port: number, head: string, piece: string, end: string): P
 t.test('a response reaches a client that sends its whole body before reading', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const nobody = freshSecret('admin');
+  const unknownToken = freshSecret('admin');
   const requests: [string, string, string][] = [
     ['404', 'POST /nowhere', ADMIN_TOKEN],
     ['405', 'PUT /healthz', ADMIN_TOKEN],
-    ['401', 'POST /api/v1/decisions', nobody],
+    ['401', 'POST /api/v1/decisions', unknownToken],
     ['413', 'POST /api/v1/enroll', ''],
     ['422', 'GET /api/v1/devices?limit=0', ADMIN_TOKEN],
     ['200', 'GET /api/v1/devices', ADMIN_TOKEN],
     ['200', 'POST /api/v1/auth/device', CREDENTIAL],
-    ['401', 'POST /api/v1/auth/device', nobody],
+    ['401', 'POST /api/v1/auth/device', unknownToken],
   ];
   const piece = ' '.repeat(20_000);
   const length = `Content-Length: ${PIECES * piece.length}`;

@@ -37,11 +37,11 @@ class HeldClock implements Clock {
   private readonly held: (() => void)[] = [];
   private aheadMs = 0;
   private idledMs = 0;
-  private standsAtMs: number | undefined;
+  private frozenAtMs: number | undefined;
 
   wallMs = (): number => systemClock.wallMs();
   schedule = systemClock.schedule;
-  monotonicMs = (): number => this.standsAtMs ?? systemClock.monotonicMs() + this.aheadMs;
+  monotonicMs = (): number => this.frozenAtMs ?? systemClock.monotonicMs() + this.aheadMs;
   afterTurn = (callback: () => void): void => {
     this.held.push(callback);
   };
@@ -54,11 +54,11 @@ class HeldClock implements Clock {
   }
 
   move(ms: number): void {
-    if (this.standsAtMs !== undefined) this.standsAtMs += ms;
+    if (this.frozenAtMs !== undefined) this.frozenAtMs += ms;
   }
 
-  stand(): void {
-    this.standsAtMs = this.monotonicMs();
+  freeze(): void {
+    this.frozenAtMs = this.monotonicMs();
   }
 
   pass(ms: number): void {
@@ -111,7 +111,7 @@ async function take(front: Front, count: number): Promise<Received[]> {
 }
 
 /** Sends requests until the current iteration rejects one. */
-async function spend(front: Front, clock: HeldClock): Promise<Received> {
+async function exhaustAllowance(front: Front, clock: HeldClock): Promise<Received> {
   await take(front, ALLOWANCE_MAX);
   clock.pass(ACCEPT_WINDOW_MS + 1);
   for (let more = 0; more < 100; more += 1) {
@@ -124,7 +124,7 @@ async function spend(front: Front, clock: HeldClock): Promise<Received> {
 t.test('a long iteration with many requests rejects the rest immediately', async (t) => {
   const { front, clock } = await start(t);
   const callCount = front.actor.asked.length;
-  const rejected = await spend(front, clock);
+  const rejected = await exhaustAllowance(front, clock);
   t.match(rejected.json, { status: 503, code: 'overloaded', retryable: true });
   t.match(rejected.headers, {
     'content-type': 'application/problem+json',
@@ -153,11 +153,11 @@ t.test('accepted requests are flushed to actors before shedding, once per iterat
   sent = 0;
   await take(front, 3);
   t.equal(sent, 0, 'without shedding, sends are deferred');
-  await spend(front, clock);
+  await exhaustAllowance(front, clock);
   await authenticate(front);
   t.equal(sent, 1);
   clock.endTurn();
-  await spend(front, clock);
+  await exhaustAllowance(front, clock);
   t.equal(sent, 2);
 });
 
@@ -173,14 +173,14 @@ t.test('a few requests are never rejected, however long the iteration', async (t
 
 t.test('many requests in a short iteration are all accepted', async (t) => {
   const { front, clock } = await start(t);
-  clock.stand();
+  clock.freeze();
   const responses = await take(front, ALLOWANCE_MAX * 2);
   t.ok(responses.every(({ status }) => status === 200));
 });
 
 t.test('requests that can end an overload, and health checks, are not shed', async (t) => {
   const { front, clock } = await start(t);
-  await spend(front, clock);
+  await exhaustAllowance(front, clock);
   const body = { reason: 'lost' };
   const revoked = await call(front.url, 'POST', `${DEVICE}/revoke`, { bearer: ADMIN_TOKEN, body });
   t.equal(revoked.status, 200, 'a revocation');
@@ -204,8 +204,8 @@ t.test('requests that can end an overload, and health checks, are not shed', asy
 
 t.test('shed requests are counted individually and logged in aggregate', async (t) => {
   const { front, clock } = await start(t);
-  await spend(front, clock);
-  clock.stand();
+  await exhaustAllowance(front, clock);
+  clock.freeze();
   for (let more = 0; more < 20; more += 1) await authenticate(front);
   await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   const body = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
@@ -232,7 +232,7 @@ t.test('shed requests are counted individually and logged in aggregate', async (
 
 t.test('a request costlier than an authentication has a higher weight', async (t) => {
   const { front, clock } = await start(t);
-  clock.stand();
+  clock.freeze();
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   for (let at = 0; at < ALLOWANCE_MAX / ROUTE_WEIGHT; at += 1) {
@@ -243,21 +243,24 @@ t.test('a request costlier than an authentication has a higher weight', async (t
   t.same(statuses.at(-1), 503, 'the excess is shed');
 });
 
-/** Simulates one iteration of `requests`. Serving takes `servingMs`, each rejection `refusalMs`. */
-function turn(
+/**
+ * Returns a function that simulates one event-loop iteration of `requests`, and returns how many
+ * were accepted. Serving takes `servingMs`, and each rejection `rejectionMs`.
+ */
+function iterationRunner(
   clock: HeldClock,
   isOverloaded = true,
-): (requests: number, servingMs: number, refusalMs?: number) => number {
+): (requests: number, servingMs: number, rejectionMs?: number) => number {
   const unused = {} as Pick<LoadSheddingHost, 'log' | 'metrics' | 'requestIds'>;
   const shedding = new LoadShedding({ ...unused, clock, sendAsks: () => undefined });
   if (isOverloaded) exhaustBurst(shedding, clock);
-  return (requests, servingMs, refusalMs = 0) => {
+  return (requests, servingMs, rejectionMs = 0) => {
     let taken = shedding.take(1) ? 1 : 0;
     clock.move(servingMs);
     for (let at = 1; at < requests; at += 1) {
       const isTaken = shedding.take(1);
       taken += isTaken ? 1 : 0;
-      if (!isTaken) clock.move(refusalMs);
+      if (!isTaken) clock.move(rejectionMs);
     }
     clock.endTurn();
     return taken;
@@ -268,8 +271,8 @@ const BURST = BURST_REQUESTS * ROUTE_WEIGHT;
 
 t.test('a burst is served however long it takes', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  const runIteration = turn(clock, false);
+  clock.freeze();
+  const runIteration = iterationRunner(clock, false);
   const taken = Array.from({ length: 10 }, () => runIteration(BURST / 10, BURST_MS));
   t.strictSame(taken, Array(10).fill(BURST / 10));
   t.ok(runIteration(BURST / 10, BURST_MS) < BURST / 10, 'sustained load is shed');
@@ -277,8 +280,8 @@ t.test('a burst is served however long it takes', async (t) => {
 
 t.test('a short burst is served however large it is', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  t.equal(turn(clock, false)(3 * BURST, ACCEPT_WINDOW_MS + 1), 3 * BURST);
+  clock.freeze();
+  t.equal(iterationRunner(clock, false)(3 * BURST, ACCEPT_WINDOW_MS + 1), 3 * BURST);
 });
 
 t.test('repeated bursts with idle time between them are not an overload', async (t) => {
@@ -287,8 +290,8 @@ t.test('repeated bursts with idle time between them are not an overload', async 
     [700, 300],
   ] as const) {
     const clock = new HeldClock();
-    clock.stand();
-    const runIteration = turn(clock, false);
+    clock.freeze();
+    const runIteration = iterationRunner(clock, false);
     const taken = Array.from({ length: 50 }, () => {
       clock.idle(idleMs);
       return runIteration(BURST / 2, busyMs);
@@ -299,8 +302,8 @@ t.test('repeated bursts with idle time between them are not an overload', async 
 
 t.test('a pause between two slow bursts keeps them from adding up', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  const runIteration = turn(clock, false);
+  clock.freeze();
+  const runIteration = iterationRunner(clock, false);
   for (const burst of ['first', 'second']) {
     const taken = Array.from({ length: 8 }, () => runIteration(BURST / 10, BURST_MS));
     t.strictSame(taken, Array(8).fill(BURST / 10), burst);
@@ -310,8 +313,8 @@ t.test('a pause between two slow bursts keeps them from adding up', async (t) =>
 
 t.test('idle time ends an overload, and does not count as serving time', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  const runIteration = turn(clock);
+  clock.freeze();
+  const runIteration = iterationRunner(clock);
   for (let turns = 0; turns < 30; turns += 1) runIteration(BURST, 10 * SERVING_TARGET_MS);
   t.ok(runIteration(BURST, 10 * SERVING_TARGET_MS) < 2 * ALLOWANCE_MIN);
   const taken = Array.from({ length: 5 }, () => {
@@ -325,8 +328,8 @@ t.test('idle time ends an overload, and does not count as serving time', async (
 
 t.test('the allowance shrinks while shedding iterations stay slow', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  const runIteration = turn(clock);
+  clock.freeze();
+  const runIteration = iterationRunner(clock);
   const many = 2 * ALLOWANCE_MAX;
   const longMs = 1.5 * SERVING_TARGET_MS;
   const taken = Array.from({ length: 12 }, () => runIteration(many, longMs));
@@ -341,8 +344,8 @@ t.test('the allowance shrinks while shedding iterations stay slow', async (t) =>
 
 t.test('time spent rejecting does not reduce the allowance', async (t) => {
   const clock = new HeldClock();
-  clock.stand();
-  const runIteration = turn(clock);
+  clock.freeze();
+  const runIteration = iterationRunner(clock);
   const many = 10 * ALLOWANCE_MAX;
   const taken = Array.from({ length: 5 }, () => runIteration(many, ACCEPT_WINDOW_MS + 1, 0.01));
   t.ok(Math.min(...taken) >= ALLOWANCE_MAX, `${taken}`);

@@ -218,9 +218,9 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   ] as const;
   for (const [code, status] of fails) {
     answer = { answer: failure(code) };
-    const refused = await getDevice(good);
-    t.match(refused, { status, json: { code } }, code);
-    t.notOk('set-cookie' in refused.headers, 'the cookie stays');
+    const rejected = await getDevice(good);
+    t.match(rejected, { status, json: { code } }, code);
+    t.notOk('set-cookie' in rejected.headers, 'the cookie stays');
   }
   const person = { id: 'ses_1', user: USER, groups: [], roles: ROLES, isNeighbor: false };
   answer = { answer: packPerson(person), freshSinceMs: systemClock.monotonicMs() - 1_100 };
@@ -259,8 +259,8 @@ t.test('an actor can distinguish a user from an admin token of the same name', a
   });
   const rotate = `/api/v1/devices/${DEVICE_ID}/rotate`;
   const headers = { ...OWN_PAGE, ...keyed, cookie: cookieOf('admin') };
-  const shutOut = { headers, body: { reason: 'left' } };
-  const out = await call(front.url, 'POST', '/api/v1/users/bob/deprovision', shutOut);
+  const deprovisioning = { headers, body: { reason: 'left' } };
+  const out = await call(front.url, 'POST', '/api/v1/users/bob/deprovision', deprovisioning);
   t.match(out, { status: 200, json: { by: USER } }, 'responses have only the name');
   await call(front.url, 'POST', rotate, { headers });
   t.match(front.actor.last('rotate')?.payload, {

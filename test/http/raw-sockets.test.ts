@@ -78,7 +78,7 @@ t.test('malformed requests are rejected or time out, and the server survives', a
   t.equal(front.actor.asked.length, SERVED.length);
 });
 
-t.test('a request in many pieces gets exactly one response', async (t) => {
+t.test('a request that arrives in two pieces gets exactly one response', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const request = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
@@ -131,21 +131,21 @@ t.test('pipelined requests never get each other’s responses', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const authenticated = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n${AUTH}\r\n\r\n`;
-  const refused = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n\r\n`;
+  const unauthenticated = `GET ${PATH} HTTP/1.1\r\nHost: a\r\n\r\n`;
   const asAdmin = `Authorization: Bearer ${ADMIN_TOKEN}`;
   const list = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\n${asAdmin}\r\n\r\n`;
   for (const [first, second] of [
-    [authenticated, refused],
-    [refused, authenticated],
+    [authenticated, unauthenticated],
+    [unauthenticated, authenticated],
     [authenticated, list],
-    [list, refused],
+    [list, unauthenticated],
   ] as const) {
     const bytes = first + second;
     const statusesOf = (text: string) =>
       [...text.matchAll(/HTTP\/1\.1 (\d+) /g)].map(([, code]) => code);
     const response = await rawRequest(front.port, bytes, (text) => statusesOf(text).length === 2);
     const statuses = statusesOf(response.text);
-    const expected = [first, second].map((one) => (one === refused ? '401' : '200'));
+    const expected = [first, second].map((one) => (one === unauthenticated ? '401' : '200'));
     t.same(statuses, expected.slice(0, statuses.length), 'responses are in order');
     t.ok(statuses.length === 2 || response.closed, 'responded or closed');
   }

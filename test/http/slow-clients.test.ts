@@ -1,4 +1,4 @@
-/** Slow clients are disconnected in time and delay no other. */
+/** Slow clients are disconnected in time, and do not delay other clients. */
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import t, { type Test } from 'tap';
@@ -57,7 +57,7 @@ class SlowClient {
   }
 
   /** Sends a request and never reads the response. */
-  deaf(request: string): this {
+  sendWithoutReading(request: string): this {
     this.socket.pause();
     this.socket.write(request);
     return this;
@@ -87,7 +87,7 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   const post =
     `POST /api/v1/enrollment-tokens HTTP/1.1\r\nHost: a\r\n${admin}` +
     'Content-Type: application/json\r\n';
-  const nonReading = new SlowClient(front, 'reading').deaf(
+  const nonReading = new SlowClient(front, 'reading').sendWithoutReading(
     `${get('/api/v1/kill-list')}${admin}\r\n`,
   );
   t.teardown(() => nonReading.end());

@@ -80,7 +80,7 @@ async function open(t: Test, behavior: Partial<Behavior>) {
   return { host, ask, clock, log, faults, commits: () => commits };
 }
 
-t.test('a commit is not repeated when its notification fails', async (t) => {
+t.test('a commit is not repeated when its broadcast fails', async (t) => {
   let failing = false;
   const { ask, clock, commits } = await open(t, {
     broadcast: () => {

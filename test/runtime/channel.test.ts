@@ -177,13 +177,13 @@ t.test('a request to an unresponsive actor thread fails at its deadline', async 
 /** Sends a request, and records whether the response arrived before `ask` returned. */
 function sendAndObserve(ref: ActorRef, options?: AskOptions): { early: boolean; answer: unknown } {
   const outcome = { early: false, answer: undefined as unknown };
-  let asking = true;
+  let isInsideAsk = true;
   const answered = (answer: unknown): void => {
-    outcome.early = asking;
+    outcome.early = isInsideAsk;
     outcome.answer = answer;
   };
   ref.ask('read', 0, { answered }, options);
-  asking = false;
+  isInsideAsk = false;
   return outcome;
 }
 
@@ -217,8 +217,8 @@ t.test('a full queue in the same thread rejects asynchronously', async (t) => {
   const toy = await openToy({}, bounds);
   t.teardown(() => toy.host.close());
   const first = callActor(toy.ref, 'read', 1);
-  const refused = sendAndObserve(toy.ref);
+  const rejected = sendAndObserve(toy.ref);
   t.equal(await first, 1);
-  await until(() => refused.answer !== undefined);
-  t.match(refused, { early: false, answer: { failure: 'overloaded' } });
+  await until(() => rejected.answer !== undefined);
+  t.match(rejected, { early: false, answer: { failure: 'overloaded' } });
 });

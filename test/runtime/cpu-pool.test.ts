@@ -11,9 +11,9 @@ t.test('a full pool rejects new tasks as overloaded and completes queued ones', 
   const pool = openCpuPool(TASKS, 1);
   t.teardown(() => pool.close());
   const proof = { publicKey: 'x', message: 'm', signature: 'y' };
-  const asked = Array.from({ length: TOO_MANY }, () => pool.run<boolean>('verifyProof', proof));
+  const results = Array.from({ length: TOO_MANY }, () => pool.run<boolean>('verifyProof', proof));
   const codes = new Map<string, number>();
-  for (const result of await Promise.allSettled(asked)) {
+  for (const result of await Promise.allSettled(results)) {
     const code =
       result.status === 'fulfilled'
         ? String(result.value)

@@ -21,7 +21,7 @@ t.test('text decodes identically regardless of how it was saved', async (t) => {
 
 t.test('ambiguous text is rejected with its line number', async (t) => {
   const secret = 'hunter2';
-  const refused: ReadonlyArray<readonly [Buffer, string]> = [
+  const invalid: ReadonlyArray<readonly [Buffer, string]> = [
     [Buffer.from(`a\r\n${secret}\rMüller`, 'latin1'), 'line 3 is not valid UTF-8'],
     [Buffer.from(secret, 'utf16le'), 'line 1 is not valid UTF-8'],
     [Buffer.from(`\uFEFF${secret}`, 'utf16le').subarray(0, -1), 'line 1 is not valid UTF-8'],
@@ -32,7 +32,7 @@ t.test('ambiguous text is rejected with its line number', async (t) => {
       return [Buffer.from(`\n// a${end}${secret}`), expectedMessage] as const;
     }),
   ];
-  for (const [bytes, message] of refused) {
+  for (const [bytes, message] of invalid) {
     t.throws(() => decodeText(bytes), TextError);
     t.throws(() => decodeText(bytes), { message: new RegExp(`^${message.replace('+', '\\+')}`) });
     t.throws(() => decodeText(bytes), { message: /^(?!.*hunter2)/ });

@@ -12,7 +12,10 @@ import { SimulatedClock } from '../simulation/simulated-clock.js';
 import { type ElectingOptions, ElectingProcess } from './fixtures/electing-process.js';
 
 const TTL_MS = 3_000;
-/** How often the invariant is checked under random faults: fifty times per shortest margin. */
+/**
+ * How often the invariant is checked under random faults: fifty times within the one second between
+ * the end of a trust period and the lease's expiry.
+ */
 const CHECK_EVERY_MS = 20;
 
 interface World {
@@ -152,7 +155,7 @@ t.test('a process paused across its lease deadlines never acts under an old term
   }
 });
 
-t.test('a partition at any step of a renewal ends the term in time, and no other', async (t) => {
+t.test('a partition at any step of a renewal ends the term before another begins', async (t) => {
   for (const step of ['before', 'after'] as const) {
     for (const kind of ['refused', 'silent', 'slow'] as const) {
       for (let nth = 1; nth <= 3; nth += 1) {
@@ -311,15 +314,15 @@ t.test('under random faults no process trusts a term that storage does not have'
     for (let i = 0; i < count; i += 1) {
       const process = world.add({ windUpMs: random.fraction() * 300 });
       const fault = (): void | Promise<void> => {
-        const luck = random.fraction();
-        if (luck < 0.1) return unavailable();
-        if (luck < 0.3) return process.wait(random.fraction() * 2 * TTL_MS);
-        if (luck < 0.8) return process.wait(random.fraction() * 20);
+        const draw = random.fraction();
+        if (draw < 0.1) return unavailable();
+        if (draw < 0.3) return process.wait(random.fraction() * 2 * TTL_MS);
+        if (draw < 0.8) return process.wait(random.fraction() * 20);
         return undefined;
       };
       process.hooks = { before: fault, after: fault };
     }
-    for (let blow = 0; blow < 12; blow += 1) {
+    for (let injection = 0; injection < 12; injection += 1) {
       await world.pass(random.fraction() * TTL_MS, CHECK_EVERY_MS);
       const victim = world.processes[Math.floor(random.fraction() * count)];
       if (random.fraction() < 0.7) victim?.pause(random.fraction() * 2 * TTL_MS);

@@ -27,12 +27,15 @@ class Reader {
   };
 }
 
-function open(reader: Reader): { lines: LogLines; counts: { dropped: number; told: number[] } } {
-  const counts = { dropped: 0, told: [] as number[] };
+function open(reader: Reader): {
+  lines: LogLines;
+  counts: { dropped: number; reported: number[] };
+} {
+  const counts = { dropped: 0, reported: [] as number[] };
   const count = (): void => {
     counts.dropped += 1;
   };
-  const lines = new LogLines(systemClock, count, (n) => counts.told.push(n), reader.writeNow);
+  const lines = new LogLines(systemClock, count, (n) => counts.reported.push(n), reader.writeNow);
   return { lines, counts };
 }
 
@@ -47,7 +50,7 @@ t.test('lines are buffered intact and in order for a stalled reader', async (t) 
   reader.room = 100;
   await until(() => reader.text.endsWith('third\n'));
   t.equal(reader.text, 'first\nsecond\nthird\n');
-  t.same(counts, { dropped: 0, told: [] });
+  t.same(counts, { dropped: 0, reported: [] });
 });
 
 t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) => {
@@ -55,10 +58,10 @@ t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) 
   const { lines, counts } = open(reader);
   const line = `${'x'.repeat(1_023)}\n`;
   for (let count = 0; count < 1_030; count += 1) lines.write(line);
-  t.same(counts, { dropped: 6, told: [] });
+  t.same(counts, { dropped: 6, reported: [] });
   reader.room = Number.MAX_SAFE_INTEGER;
-  await until(() => counts.told.length > 0);
-  t.same(counts, { dropped: 6, told: [6] });
+  await until(() => counts.reported.length > 0);
+  t.same(counts, { dropped: 6, reported: [6] });
   t.equal(reader.text.length, 1_048_576);
   lines.write('again\n');
   t.match(reader.text, /again\n$/, 'writing resumes');
@@ -69,7 +72,7 @@ t.test('a closed reader loses the lines but causes no other failure', async (t) 
   const { lines, counts } = open(reader);
   reader.error = 'EPIPE';
   for (let count = 0; count < 3; count += 1) lines.write('lost\n');
-  t.same(counts, { dropped: 3, told: [] });
+  t.same(counts, { dropped: 3, reported: [] });
 });
 
 t.test('a flush waits for an active reader, but only briefly for a stalled one', async (t) => {

@@ -5,31 +5,28 @@ import type { LogFields } from '../../src/runtime/log/log.js';
 import { RepeatLimit } from '../../src/runtime/log/repeat-limit.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
-t.test(
-  'a minute has five identical lines, fifty similar ones, and a count of the rest',
-  async (t) => {
-    const clock = new SimulatedClock();
-    const lines: LogFields[] = [];
-    const limit = new RepeatLimit(clock, (fields, message) => lines.push({ ...fields, message }));
-    for (let n = 0; n < 100; n += 1)
-      limit.write({ error: 'ENOSPC', n, requestId: `r${n}` }, 'Failed.');
-    limit.write({ error: 'EIO' }, 'Failed.');
-    t.same(
-      lines.splice(0).map(({ error }) => error),
-      [...Array(5).fill('ENOSPC'), 'EIO'],
-    );
-    for (let n = 0; n < 100; n += 1) limit.write({ device: `d${n}` }, 'Another.');
-    t.equal(lines.splice(0).length, 50);
-    await clock.advance(60_000);
-    t.match(lines.splice(0), [
-      { message: 'Failed.', n: 99, suppressed: 95 },
-      { message: 'Another.', suppressed: 50 },
-    ]);
-    limit.write({ error: 'ENOSPC' }, 'Failed.');
-    await clock.advance(60_000);
-    t.same(lines, [{ error: 'ENOSPC', message: 'Failed.' }]);
-  },
-);
+t.test('each minute logs five identical lines, fifty similar ones, then a count', async (t) => {
+  const clock = new SimulatedClock();
+  const lines: LogFields[] = [];
+  const limit = new RepeatLimit(clock, (fields, message) => lines.push({ ...fields, message }));
+  for (let n = 0; n < 100; n += 1)
+    limit.write({ error: 'ENOSPC', n, requestId: `r${n}` }, 'Failed.');
+  limit.write({ error: 'EIO' }, 'Failed.');
+  t.same(
+    lines.splice(0).map(({ error }) => error),
+    [...Array(5).fill('ENOSPC'), 'EIO'],
+  );
+  for (let n = 0; n < 100; n += 1) limit.write({ device: `d${n}` }, 'Another.');
+  t.equal(lines.splice(0).length, 50);
+  await clock.advance(60_000);
+  t.match(lines.splice(0), [
+    { message: 'Failed.', n: 99, suppressed: 95 },
+    { message: 'Another.', suppressed: 50 },
+  ]);
+  limit.write({ error: 'ENOSPC' }, 'Failed.');
+  await clock.advance(60_000);
+  t.same(lines, [{ error: 'ENOSPC', message: 'Failed.' }]);
+});
 
 t.test('the logger limits warnings and errors, and reports the count at exit', async (t) => {
   const program = `

@@ -86,7 +86,7 @@ async function openActor(journal: Journal) {
     await actor.refresh();
     return [...(actor.read('users', undefined) as Set<string>)].sort();
   };
-  return { actor, heard: notified, read };
+  return { actor, notified, read };
 }
 
 t.test('a shared view is replayed once, and each record is fetched and applied once', async (t) => {
@@ -100,7 +100,11 @@ t.test('a shared view is replayed once, and each record is fetched and applied o
   t.equal(journal.fetched, 1);
   journal.append('cy');
   await Promise.all([one.read(), two.read()]);
-  t.same([one.heard, two.heard], Array(2).fill(['bob', 'cy']), 'also after concurrent catch-ups');
+  t.same(
+    [one.notified, two.notified],
+    Array(2).fill(['bob', 'cy']),
+    'also after concurrent catch-ups',
+  );
 });
 
 t.test('no actor reads a shared view while another is between two pages', async (t) => {
@@ -109,7 +113,8 @@ t.test('no actor reads a shared view while another is between two pages', async 
   journal.isManual = true;
   journal.append('revoked');
   const slow = two.read();
-  // The record moves past a full page, whose cursor passes its old position.
+  // Rewriting the key moves its record to the second page, while the first page's cursor passes its
+  // old ID.
   journal.append('a', 'b', 'revoked');
   journal.pageMax = 2;
   const paging = one.read();
@@ -122,7 +127,7 @@ t.test('no actor reads a shared view while another is between two pages', async 
   t.same(await paging, ['a', 'b', 'revoked']);
 });
 
-t.test('a commit that reads nothing does not pass a partial view off as complete', async (t) => {
+t.test('a commit that reads nothing does not mark a partial view as complete', async (t) => {
   const journal = new Journal();
   const [one, two] = await Promise.all([openActor(journal), openActor(journal)]);
   const writer = await openActor(journal);
@@ -148,7 +153,7 @@ t.test('a shared view outlives one actor, and is dropped with the last', async (
   await one.actor.close();
   const three = await openActor(journal);
   journal.append('ann');
-  t.same([await three.read(), one.heard, journal.replayed], [['ann'], [], ['users']]);
+  t.same([await three.read(), one.notified, journal.replayed], [['ann'], [], ['users']]);
   await Promise.all([two.actor.close(), three.actor.close()]);
   await openActor(journal);
   t.same(journal.replayed, ['users', 'users']);

@@ -56,7 +56,7 @@ async function open(hooks: ModelHooks = {}, paged = false) {
 }
 const set = (...pairs: [string, string][]) => pairs.map((payload) => ({ kind: 'set', payload }));
 
-t.test('a catch-up does not count as done between two pages of another', async (t) => {
+t.test('a catch-up read waits while another is between two pages', async (t) => {
   const gates: Gate[] = [];
   let gated = false;
   const { actor, other } = await open(

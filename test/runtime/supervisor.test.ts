@@ -29,7 +29,7 @@ function spec(name: string, file: string, endsItself: boolean): ThreadSpec {
 
 async function start(
   t: Test,
-  answers?: PingTimeouts,
+  pingTimeouts?: PingTimeouts,
   more: ActorThreadSpec[] = [],
   frontData?: string,
 ): Promise<Running> {
@@ -42,7 +42,7 @@ async function start(
       random: systemRandom,
       log: silentLog,
       onFatal: (reason) => fatal.push(reason),
-      ...(answers === undefined ? {} : { answers }),
+      ...(pingTimeouts === undefined ? {} : { pingTimeouts }),
     },
     async () => undefined,
   );
@@ -138,7 +138,7 @@ t.test('an actor that crashes repeatedly is fatal for the process', async (t) =>
   t.match((await supervisor.inspect()).problems, ['actor echo is stopped']);
 });
 
-t.test('stop is idempotent, safe before start and while starting', async (t) => {
+t.test('stop is idempotent, also when it is called concurrently', async (t) => {
   const { supervisor } = await start(t);
   await Promise.all([supervisor.stop(), supervisor.stop()]);
   await supervisor.stop();
@@ -189,12 +189,12 @@ t.test('a thread that never finishes loading fails the start', async (t) => {
   t.same(fatal, []);
 });
 
-t.test('responses from threads are not retained, since they are polled often', async (t) => {
+t.test('the supervisor does not retain the responses of threads in memory', async (t) => {
   const { supervisor } = await start(t);
   const megabyte = 'x'.repeat(1_000_000);
   const before = heapBytes();
   let bytes = 0;
-  for (let asked = 0; asked < 50; asked += 1) {
+  for (let count = 0; count < 50; count += 1) {
     bytes += String(await supervisor.ask('echo', 'read', megabyte)).length;
   }
   const kept = heapBytes() - before;

@@ -8,7 +8,7 @@ import { Watchdog } from '../../src/runtime/threads/watchdog.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 
 const PROGRAM = fileURLToPath(new URL('./fixtures/held-process.js', import.meta.url));
-/** Both bounds in the fixture are below two seconds; a busy machine may take longer. */
+/** The fixture's processes end within three seconds; a busy machine may take longer. */
 const ENDS_WITHIN_MS = 30_000;
 
 async function run(t: Test, how: string): Promise<{ ended: unknown; output: string }> {
@@ -47,7 +47,7 @@ t.test('a main thread that sends heartbeats is never killed', async (t) => {
   t.same(await run(t, 'beating'), { ended: 4, output: '' });
 });
 
-t.test('an idle process exits normally, with or without a watchdog', async (t) => {
+t.test('an armed watchdog does not keep an idle process from exiting normally', async (t) => {
   t.same(await run(t, 'idle'), { ended: 0, output: '' });
 });
 

@@ -114,14 +114,14 @@ for (const front of ['native', 'portable']) {
   for (const [name, text] of Object.entries(POLICY)) writeFileSync(join(policy, name), text);
   const options = ['--policy-dir', policy, '--front', front, '--front-threads', '1'];
 
-  t.test(`file backend, ${front} front end`, async (t) => {
+  t.test(`a burst is served with the file backend and the ${front} front end`, async (t) => {
     const storage = ['--data-dir', join(installation.directory, 'data')];
     const server = await HaloServer.start(installation, storage, options);
     t.teardown(() => server.stop('SIGKILL').then(() => undefined));
     await checkBursts(t, server);
   });
 
-  t.test(`PostgreSQL, ${front} front end`, async (t) => {
+  t.test(`a burst is served with PostgreSQL and the ${front} front end`, async (t) => {
     const cluster = await startHaloCluster(0);
     t.teardown(() => cluster.stop());
     await checkBursts(t, await cluster.add(options));

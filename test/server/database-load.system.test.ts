@@ -11,7 +11,7 @@ import {
 
 /** The documented recovery time. */
 const BACK_WITHIN_MS = 15_000;
-/** The share of the lowest former rate that must return. This file runs alone. */
+/** The fraction of the pre-outage rate that must be reached again. This file runs alone. */
 const FORMER = 0.5;
 const WINDOW_MS = 500;
 const OUTAGE_MS = 2_000;
@@ -35,7 +35,7 @@ class Load {
   slowestMs = 0;
   private readonly agent = new Agent({ keepAlive: true });
   private readonly running: Promise<void>[] = [];
-  private asking = true;
+  private isRunning = true;
 
   ask(server: HaloServer, path: string, token: string, clients: number): void {
     for (let client = 0; client < clients; client += 1) {
@@ -54,13 +54,13 @@ class Load {
   }
 
   async stop(): Promise<void> {
-    this.asking = false;
+    this.isRunning = false;
     await Promise.all(this.running);
     this.agent.destroy();
   }
 
   private async run(url: string, token: string): Promise<void> {
-    while (this.asking) {
+    while (this.isRunning) {
       const startMs = performance.now();
       const status = await this.once(url, token);
       this.slowestMs = Math.max(this.slowestMs, performance.now() - startMs);
@@ -106,7 +106,7 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   const sinceMs = performance.now();
   await cluster.server.start();
   let most = 0;
-  const look = async (): Promise<void> => {
+  const sampleConnections = async (): Promise<void> => {
     const rows = await database.sql(
       "SELECT count(*)::int AS n FROM pg_stat_activity WHERE usename = 'halo_serving'",
     );
@@ -115,7 +115,7 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   const isBack = async (): Promise<boolean> => {
     const rate = await load.rate();
     const isAllServed = load.allowed === load.answered && load.served.size === 2 * servers.length;
-    await look();
+    await sampleConnections();
     return isAllServed && rate >= before * FORMER;
   };
   await eventually(isBack, BACK_WITHIN_MS, `${Math.round(before * FORMER)} requests/s`);
@@ -125,11 +125,11 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   t.ok(load.slowestMs < 6_000, `slowest response: ${Math.round(load.slowestMs)} ms`);
   t.ok(most <= 2 * CONNECTIONS_MAX, `${most} connections at the reconnect peak`);
 
-  const guess = async (): Promise<number> => {
+  const tryInvalidToken = async (): Promise<number> => {
     const token = `${ADMIN_TOKEN}-guess`;
     return (await servers[0]!.call('GET', '/api/v1/auth/device', { token })).status;
   };
-  const guesses: number[] = [];
-  for (let count = 0; count < 11; count += 1) guesses.push(await guess());
-  t.same(guesses, [...Array<number>(10).fill(401), 429], 'the outage counted no failed attempts');
+  const statuses: number[] = [];
+  for (let count = 0; count < 11; count += 1) statuses.push(await tryInvalidToken());
+  t.same(statuses, [...Array<number>(10).fill(401), 429], 'the outage counted no failed attempts');
 });

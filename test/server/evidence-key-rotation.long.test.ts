@@ -66,5 +66,5 @@ t.test('the key is rotated under load, with a replica killed meanwhile', async (
   };
   t.strictSame(await signedBy(`seq <= ${seq}`), [record.key_id]);
   t.strictSame(await signedBy(`seq > ${seq}`), [record.data.next_key_id], 'only the new key signs');
-  t.comment(`${answered.answers} answers, ${answered.refused} refused`);
+  t.comment(`${answered.answers} answers, ${answered.rejected} rejected`);
 });

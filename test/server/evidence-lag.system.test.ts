@@ -6,7 +6,7 @@ import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js
 
 const REPORTED_WITHIN_MS = 10_000;
 
-t.test('the depth of the queue is in the status and in the metrics', async (t) => {
+t.test('the outbox length is reported in the status and in the metrics', async (t) => {
   const halo = await startHaloCluster(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];

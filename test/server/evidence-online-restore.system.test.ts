@@ -12,8 +12,8 @@ const REPLICAS = 2;
 const CLIENTS = 8;
 const RESTORES = 3;
 /**
- * Keeps the total, including records after a restore, below the checkpoint interval: an audit log
- * that loses a published checkpoint waits for an operator (`evidence-restore.system.test.ts`).
+ * Keeps the number of audit records below the checkpoint interval, because an audit log that loses
+ * a published checkpoint waits for an operator (`evidence-restore.system.test.ts`).
  */
 const MEANWHILE_MAX = 400;
 
@@ -23,28 +23,28 @@ t.test('decisions acknowledged after a restore under load are in the audit log',
   const { database, servers } = halo;
   let turn = 0;
   const next = () => ({ server: servers[turn++ % REPLICAS] as HaloServer, amount: turn });
-  const askMany = (answered: AnsweredRefs, isOver: () => boolean): Promise<unknown> =>
-    Promise.all(Array.from({ length: CLIENTS }, () => answered.ask(isOver, next)));
+  const runClients = (answered: AnsweredRefs, isDone: () => boolean): Promise<unknown> =>
+    Promise.all(Array.from({ length: CLIENTS }, () => answered.ask(isDone, next)));
 
   const before = new AnsweredRefs(t, halo);
-  await askMany(before, () => before.answers >= 50);
+  await runClients(before, () => before.answers >= 50);
   const restore = await copyTables(database);
   const epochs = new Set<string>();
   for (let time = 1; time <= RESTORES; time += 1) {
     // Decisions made during the restore may be in either history, so they are not checked.
     const meanwhile = new AnsweredRefs(t, halo);
     let isRestored = false;
-    const busy = askMany(meanwhile, () => isRestored || meanwhile.answers >= MEANWHILE_MAX);
+    const busy = runClients(meanwhile, () => isRestored || meanwhile.answers >= MEANWHILE_MAX);
     await eventually(() => meanwhile.answers >= 100, 60_000, 'enough load');
     await restore();
     isRestored = true;
     const after = new AnsweredRefs(t, halo);
-    await askMany(after, () => after.answers >= 200);
+    await runClients(after, () => after.answers >= 200);
     await busy;
     await after.check();
     await before.check();
     epochs.add((await servers[0]?.admin('GET', '/v1/status'))?.json.epoch);
-    t.comment(`${time}: ${after.refused} were refused until the replicas had noticed`);
+    t.comment(`${time}: ${after.rejected} were rejected until the replicas had noticed`);
   }
   t.equal(epochs.size, RESTORES, 'each restore has its own epoch');
 });

@@ -102,23 +102,26 @@ class Site {
   }
 }
 
-t.test(`${ROUNDS} rounds on ${REPLICAS} replicas, seed ${SEED}`, async (t) => {
-  t.comment(`SEED=${SEED}`);
-  const policy = mkdtempSync(join(tmpdir(), 'halo-policy-'));
-  for (const { name, text } of policyFiles()) writeFileSync(join(policy, name), text);
-  const halo = await startHaloCluster(0);
-  t.teardown(() => halo.stop());
-  const site = new Site(halo, seededRandom(SEED), policy);
-  await site.open();
-  for (let round = 1; round <= ROUNDS; round += 1) {
-    const untilMs = Date.now() + LOAD_MS;
-    const asking = Array.from({ length: CLIENTS }, () => site.ask(untilMs));
-    const what = await site.fault();
-    await Promise.all(asking);
-    const { answers, refused } = site.answered;
-    t.comment(`round ${round}: ${what}; ${answers} answers, ${refused} refused`);
-    await site.answered.check();
-  }
-  const { answers } = site.answered;
-  t.ok(answers > ROUNDS * 10, `${answers} answers`);
-});
+t.test(
+  `no acknowledged decision is lost in ${ROUNDS} rounds of faults, seed ${SEED}`,
+  async (t) => {
+    t.comment(`SEED=${SEED}`);
+    const policy = mkdtempSync(join(tmpdir(), 'halo-policy-'));
+    for (const { name, text } of policyFiles()) writeFileSync(join(policy, name), text);
+    const halo = await startHaloCluster(0);
+    t.teardown(() => halo.stop());
+    const site = new Site(halo, seededRandom(SEED), policy);
+    await site.open();
+    for (let round = 1; round <= ROUNDS; round += 1) {
+      const untilMs = Date.now() + LOAD_MS;
+      const clients = Array.from({ length: CLIENTS }, () => site.ask(untilMs));
+      const what = await site.fault();
+      await Promise.all(clients);
+      const { answers, rejected } = site.answered;
+      t.comment(`round ${round}: ${what}; ${answers} answers, ${rejected} rejected`);
+      await site.answered.check();
+    }
+    const { answers } = site.answered;
+    t.ok(answers > ROUNDS * 10, `${answers} answers`);
+  },
+);

@@ -20,7 +20,7 @@ interface Site {
   stored(): Promise<{ readonly text: string; readonly records: readonly RecordedEvent[] }>;
 }
 
-async function onFiles(t: Test): Promise<Site> {
+async function withFileBackend(t: Test): Promise<Site> {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const server = await HaloServer.start(installation, ['--data-dir', dataDir]);
@@ -104,14 +104,14 @@ const KINDS = [
 ];
 
 for (const [name, open] of [
-  ['files', onFiles],
+  ['files', withFileBackend],
   ['PostgreSQL with two replicas', onPostgres],
 ] as const) {
   t.test(`admin actions are in the audit log after the servers stop: ${name}`, async (t) => {
     const site = await open(t);
     const [a, b = a] = site.servers as [HaloServer, HaloServer | undefined];
     const secret = mintSecret('admin', systemRandom);
-    const handedOut = await act(a, b, `they posted ${secret}`);
+    const issued = await act(a, b, `they posted ${secret}`);
     for (const server of site.servers) t.equal(await server.stop('SIGTERM'), 0);
     const { text, records } = await site.stored();
     const count = (kind: string): number => records.filter((one) => one.kind === kind).length;
@@ -130,8 +130,8 @@ for (const [name, open] of [
     const { status, records: verifiedRecords } = await verdictOf(...site.verifyArgs());
     t.strictSame([status, verifiedRecords], ['verified', records.length]);
     const everything = text + site.servers.map(({ output }) => output).join('\n');
-    for (const one of [secret, ADMIN_TOKEN, ...handedOut]) t.notOk(everything.includes(one));
+    for (const one of [secret, ADMIN_TOKEN, ...issued]) t.notOk(everything.includes(one));
     const chain = JSON.stringify(records);
-    for (const one of handedOut) t.notOk(chain.includes(digestOf(one)), 'no digest is recorded');
+    for (const one of issued) t.notOk(chain.includes(digestOf(one)), 'no digest is recorded');
   });
 }

@@ -20,10 +20,10 @@ t.test('after a failover every replica moves to the new primary and stays there'
   const url = name.urlOf(halo.database.url);
   const replicas = [await halo.add([], url), await halo.add([], url)];
   // One replica with a direct connection that bypasses its pooler, and one without.
-  for (const past of hasPgbouncer() ? [[halo.storage(url)[1]!], []] : []) {
+  for (const directFiles of hasPgbouncer() ? [[halo.storage(url)[1]!], []] : []) {
     const pooler = await startPgbouncer(name, ['halo_serving']);
     t.teardown(() => pooler.stop());
-    const direct = past.flatMap((file) => ['--database-direct-url-file', file]);
+    const direct = directFiles.flatMap((file) => ['--database-direct-url-file', file]);
     replicas.push(await halo.add(['--database-pooled', ...direct], pooler.urlOf(url)));
   }
   const other = halo.storage((await halo.cluster.database()).url)[1]!;
@@ -61,15 +61,19 @@ t.test('after a failover every replica moves to the new primary and stays there'
   await eventually(async () => (await readiness()) === '503', NOTICED_WITHIN_MS);
   t.match((await a.call('GET', '/readyz')).text, /old primary/);
   name.cut();
-  const refused = (): Promise<string> => all((server) => server.authenticate(kept.credential));
-  await eventually(async () => (await refused()) === 'store_unavailable', NOTICED_WITHIN_MS);
-  t.equal(await refused(), 'store_unavailable', 'no stale reads from the old primary');
+  const authenticateKept = (): Promise<string> =>
+    all((server) => server.authenticate(kept.credential));
+  await eventually(
+    async () => (await authenticateKept()) === 'store_unavailable',
+    NOTICED_WITHIN_MS,
+  );
+  t.equal(await authenticateKept(), 'store_unavailable', 'no stale reads from the old primary');
   name.retarget(standby);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS);
   t.ok(await isBlocked());
 });
 
-t.test('the newer of two servers is current; if unrelated, the one at the address', async (t) => {
+t.test('the newer server is current; among unrelated ones, the probe decides', async (t) => {
   const current = new CurrentServer();
   const first = serverRun(7n, 1, 1_000);
   const promoted = serverRun(7n, 2, 900);

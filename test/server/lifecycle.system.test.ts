@@ -26,11 +26,11 @@ import {
 } from '../fixtures/programs/halo-server.js';
 
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
-const onFiles = (): string[] => ['--data-dir', mkdtempSync(join(tmpdir(), 'halo-data-'))];
+const fileBackend = (): string[] => ['--data-dir', mkdtempSync(join(tmpdir(), 'halo-data-'))];
 
 t.test('with the file backend, acknowledged writes survive kill -9', async (t) => {
   const installation = newInstallation();
-  const storage = onFiles();
+  const storage = fileBackend();
   const first = await HaloServer.start(installation, storage);
   const device = await first.enrol('Ann');
   const other = await first.enrol();
@@ -44,7 +44,7 @@ t.test('with the file backend, acknowledged writes survive kill -9', async (t) =
 
 t.test('a second server on the same data directory exits with code 3', async (t) => {
   const installation = newInstallation();
-  const storage = onFiles();
+  const storage = fileBackend();
   const first = await HaloServer.start(installation, storage);
   const second = HaloServer.spawn(installation, storage);
   t.equal(await second.ended(), 3);
@@ -59,16 +59,16 @@ t.test('an unusable data directory is reported without a stack trace', async (t)
     file: '',
     link: t.fixture('symlink', 'nothing'),
   });
-  const wrong: ReadonlyArray<readonly [path: string, exitCode: number, says: string]> = [
+  const wrong: ReadonlyArray<readonly [path: string, exitCode: number, reason: string]> = [
     [join(folder, 'file'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
     [join(folder, 'link'), 1, ': the path is a file or a broken symbolic link (EEXIST).'],
     [join(folder, 'file', 'below'), 1, ': a parent of the path is a file (ENOTDIR).'],
     ['/proc/foo', 1, ': the directory cannot be created (ENOENT).'],
   ];
-  for (const [path, exitCode, says] of wrong) {
+  for (const [path, exitCode, reason] of wrong) {
     const server = HaloServer.spawn(newInstallation(), ['--data-dir', path]);
     t.equal(await server.ended(), exitCode, path);
-    t.ok(server.output.includes(`${path}${says}`), server.output);
+    t.ok(server.output.includes(`${path}${reason}`), server.output);
     t.notMatch(server.output, /Stopped|\\n +at /);
   }
 });
@@ -112,7 +112,7 @@ t.test('a new data directory that is not empty causes a warning', async (t) => {
 
 t.test('an unreadable file is reported with the reason, without a stack trace', async (t) => {
   const key = join(t.testdir({ file: '' }), 'file', 'key.pem');
-  const server = HaloServer.spawn(newInstallation(), onFiles(), ['--signing-key-file', key]);
+  const server = HaloServer.spawn(newInstallation(), fileBackend(), ['--signing-key-file', key]);
   t.equal(await server.ended(), 1);
   t.match(server.output, `The server cannot start: ${key}: ENOTDIR.\n`);
   t.notMatch(server.output, /\\n +at /);
@@ -125,7 +125,7 @@ t.test('a port that is in use is reported, with exit code 1', async (t) => {
   const { port } = taken.address() as { port: number };
   for (const option of ['--listen', '--metrics-listen']) {
     const address = `127.0.0.1:${port}`;
-    const server = HaloServer.spawn(newInstallation(), onFiles(), [option, address]);
+    const server = HaloServer.spawn(newInstallation(), fileBackend(), [option, address]);
     t.equal(await server.ended(), 1, option);
     t.match(
       server.output,
@@ -140,7 +140,7 @@ t.test('a port that is in use is reported, with exit code 1', async (t) => {
   const both = [port, (other.address() as { port: number }).port];
   const [listen, metrics] = both.map((taken) => `127.0.0.1:${taken}`) as [string, string];
   const options = ['--listen', listen, '--metrics-listen', metrics];
-  const server = HaloServer.spawn(newInstallation(), onFiles(), options);
+  const server = HaloServer.spawn(newInstallation(), fileBackend(), options);
   await server.ended();
   t.match(server.output, `Cannot listen on ${listen}. Cannot serve metrics on ${metrics}. Is`);
 });
@@ -162,17 +162,17 @@ t.test('an outdated schema is rejected with instructions, or migrated on request
   t.equal(await both[1]!.authenticate(device.credential), 'in');
 });
 
-t.test('SIGTERM: unready first, in-flight requests finish, exit code 0, cleanup', async (t) => {
+t.test('SIGTERM lets requests finish, removes the ready file and exits with code 0', async (t) => {
   const installation = newInstallation();
-  const server = await HaloServer.start(installation, onFiles());
+  const server = await HaloServer.start(installation, fileBackend());
   const { credential } = await server.enrol();
   const readyFiles = (): string[] =>
     readdirSync(installation.directory).filter((name) => name.startsWith('ready-'));
   t.equal(readyFiles().length, 1);
   const answers: Promise<string>[] = [];
-  let asking = true;
+  let isRunning = true;
   const client = (async () => {
-    while (asking) {
+    while (isRunning) {
       const answer = server.authenticate(credential);
       answers.push(answer);
       await answer.catch(() => undefined);
@@ -180,7 +180,7 @@ t.test('SIGTERM: unready first, in-flight requests finish, exit code 0, cleanup'
   })();
   await eventually(() => answers.length > 20, 20_000);
   const code = await server.stop();
-  asking = false;
+  isRunning = false;
   await client;
   const results = await Promise.allSettled(answers);
   const firstFailed = results.findIndex((result) => result.status === 'rejected');
@@ -213,7 +213,7 @@ t.test('closing the terminal stops the server like SIGTERM', async (t) => {
 });
 
 t.test('without a terminal, as behind nohup, SIGHUP changes nothing', async (t) => {
-  const server = await HaloServer.start(newInstallation(), onFiles());
+  const server = await HaloServer.start(newInstallation(), fileBackend());
   const { credential } = await server.enrol();
   process.kill(server.pid, 'SIGHUP');
   await eventually(() => server.output.includes('"signal":"SIGHUP"'), 30_000);
@@ -253,9 +253,9 @@ t.test('secret files are owner-only, and secrets are never logged', async (t) =>
   }
 });
 
-t.test('admin tokens are read again without a restart', async (t) => {
+t.test('admin tokens are reloaded without a restart', async (t) => {
   const installation = newInstallation();
-  const server = await HaloServer.start(installation, onFiles(), TRUST_LOOPBACK);
+  const server = await HaloServer.start(installation, fileBackend(), TRUST_LOOPBACK);
   t.teardown(() => server.stop());
   const next = 'another-token-for-tests-of-40-characters';
   const status = async (token: string): Promise<number> =>

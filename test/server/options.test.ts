@@ -25,7 +25,7 @@ function read(line: string, environment: Record<string, string> = {}): ServeOpti
 
 const POSTGRES = '--database-url-file url --signing-key-file key --admin-token-file tokens';
 
-t.test('--dev needs nothing else: files in ./.halos on loopback', async (t) => {
+t.test('--dev alone selects the file backend in ./.halos, on loopback', async (t) => {
   t.same(read('--dev'), {
     dev: true,
     listen: { host: '127.0.0.1', port: 8080 },
@@ -61,7 +61,7 @@ t.test('--dev needs nothing else: files in ./.halos on loopback', async (t) => {
   });
 });
 
-t.test('every option of serve has an effect', async (t) => {
+t.test('the options of serve are parsed into their settings', async (t) => {
   const all = read(
     `${POSTGRES} --listen [::1]:0 --metrics-listen 0.0.0.0:9000 --database-direct-url-file direct` +
       ' --database-pooled --database-max-conns 32 --database-insecure-tls --auto-migrate' +
@@ -161,7 +161,7 @@ t.test('a server on a free port has its metrics on a free port too', async (t) =
 });
 
 t.test('conflicting serve options are usage errors', async (t) => {
-  const refused: ReadonlyArray<readonly [string, RegExp]> = [
+  const invalid: ReadonlyArray<readonly [string, RegExp]> = [
     ['', /specify the storage/],
     [
       '--data-dir d --database-url-file u',
@@ -175,7 +175,7 @@ t.test('conflicting serve options are usage errors', async (t) => {
     ['--database-url-file u --admin-token-file a', /requires --signing-key-file/],
     ['--database-url-file u --signing-key-file k', /requires --admin-token-file/],
   ];
-  for (const [line, message] of refused) {
+  for (const [line, message] of invalid) {
     t.throws(() => read(line), new UsageError(''), line);
     t.throws(() => read(line), message, line);
   }
@@ -187,7 +187,7 @@ t.test('conflicting serve options are usage errors', async (t) => {
 });
 
 t.test('an invalid value is rejected, naming its option', async (t) => {
-  const refused = [
+  const invalid = [
     '--listen 8080',
     '--listen 127.0.0.1',
     '--listen 127.0.0.1:65536',
@@ -209,7 +209,7 @@ t.test('an invalid value is rejected, naming its option', async (t) => {
     '--trusted-proxies fe80::/129',
     '--trusted-proxies proxy.example',
   ];
-  for (const line of refused) {
+  for (const line of invalid) {
     const option = line.slice(0, line.indexOf(' '));
     t.throws(() => read(`--dev ${line}`), new RegExp(`^${option} must be `), line);
   }

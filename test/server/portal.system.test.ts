@@ -35,11 +35,15 @@ async function all(server: HaloServer, path: string, field: string): Promise<str
 
 async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
   const [eve, guest] = [await signIn(one, 'Eve', 'staff'), await signIn(one, 'guest')];
-  const asked = await eve('POST', '/requests', { kind: 'role', item: 'viewer', reason: 'on call' });
-  await post(two, `/requests/${asked.json.id}/approve`, { reason: 'ok' });
+  const requested = await eve('POST', '/requests', {
+    kind: 'role',
+    item: 'viewer',
+    reason: 'on call',
+  });
+  await post(two, `/requests/${requested.json.id}/approve`, { reason: 'ok' });
   await post(two, '/budgets/spend/adjust', { subject: 'eve', amount: 400, reason: 'r' });
   const { json: me } = await eve('GET', '/me');
-  t.match(me, { kind: 'user', name: 'eve', grants: [{ id: asked.json.id }], demo: false });
+  t.match(me, { kind: 'user', name: 'eve', grants: [{ id: requested.json.id }], demo: false });
   t.same(
     [me.roles, me.permanentRoles, me.requestable],
     [['viewer'], [], [{ kind: 'role', item: 'viewer', seconds: 600 }]],
@@ -49,7 +53,7 @@ async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<v
     [600],
   );
   t.equal((await eve('GET', '/overview?background=1')).status, 200);
-  await post(two, `/requests/${asked.json.id}/end`, { reason: 'done' });
+  await post(two, `/requests/${requested.json.id}/end`, { reason: 'done' });
   t.equal((await eve('GET', '/overview?background=1')).status, 403, 'the role has ended');
   t.equal((await guest('GET', '/me')).json.enrollment.reason, 'not_in_group');
   t.equal((await guest('POST', '/me/enrollment-tokens')).json.code, 'self_enrollment_denied');

@@ -156,7 +156,7 @@ async function check(round: Round): Promise<void> {
   }
 }
 
-t.test(`${ROUNDS} rounds on two replicas, one killed at random, seed ${SEED}`, async (t) => {
+t.test(`enrollment and revocation hold in ${ROUNDS} rounds with kills, seed ${SEED}`, async (t) => {
   t.comment(`SEED=${SEED}`);
   const halo = await startHaloCluster(2, {}, TRUST_LOOPBACK);
   t.teardown(() => halo.stop());

@@ -44,18 +44,18 @@ t.test('no request that starts after a revocation is acknowledged is allowed', a
       const user = `user-${at}-${round}@example.com`;
       const device = await a.enrol(user);
       let isEnded = false;
-      let letIn = 0;
+      let allowed = 0;
       const client = async (): Promise<void> => {
-        for (let asking = true; asking; ) {
+        for (let isRunning = true; isRunning; ) {
           const beganAfter = isEnded;
           const code = await b.authenticate(device.credential);
           if (beganAfter) late.add(code);
-          else if (code === 'in') letIn += 1;
-          asking = !beganAfter;
+          else if (code === 'in') allowed += 1;
+          isRunning = !beganAfter;
         }
       };
       const clients = Array.from({ length: CLIENTS }, client);
-      await eventually(() => letIn >= 5 * CLIENTS, 60_000, 'load');
+      await eventually(() => allowed >= 5 * CLIENTS, 60_000, 'load');
       await end(a, { id: device.id, user });
       isEnded = true;
       await Promise.all(clients);

@@ -1,7 +1,7 @@
 /**
  * The drill in docs/operations/backup.md: the database is lost and restored to a point in time in a
- * new cluster. All replicas are new, so none can detect the restore. A gateway keeps running
- * throughout.
+ * new cluster. All replicas are new processes, so none has a view that would reveal the restore. A
+ * gateway keeps running throughout.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -88,28 +88,29 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   const args = ['migrate', '--new-epoch', '--database-url-file', owner];
   t.match(await runInProcess(runHaloServer, args), { exitCode: 0 });
   const files = [published, join(folder, 'published-by-nobody')];
-  const [asked, unasked] = (await Promise.all(
+  const [withCheckpoints, withoutCheckpoints] = (await Promise.all(
     files.map((file) => halo.add(['--checkpoint-file', file], moved(halo.database.url))),
   )) as [HaloServer, HaloServer];
 
-  address.retarget(addressOf(unasked));
+  address.retarget(addressOf(withoutCheckpoints));
   await eventually(() => gateway.epoch !== before, SOON_MS, 'the gateway’s new epoch');
   t.same(killed(gateway), ['early'], 'the list as of the backup');
-  t.equal(await unasked.authenticate(lost.credential), 'in', 'as of the backup');
-  t.equal(await unasked.authenticate(late.credential), 'device_unknown');
+  t.equal(await withoutCheckpoints.authenticate(lost.credential), 'in', 'as of the backup');
+  t.equal(await withoutCheckpoints.authenticate(late.credential), 'device_unknown');
 
-  const says = async () => (await asked.admin('GET', '/v1/status')).text.includes('chain_rewound');
-  await eventually(says, SOON_MS, 'the replica’s report of lost records');
-  await run(asked, 'audit', 'accept-restore');
-  const redone = await run(unasked, 'audit', 'redo', evidence);
+  const reportsRewind = async () =>
+    (await withCheckpoints.admin('GET', '/v1/status')).text.includes('chain_rewound');
+  await eventually(reportsRewind, SOON_MS, 'the replica’s report of lost records');
+  await run(withCheckpoints, 'audit', 'accept-restore');
+  const redone = await run(withoutCheckpoints, 'audit', 'redo', evidence);
   t.match(redone, `${late.id} of dora: must enroll again\n`);
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
-  for (const each of [asked, unasked]) {
+  for (const each of [withCheckpoints, withoutCheckpoints]) {
     t.equal(await each.authenticate(kept.credential), 'in');
     t.equal(await each.authenticate(lost.credential), 'device_revoked');
   }
 
-  await run(asked, 'audit', 'export', evidence);
+  await run(withCheckpoints, 'audit', 'export', evidence);
   const verified = await runCommand('halo-verify', evidence);
   t.match(verified, { code: 0, out: /^verified/ });
 });

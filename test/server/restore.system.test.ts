@@ -9,7 +9,7 @@ import {
   pause,
 } from '../fixtures/programs/halo-server.js';
 
-t.test('after a restore, replicas become unready, replay, and never mix states', async (t) => {
+t.test('after a restore, replicas replay and never mix the old and new states', async (t) => {
   const halo = await startHaloCluster(2);
   t.teardown(() => halo.stop());
   const { database } = halo;

@@ -71,7 +71,10 @@ async function upgrade(t: Test, released: string, hasAgentTokens: boolean): Prom
   t.equal((await scimOf(back, SCIM_TOKEN)('GET', `/Users/${ann}`)).json.userName, 'anna');
 }
 
-/** Even a release without agent tokens stays ready, and its device revocations end them. */
+/**
+ * Even a release without agent tokens stays ready, and revoking a device there revokes its agents'
+ * tokens.
+ */
 async function useAgentTokens(
   t: Test,
   site: AgentSite,

@@ -57,7 +57,7 @@ t.test('a signal that arrives twice, as npm forwards Ctrl-C, counts once', async
   t.match(server.output, /"msg":"Stopped\."/);
 });
 
-t.test('a second signal kills the process, and leaves no dump', async (t) => {
+t.test('a second signal kills the process with SIGKILL, so there is no core dump', async (t) => {
   const server = await startOccupied(t, LONG_GRACE_MS);
   await interrupt(server);
   await delay(1_200);

@@ -30,7 +30,7 @@ t.test('a log that is not read blocks neither responses nor the shutdown', async
   t.ok(tookMs < ENDS_WITHIN_MS, `ended after ${tookMs} ms`);
 });
 
-// An HTTP thread holds native handles: an exit would abort the process and leave a dump.
+// An HTTP thread holds native handles, so a normal exit would abort the process with a core dump.
 for (const [thread, how] of [
   ['front-0', 'SIGKILL'],
   ['actors-0', 0],

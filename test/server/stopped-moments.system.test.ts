@@ -32,10 +32,10 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
   const late = new Set<string>();
   for (let round = 0; round < ROUNDS || (!late.has('stale') && round < ROUNDS_MAX); round += 1) {
     const device = await other.enrol();
-    let asking = true;
+    let isRunning = true;
     let continued = false;
     const client = async (): Promise<void> => {
-      while (asking) {
+      while (isRunning) {
         const code = await stopped.authenticate(device.credential);
         if (continued) late.add(code);
       }
@@ -56,7 +56,7 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
     continued = true;
     stopped.signal('SIGCONT');
     await eventually(() => late.has('device_revoked'), 10_000);
-    asking = false;
+    isRunning = false;
     await Promise.all(clients);
   }
   t.ok(late.has('stale'), 'the race was hit');

@@ -9,10 +9,10 @@ t.test('a paused and resumed replica does not authenticate from stale state', as
   for (let round = 0; round < 5; round += 1) {
     const device = await a.enrol();
     let continued = false;
-    let asking = true;
+    let isRunning = true;
     const late = new Set<string>();
     const client = async (): Promise<void> => {
-      while (asking) {
+      while (isRunning) {
         const code = await b.authenticate(device.credential);
         if (continued) late.add(code);
       }
@@ -26,7 +26,7 @@ t.test('a paused and resumed replica does not authenticate from stale state', as
     continued = true;
     b.signal('SIGCONT');
     await eventually(() => late.has('device_revoked'), 10_000);
-    asking = false;
+    isRunning = false;
     await Promise.all(clients);
     t.notOk(late.has('in'), `round ${round}: ${[...late].join(', ')}`);
   }

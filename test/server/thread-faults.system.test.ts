@@ -95,13 +95,13 @@ t.test('the last valid policy survives the loss of the decision thread', async (
     (await server.admin('GET', '/v1/status')).json.policy.digest;
   const before = await digest();
   writeFileSync(join(policies, 'bad.cedar'), 'permit (principal, action, resource);');
-  const refused = /The policy was rejected/g;
-  const isRefused = (times: number) => (): boolean =>
-    (server.output.match(refused)?.length ?? 0) >= times;
-  await eventually(isRefused(1), REPLACED_WITHIN_MS, 'a policy rejection');
+  const rejection = /The policy was rejected/g;
+  const isRejected = (times: number) => (): boolean =>
+    (server.output.match(rejection)?.length ?? 0) >= times;
+  await eventually(isRejected(1), REPLACED_WITHIN_MS, 'a policy rejection');
   faulty.order('actors-0', 'exit-on-list');
   await untilReplaced(faulty);
-  await eventually(isRefused(2), REPLACED_WITHIN_MS, 'the next thread’s rejection');
+  await eventually(isRejected(2), REPLACED_WITHIN_MS, 'the next thread’s rejection');
   t.equal(await digest(), before);
   const { json } = await server.admin('POST', '/api/v1/decisions', {
     principal: { type: 'Agent', id: 'a' },

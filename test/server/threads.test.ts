@@ -10,14 +10,14 @@ import { divideConnections } from '../../src/service/connection-budget.js';
 import { usableCores } from '../../src/service/cores.js';
 import { threadHeapMaxMib, usableMemoryBytes } from '../../src/service/heap.js';
 
-const byTheCores = { frontThreads: null, actorThreads: null, policyDir: null };
+const defaults = { frontThreads: null, actorThreads: null, policyDir: null };
 /** The default of `--database-max-conns`, and the most that the main thread reserves. */
 const CONNECTIONS_DEFAULT = 16;
 const RESERVED_MOST = 4;
 
 t.test('the default options work on PostgreSQL with any number of cores', async (t) => {
   for (const cores of [1, 2, 8, 16, 31, 32, 64, 256]) {
-    const { actors } = serverThreadCounts(byTheCores, cores);
+    const { actors } = serverThreadCounts(defaults, cores);
     t.ok(actors <= ACTOR_THREADS_MAX, `${cores} cores: no more threads than actors`);
     const perActorThread = divideConnections(CONNECTIONS_DEFAULT, actors, RESERVED_MOST);
     t.ok(perActorThread >= 2, `${cores} cores: ${perActorThread} connections for each`);
@@ -63,16 +63,16 @@ t.test('each actor has a fixed placement among the threads', async (t) => {
 });
 
 t.test('threads without an actor are not counted, even if requested', async (t) => {
-  t.same(serverThreadCounts({ ...byTheCores, frontThreads: 3, actorThreads: 64 }, 2), {
+  t.same(serverThreadCounts({ ...defaults, frontThreads: 3, actorThreads: 64 }, 2), {
     front: 3,
     actors: ACTOR_THREADS_MAX,
   });
-  t.same(serverThreadCounts({ ...byTheCores, actorThreads: 1 }, 8), { front: 4, actors: 1 });
+  t.same(serverThreadCounts({ ...defaults, actorThreads: 1 }, 8), { front: 4, actors: 1 });
 });
 
-t.test('a server with a policy decides and appends audit records in parallel', async (t) => {
-  const deciding = { ...byTheCores, policyDir: '/policy' };
-  t.same(serverThreadCounts(byTheCores, 2), { front: 1, actors: 1 });
+t.test('a server with a policy gets two actor threads if it has two cores', async (t) => {
+  const deciding = { ...defaults, policyDir: '/policy' };
+  t.same(serverThreadCounts(defaults, 2), { front: 1, actors: 1 });
   t.same(serverThreadCounts(deciding, 2), { front: 1, actors: 2 });
   t.same(serverThreadCounts(deciding, 1), { front: 1, actors: 1 });
   t.same(serverThreadCounts({ ...deciding, actorThreads: 1 }, 2), { front: 1, actors: 1 });

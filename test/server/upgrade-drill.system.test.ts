@@ -21,7 +21,7 @@ import {
   testWithRelease,
 } from './fixtures/released-build.js';
 
-const TODAY = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
+const THIS_BUILD = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 /** How long a load balancer may still send requests to a removed replica. */
 const DRAINED_AFTER_MS = 200;
 const CALLS_EVERY_MS = 5;
@@ -112,12 +112,12 @@ async function upgrade(t: Test, released: string): Promise<void> {
 
   await migrate(released);
   await site.replaceBy(released, bothWrite);
-  await migrate(TODAY);
-  await site.replaceBy(TODAY, bothWrite);
+  await migrate(THIS_BUILD);
+  await site.replaceBy(THIS_BUILD, bothWrite);
   await site.replaceBy(released, bothWrite);
-  await site.replaceBy(TODAY, bothWrite);
+  await site.replaceBy(THIS_BUILD, bothWrite);
   const finish = async (): Promise<boolean> => {
-    const error = await migrate(TODAY, '--finish').catch(String);
+    const error = await migrate(THIS_BUILD, '--finish').catch(String);
     if (error !== undefined && !error.includes('replica_too_old')) throw new Error(error);
     return error === undefined;
   };

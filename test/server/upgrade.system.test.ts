@@ -38,9 +38,9 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   }
   t.same(await formats(), ['{"v":'], 'the newer binary writes what the older can read');
 
-  const refused = finish();
-  t.equal(refused.status, 3);
-  t.match(refused.stderr, /rep_/, 'the replica that is too old is named');
+  const rejected = finish();
+  t.equal(rejected.status, 3);
+  t.match(rejected.stderr, /rep_/, 'the replica that is too old is named');
   t.equal(await older.stop(), 0);
   // On a busy machine, a replica that could not deregister counts as live for a while longer.
   await eventually(() => finish().status === 0, 30_000, 'the end of the upgrade');
@@ -75,7 +75,7 @@ t.test('a record in a newer format makes a running replica unready', async (t) =
   await eventually(async () => (await server.authenticate(credential)) === 'in', 15_000);
 });
 
-t.test('a binary older than the schema starts only where newer migrations accept it', async (t) => {
+t.test('a binary older than the schema starts only if newer migrations allow it', async (t) => {
   const halo = await startHaloCluster(0);
   t.teardown(() => halo.stop());
   const { database, installation } = halo;
@@ -85,7 +85,7 @@ t.test('a binary older than the schema starts only where newer migrations accept
   t.equal(await accepted.authenticate((await accepted.enrol()).credential), 'in');
   await database.sql(`INSERT INTO halo_schema_migrations (version, min_binary, name)
     SELECT max(version) + 1, max(version) + 1, 'breaking' FROM halo_schema_migrations`);
-  const refused = HaloServer.spawn(installation, halo.storage());
-  t.equal(await refused.ended(), 3);
-  t.match(refused.output, /breaking/);
+  const rejected = HaloServer.spawn(installation, halo.storage());
+  t.equal(await rejected.ended(), 3);
+  t.match(rejected.output, /breaking/);
 });

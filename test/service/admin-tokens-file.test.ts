@@ -47,7 +47,7 @@ t.test('a line with a role limits its token to that role', async (t) => {
 });
 
 t.test('an invalid token file is reported by line, without revealing its contents', async (t) => {
-  const refused: ReadonlyArray<readonly [string, RegExp]> = [
+  const invalid: ReadonlyArray<readonly [string, RegExp]> = [
     ['', /no token/],
     ['\n \n', /no token/],
     [`${ANN}\n${'s'.repeat(31)}`, /line 2 has a token shorter/],
@@ -66,7 +66,7 @@ t.test('an invalid token file is reported by line, without revealing its content
     [`ann:${ANN}\nbob:${ANN}`, /line 2 repeats/],
     [Array.from({ length: 257 }, (_, index) => `${ANN}${index}`).join('\n'), /more than 256/],
   ];
-  for (const [text, message] of refused) {
+  for (const [text, message] of invalid) {
     t.throws(
       () => parseAdminTokens(text),
       { code: 'admin_tokens_invalid', message },
@@ -93,10 +93,10 @@ async function startWatch(path: string) {
       return { cancel };
     },
   };
-  const said: string[] = [];
-  const say = (fields: LogFields, message: string): void =>
-    void said.push(`${message} ${JSON.stringify(fields)}`);
-  const log: Log = { debug: say, info: say, warn: say, error: say };
+  const logged: string[] = [];
+  const capture = (fields: LogFields, message: string): void =>
+    void logged.push(`${message} ${JSON.stringify(fields)}`);
+  const log: Log = { debug: capture, info: capture, warn: capture, error: capture };
   const seen: Array<readonly AdminToken[]> = [];
   const watch = await watchAdminTokens({
     path,
@@ -115,7 +115,7 @@ async function startWatch(path: string) {
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { watch, poll, seen, said, armed: () => due !== undefined };
+  return { watch, poll, seen, logged, armed: () => due !== undefined };
 }
 
 t.test('a missing file is created with a new token that only its owner can read', async (t) => {
@@ -141,14 +141,14 @@ t.test('watchers that create the file concurrently agree on one token', async (t
 
 t.test('a changed file takes effect after the next poll, without a restart', async (t) => {
   const path = join(t.testdir({ tokens: `ann:${ANN}\n` }), 'tokens');
-  const { poll, seen, said, watch } = await startWatch(path);
+  const { poll, seen, logged, watch } = await startWatch(path);
   await poll();
   t.equal(seen.length, 1, 'no change, no callback');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
   t.same(seen.at(-1), [named('bob', BOB)]);
-  t.match(said.join('\n'), /"names":\["bob"\]/);
-  t.notMatch(said.join('\n'), new RegExp(`${BOB}|${ANN}`), 'no token in the log');
+  t.match(logged.join('\n'), /"names":\["bob"\]/);
+  t.notMatch(logged.join('\n'), new RegExp(`${BOB}|${ANN}`), 'no token in the log');
   watch.close();
 });
 
@@ -169,16 +169,16 @@ t.test('the swap of a symbolic link is noticed', async (t) => {
 
 t.test('a file that becomes invalid is reported once, and the last tokens stay', async (t) => {
   const path = join(t.testdir({ tokens: `ann:${ANN}\n` }), 'tokens');
-  const { poll, seen, said } = await startWatch(path);
+  const { poll, seen, logged } = await startWatch(path);
   writeFileSync(path, 'short\n');
   await poll();
   await poll();
   t.equal(seen.length, 1);
-  t.equal(said.length, 1);
-  t.match(said[0], /keeping the last valid set.*line 1/);
+  t.equal(logged.length, 1);
+  t.match(logged[0], /keeping the last valid set.*line 1/);
   rmSync(path);
   await poll();
-  t.equal(said.length, 2, 'a new error is logged');
+  t.equal(logged.length, 2, 'a new error is logged');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
   t.same(seen.at(-1), [named('bob', BOB)], 'recovers automatically');

@@ -56,19 +56,19 @@ t.test('token changes that cannot be recorded are all recorded later', async (t)
   const at = (text: string) => parseAdminTokens(text);
   const first = at(`a:${tokenOf(1)}`);
   const recorded: TokensChange[] = [];
-  let isAway = true;
-  const evidence = new AdminTokenAuditor(first, (change) => {
-    if (isAway) return Promise.reject(new Error('the store is away'));
+  let isUnavailable = true;
+  const auditor = new AdminTokenAuditor(first, (change) => {
+    if (isUnavailable) return Promise.reject(new Error('the store is away'));
     recorded.push(change);
     return Promise.resolve();
   });
-  await evidence.recordChanges(first);
-  await evidence.recordChanges(at(`a:${tokenOf(1)}\nb:${tokenOf(2)}`));
-  isAway = false;
+  await auditor.recordChanges(first);
+  await auditor.recordChanges(at(`a:${tokenOf(1)}\nb:${tokenOf(2)}`));
+  isUnavailable = false;
   const last = at(`a:${tokenOf(3)}\nb:${tokenOf(2)}`);
-  await evidence.recordChanges(last);
-  await evidence.recordChanges(last);
+  await auditor.recordChanges(last);
+  await auditor.recordChanges(last);
   t.strictSame(recorded, [{ added: ['b'], replaced: ['a'], removed: [] }]);
-  await evidence.recordChanges(at(`a:${tokenOf(3)}\nb:viewer:${tokenOf(2)}`));
+  await auditor.recordChanges(at(`a:${tokenOf(3)}\nb:viewer:${tokenOf(2)}`));
   t.strictSame(recorded.at(-1), { added: [], replaced: ['b'], removed: [] }, 'another role');
 });

@@ -9,7 +9,7 @@ import type { World } from './world.js';
 /** Longer than a run, including the jumps of the storage clock. */
 const LIFETIME_MS = 6 * 3_600_000;
 
-/** One agent after another, until the faults end. */
+/** Runs the lifecycle of one agent after another, until fault injection ends. */
 export async function runAgents(world: World): Promise<void> {
   for (let number = 1; !world.calm; number += 1) await agentLife(world, number);
 }
@@ -18,10 +18,10 @@ async function agentLife(world: World, number: number): Promise<void> {
   const { clientDice: dice, clock, history } = world;
   await delay(clock, dice.pauseMs(100));
   const beganMs = clock.monotonicMs();
-  const ask = async (asked: ClientRequest): Promise<Answer> =>
-    world.calm ? { code: 'over' } : await world.call(0, dice.pick(world.replicas), asked);
+  const ask = async (request: ClientRequest): Promise<Answer> =>
+    world.calm ? { code: 'over' } : await world.call(0, dice.pick(world.replicas), request);
   const fail = (what: string): void => {
-    // A restore also rolls back replay rows and revocations.
+    // A restore also rolls back revocations, and the rows that mark workload tokens as used.
     if (history.lastRestoreMs < beganMs) world.fail(`agent ${number}: ${what}`);
   };
   const subject = {

@@ -94,7 +94,7 @@ export class EvidenceLog {
     if (stream === GATEWAYS_STREAM) {
       const state = new GatewaysState();
       applyGatewaysRecord(state, record);
-      for (const { id, digest } of state.byId.values()) return this.given(id, digest);
+      for (const { id, digest } of state.byId.values()) return this.credentialChange(id, digest);
       return `removed ${key?.split('/')[1]}`;
     }
     if (stream === REVOCATIONS_STREAM) {
@@ -105,12 +105,12 @@ export class EvidenceLog {
     if (stream !== DEVICES_STREAM) return undefined;
     const state = new DevicesState();
     applyRecord(state, record);
-    for (const { id, digest } of state.byId.values()) return this.given(id, digest);
+    for (const { id, digest } of state.byId.values()) return this.credentialChange(id, digest);
     for (const { id, by } of state.revocations.values()) return `revoked ${id} by ${by}`;
     return `voided ${key?.slice('void/'.length)}`;
   }
 
-  private given(id: string, digest: string): string | undefined {
+  private credentialChange(id: string, digest: string): string | undefined {
     if (this.digests.get(id) === digest) return undefined;
     this.digests.set(id, digest);
     return `given ${id}`;

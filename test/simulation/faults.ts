@@ -10,7 +10,10 @@ import type { World } from './world.js';
 
 /** Longer outages are visible to operators. The simulation targets the short ones. */
 const STORE_DOWN_MAX_MS = 2_500;
-/** The largest clock step: less than a token's maximum lifetime, and more than an overlap. */
+/**
+ * The largest step of the storage clock: longer than the short rotation overlaps, and shorter than
+ * the longest token lifetime.
+ */
 const CLOCK_STEP_MAX_MS = 20_000;
 /** More than the small queues hold. */
 const BURST_REQUESTS = 60;
@@ -89,7 +92,7 @@ async function finishUpgrade({ clock, faultDice, server, settings, trace }: Worl
 
 /**
  * Rewrites a device's record unchanged, as an import or a format upgrade does: full state under the
- * same key, decided under the lock. Sticky state must survive this.
+ * same key, decided under the lock. The device's revocation must survive this.
  */
 async function rewrite({ faultDice, server, trace }: World): Promise<void> {
   if (server.down) return;

@@ -109,7 +109,7 @@ const WHOLE_GRANT = { issuer: 'halos', audiences: [], scope: [] };
 /** One HTTP thread's access to the actors of its process. */
 export class ForwardAuth {
   private readonly devices: DevicesClient;
-  private readonly remembered: CredentialCache<AnswerValue>;
+  private readonly deviceCache: CredentialCache<AnswerValue>;
   private readonly agents: Client<typeof agents>;
   private readonly agentTokens: CredentialCache<AnswerValue>;
   private readonly kills: KillListClient;
@@ -132,30 +132,30 @@ export class ForwardAuth {
       clock,
     );
     repeat(clock, CACHED_MAX_MS / 2, () => this.agentTokens.rotate());
-    this.remembered = new CredentialCache(this.devices, answer, clock);
-    repeat(clock, CACHED_MAX_MS / 2, () => this.remembered.rotate());
+    this.deviceCache = new CredentialCache(this.devices, answer, clock);
+    repeat(clock, CACHED_MAX_MS / 2, () => this.deviceCache.rotate());
     this.kills = clientOf(killList, channel.ref(killList.name));
     this.limiter = clientOf(limiter, channel.ref(limiter.name));
   }
 
   /** Calls `settle` in the event-loop iteration in which the response leaves the process. */
-  pass(asked: ClientRequest, settle: (answer: Answer) => void): void {
-    if (asked.kind === 'authenticate') {
-      this.authenticate(this.remembered, digestOf(asked.credential), settle);
+  pass(request: ClientRequest, settle: (answer: Answer) => void): void {
+    if (request.kind === 'authenticate') {
+      this.authenticate(this.deviceCache, digestOf(request.credential), settle);
       return;
     }
-    if (asked.kind === 'useToken') {
-      this.authenticate(this.agentTokens, JSON.stringify(asked.claims), settle);
+    if (request.kind === 'useToken') {
+      this.authenticate(this.agentTokens, JSON.stringify(request.claims), settle);
       return;
     }
-    if (asked.kind === 'fail') {
-      const attempt = { class: 'device', address: asked.address } as const;
+    if (request.kind === 'fail') {
+      const attempt = { class: 'device', address: request.address } as const;
       this.limiter.failed(attempt, {
         answered: (answer) => settle(isFailure(answer) ? { code: answer.failure } : { value: {} }),
       });
       return;
     }
-    this.value(asked).then(
+    this.value(request).then(
       (value) => settle({ value }),
       (error: unknown) => settle({ code: codeOf(error) }),
     );
@@ -171,7 +171,7 @@ export class ForwardAuth {
       settle({ value: known });
       return;
     }
-    const admission: PendingAuthentication = {
+    const pending: PendingAuthentication = {
       digest,
       startedMs: this.clock.monotonicMs(),
       isCached: cache.has(digest),
@@ -181,80 +181,80 @@ export class ForwardAuth {
           return;
         }
         const nowMs = this.clock.monotonicMs();
-        const allowed = cache.allowedBy(admission, answer, freshSinceMs, nowMs);
+        const allowed = cache.allowedBy(pending, answer, freshSinceMs, nowMs);
         if (allowed === 'stale') settle({ code: 'stale' });
         else if (allowed !== undefined) settle({ value: allowed });
       },
     };
-    cache.ask(admission);
+    cache.ask(pending);
   }
 
   /** Handles an actor's broadcast, which is ordered with its responses. */
-  hear(actor: string, broadcast: unknown): void {
-    if (actor === devices.name) this.remembered.evict(broadcast as ForgetCredentials);
+  onBroadcast(actor: string, broadcast: unknown): void {
+    if (actor === devices.name) this.deviceCache.evict(broadcast as ForgetCredentials);
     if (actor === agents.name) this.agentTokens.evict(broadcast as ForgetCredentials);
   }
 
   private async value(
-    asked: Exclude<ClientRequest, { kind: 'authenticate' | 'useToken' | 'fail' }>,
+    request: Exclude<ClientRequest, { kind: 'authenticate' | 'useToken' | 'fail' }>,
   ): Promise<AnswerValue> {
     const { devices, kills } = this;
-    const more = idempotencyOf(asked);
-    switch (asked.kind) {
+    const more = idempotencyOf(request);
+    switch (request.kind) {
       case 'mint':
         return devices.mintToken({
-          user: asked.user,
-          ttlSeconds: asked.ttlSeconds,
+          user: request.user,
+          ttlSeconds: request.ttlSeconds,
           by: adminParty('root'),
           ...more,
         });
       case 'void':
-        await devices.voidTokens({ user: asked.user, by: adminParty('root'), ...more });
+        await devices.voidTokens({ user: request.user, by: adminParty('root'), ...more });
         return {};
       case 'enroll': {
         const enrolment = {
-          tokenDigest: digestOf(asked.token),
-          name: asked.name,
+          tokenDigest: digestOf(request.token),
+          name: request.name,
           platform: 'simulated',
-          ...(asked.deviceKey === undefined ? {} : { deviceKey: asked.deviceKey }),
+          ...(request.deviceKey === undefined ? {} : { deviceKey: request.deviceKey }),
           ...more,
         };
         await devices.mayEnroll(enrolment);
         return devices.enroll(enrolment);
       }
       case 'rotate':
-        if (asked.credential !== undefined) {
-          const credentialDigest = digestOf(asked.credential);
-          await devices.mayRotate({ credentialDigest, id: asked.id });
+        if (request.credential !== undefined) {
+          const credentialDigest = digestOf(request.credential);
+          await devices.mayRotate({ credentialDigest, id: request.id });
         }
         return devices.rotate({
-          id: asked.id,
-          overlapSeconds: asked.overlapSeconds,
+          id: request.id,
+          overlapSeconds: request.overlapSeconds,
           caller:
-            asked.credential === undefined
+            request.credential === undefined
               ? { kind: 'admin', by: adminParty('root') }
-              : { kind: 'device', credentialDigest: digestOf(asked.credential) },
+              : { kind: 'device', credentialDigest: digestOf(request.credential) },
           ...more,
         });
       case 'revoke': {
-        const { id, reason } = asked;
+        const { id, reason } = request;
         return { device: await devices.revoke({ id, reason, by: adminParty('root'), ...more }) };
       }
       case 'get':
-        return { device: await devices.get(asked.id) };
+        return { device: await devices.get(request.id) };
       case 'list':
-        return devices.list(asked);
+        return devices.list(request);
       case 'kill': {
-        const { target, reason, expiresAtMs } = asked;
+        const { target, reason, expiresAtMs } = request;
         const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
         return kills.kill({ ...target, reason, by: adminParty('root'), ...expiry, ...more });
       }
       case 'lift':
-        return kills.lift({ ...asked.target, by: adminParty('root'), ...more });
+        return kills.lift({ ...request.target, by: adminParty('root'), ...more });
       case 'exchange':
-        return { claims: await this.agents.exchange({ ...WHOLE_GRANT, subject: asked.subject }) };
+        return { claims: await this.agents.exchange({ ...WHOLE_GRANT, subject: request.subject }) };
       case 'revokeToken':
-        return this.agents.revoke({ jti: asked.jti, reason: 'leaked', by: adminParty('root') });
+        return this.agents.revoke({ jti: request.jti, reason: 'leaked', by: adminParty('root') });
       case 'killList':
         return kills.list();
     }
@@ -262,17 +262,17 @@ export class ForwardAuth {
 }
 
 /** Derives the principal, call and body from a request, as the HTTP layer does. */
-function idempotencyOf(asked: ClientRequest): { readonly idempotency?: Idempotency } {
-  if (!('key' in asked) || asked.key === undefined) return {};
-  const { key, ...body } = asked;
+function idempotencyOf(request: ClientRequest): { readonly idempotency?: Idempotency } {
+  if (!('key' in request) || request.key === undefined) return {};
+  const { key, ...body } = request;
   const principal =
-    asked.kind === 'enroll'
-      ? `enrollment:${digestOf(asked.token)}`
-      : asked.kind === 'rotate' && asked.credential !== undefined
-        ? `device:${asked.id}`
+    request.kind === 'enroll'
+      ? `enrollment:${digestOf(request.token)}`
+      : request.kind === 'rotate' && request.credential !== undefined
+        ? `device:${request.id}`
         : 'admin:root';
-  const text = JSON.stringify(asked.kind === 'rotate' ? { ...body, credential: '' } : body);
-  return { idempotency: { principal, call: `${asked.kind} ${key}`, bodyHmac: digestOf(text) } };
+  const text = JSON.stringify(request.kind === 'rotate' ? { ...body, credential: '' } : body);
+  return { idempotency: { principal, call: `${request.kind} ${key}`, bodyHmac: digestOf(text) } };
 }
 
 function codeOf(error: unknown): string {

@@ -4,12 +4,12 @@ import type { Answer, ClientRequest } from './forward-auth.js';
 /** One call of one client. Times are monotonic, in ms. */
 export interface Call {
   readonly number: number;
-  /** The device lifecycle that it belongs to, or 0 for all. */
+  /** The device lifecycle that it belongs to, or 0 if it concerns no single one. */
   readonly life: number;
   readonly replica: string;
-  /** Which successive actor thread of the replica responded, or 0 if ambiguous. */
+  /** The sequence number of the replica's actor thread, or 0 if that restarted during the call. */
   actorThread: number;
-  readonly asked: ClientRequest;
+  readonly request: ClientRequest;
   readonly beganMs: number;
   endedMs: number | undefined;
   answer: Answer | undefined;
@@ -64,16 +64,16 @@ const REJECTION_CODES: Readonly<Record<ClientRequest['kind'], readonly string[]>
 };
 
 /** What a response implies about whether the call took effect. */
-export type ResponseClass = 'answered' | 'refused' | 'nothing' | 'unknown' | 'forbidden';
+export type ResponseClass = 'answered' | 'rejected' | 'nothing' | 'unknown' | 'forbidden';
 
 /** Classifies a response. `forbidden` means a code that this call must never get. */
-export function classifyResponse({ asked, answer }: Call): ResponseClass {
+export function classifyResponse({ request, answer }: Call): ResponseClass {
   if (answer === undefined) return 'unknown';
   if (!('code' in answer)) return 'answered';
   const { code } = answer;
-  if (REJECTION_CODES[asked.kind].includes(code)) return 'refused';
-  const reads = READS.has(asked.kind);
-  if (asked.kind === 'authenticate' && FAILED_READ.has(code)) return 'unknown';
+  if (REJECTION_CODES[request.kind].includes(code)) return 'rejected';
+  const reads = READS.has(request.kind);
+  if (request.kind === 'authenticate' && FAILED_READ.has(code)) return 'unknown';
   if (UNKNOWN_OUTCOME.has(code)) return reads ? 'nothing' : 'unknown';
   if (code === 'deadline_exceeded' || NOTHING_HAPPENED.has(code)) return 'nothing';
   return 'forbidden';
@@ -81,12 +81,12 @@ export function classifyResponse({ asked, answer }: Call): ResponseClass {
 
 export class History {
   readonly calls: Call[] = [];
-  readonly turns: BackupEvent[] = [];
+  readonly backupEvents: BackupEvent[] = [];
 
   begin(
     life: number,
     replica: { readonly name: string; readonly actorThread: number },
-    asked: ClientRequest,
+    request: ClientRequest,
     nowMs: number,
   ): Call {
     const number = this.calls.length + 1;
@@ -95,7 +95,7 @@ export class History {
       life,
       replica: replica.name,
       actorThread: replica.actorThread,
-      asked,
+      request,
       beganMs: nowMs,
       endedMs: undefined,
       answer: undefined,
@@ -105,13 +105,13 @@ export class History {
   }
 
   get lastRestoreMs(): number {
-    return this.turns.findLast(({ kind }) => kind === 'restore')?.atMs ?? 0;
+    return this.backupEvents.findLast(({ kind }) => kind === 'restore')?.atMs ?? 0;
   }
 }
 
 export function describeCall(call: Call): string {
-  const { number, replica, asked, beganMs, endedMs, answer } = call;
-  const { kind, ...rest } = asked;
+  const { number, replica, request, beganMs, endedMs, answer } = call;
+  const { kind, ...rest } = request;
   const text =
     answer === undefined ? 'no answer' : 'code' in answer ? answer.code : shorten(answer);
   const ended = endedMs === undefined ? '…' : endedMs.toFixed(3);

@@ -58,13 +58,15 @@ export function wrongAbout(world: World, life: number): string | undefined {
 }
 
 function stepsOf(world: World, life: number, user: string): Step<LifeState>[] {
-  const { calls, turns } = world.history;
+  const { calls, backupEvents } = world.history;
   const unconfirmedPossible = calls.some(
-    ({ asked, life: whose }) =>
-      whose === life && asked.kind === 'enroll' && (asked.key ?? asked.deviceKey) !== undefined,
+    ({ request, life: whose }) =>
+      whose === life &&
+      request.kind === 'enroll' &&
+      (request.key ?? request.deviceKey) !== undefined,
   );
   const steps: Step<LifeState>[] = [];
-  for (const { kind, atMs } of turns) {
+  for (const { kind, atMs } of backupEvents) {
     steps.push({
       label: `${atMs.toFixed(3)} ${kind}`,
       name: `${atMs} ${kind}`,
@@ -78,16 +80,16 @@ function stepsOf(world: World, life: number, user: string): Step<LifeState>[] {
   for (const call of calls) {
     if (concerns(call, life, user))
       steps.push(...callSteps(world, call, user, unconfirmedPossible));
-    if (call.asked.kind === 'list') steps.push(...listSteps(call, life, user));
+    if (call.request.kind === 'list') steps.push(...listSteps(call, life, user));
   }
   return steps.sort((one, other) => one.beganMs - other.beganMs);
 }
 
-function concerns({ asked, life: whose }: Call, life: number, user: string): boolean {
+function concerns({ request, life: whose }: Call, life: number, user: string): boolean {
   if (whose === life) return true;
-  if (asked.kind === 'void') return asked.user === user;
-  if (asked.kind !== 'kill' && asked.kind !== 'lift') return false;
-  return asked.target.kind === 'user' && asked.target.id === user;
+  if (request.kind === 'void') return request.user === user;
+  if (request.kind !== 'kill' && request.kind !== 'lift') return false;
+  return request.target.kind === 'user' && request.target.id === user;
 }
 
 function callSteps(
@@ -96,7 +98,7 @@ function callSteps(
   user: string,
   unconfirmedPossible: boolean,
 ): Step<LifeState>[] {
-  const { asked, answer, number, beganMs } = call;
+  const { request, answer, number, beganMs } = call;
   const responseClass = classifyResponse(call);
   if (responseClass === 'nothing' || responseClass === 'forbidden') return [];
   const value = answer && 'value' in answer ? answer.value : undefined;
@@ -104,7 +106,7 @@ function callSteps(
   const unknown = responseClass === 'unknown';
   const late = unknown && code !== 'stale' && (call.endedMs ?? 0) - beganMs >= READ_DEADLINE_MS;
   // A call that removes access must take effect one read lease before its response.
-  const waitedMs = value !== undefined && REVOKES.has(asked.kind) ? READ_LEASE_MS : 0;
+  const waitedMs = value !== undefined && REVOKES.has(request.kind) ? READ_LEASE_MS : 0;
   const endedMs = (call.endedMs ?? 0) + (late ? EFFECT_LATE_MAX_MS : -waitedMs);
   // An allow must reflect a state from the last second before it was sent, and from at most one
   // read lease before the request.
@@ -113,29 +115,29 @@ function callSteps(
     : beganMs;
   const secret = value?.token ?? value?.credential ?? `lost-${number}`;
   const circumstances = { moment: world.storeTime.during(sinceMs, endedMs), user, secret };
-  const restored = world.history.turns.some(
+  const restored = world.history.backupEvents.some(
     ({ kind, atMs }) => kind === 'restore' && atMs >= sinceMs && atMs <= endedMs,
   );
   const isPure = (state: LifeState): boolean =>
-    responseClass === 'refused' ||
-    asked.kind === 'get' ||
-    (asked.kind === 'authenticate' &&
+    responseClass === 'rejected' ||
+    request.kind === 'get' ||
+    (request.kind === 'authenticate' &&
       (!unconfirmedPossible || (!restored && state.device?.unconfirmed === false)));
-  if (unknown && (asked.kind === 'get' || isPure(NO_LIFE))) return [];
+  if (unknown && (request.kind === 'get' || isPure(NO_LIFE))) return [];
   return [
     {
       label: describeCall(call),
-      name: JSON.stringify([sinceMs, endedMs, asked, answer]),
+      name: JSON.stringify([sinceMs, endedMs, request, answer]),
       beganMs: sinceMs,
       endedMs,
       optional: unknown,
       isPure,
       after: (state) =>
-        outcomesOf(state, asked, circumstances).flatMap((outcome) => {
-          if (unknown) return outcome.refused === undefined ? [outcome.state] : [];
-          if (value === undefined) return outcome.refused === code ? [outcome.state] : [];
-          if (outcome.refused !== undefined) return [];
-          return learn(outcome.state, asked, value, user) ?? [];
+        outcomesOf(state, request, circumstances).flatMap((outcome) => {
+          if (unknown) return outcome.rejectedWith === undefined ? [outcome.state] : [];
+          if (value === undefined) return outcome.rejectedWith === code ? [outcome.state] : [];
+          if (outcome.rejectedWith !== undefined) return [];
+          return learn(outcome.state, request, value, user) ?? [];
         }),
     },
   ];
@@ -143,14 +145,14 @@ function callSteps(
 
 /** What a list implies about one device: its state or, if the list is complete, its absence. */
 function listSteps(call: Call, life: number, user: string): Step<LifeState>[] {
-  const { asked, answer, beganMs, endedMs = 0 } = call;
+  const { request, answer, beganMs, endedMs = 0 } = call;
   const value = answer && 'value' in answer ? answer.value : undefined;
-  if (asked.kind !== 'list' || value?.items === undefined) return [];
+  if (request.kind !== 'list' || value?.items === undefined) return [];
   const views = value.items.filter((view) => lifeOf(view) === life);
   const whole =
-    asked.after === 0 &&
+    request.after === 0 &&
     value.next === undefined &&
-    (asked.user === undefined || asked.user === user);
+    (request.user === undefined || request.user === user);
   if (views.length === 0 && !whole) return [];
   return [
     {

@@ -66,7 +66,7 @@ export class Life {
     const users = crowded ? dice.whole(5, 8) : dice.whole(1, 3);
     await Promise.all([
       ...Array.from({ length: users }, () => this.use()),
-      this.shutOut(),
+      this.revokeEventually(),
       ...(crowded || dice.chance(0.5) ? [this.killAndLift()] : []),
       ...(crowded
         ? this.world.replicas.map((replica) => this.authenticateRepeatedly(replica))
@@ -75,9 +75,12 @@ export class Life {
   }
 
   /** Calls a random replica, and retries while the outcome is unknown or the call had no effect. */
-  async callWithRetries(asked: ClientRequest, triesMax = TRIES_MAX): Promise<AnswerValue | string> {
+  async callWithRetries(
+    request: ClientRequest,
+    triesMax = TRIES_MAX,
+  ): Promise<AnswerValue | string> {
     for (let attempt = 1; ; attempt += 1) {
-      const answer = await this.ask(asked);
+      const answer = await this.ask(request);
       if ('value' in answer) return answer.value;
       if (!RETRIED.has(answer.code) || attempt === triesMax || this.ended) return answer.code;
       await this.think(5);
@@ -85,10 +88,10 @@ export class Life {
   }
 
   /** Makes one recorded call, without retries. */
-  async ask(asked: ClientRequest, replica?: SimulatedReplica): Promise<Answer> {
+  async ask(request: ClientRequest, replica?: SimulatedReplica): Promise<Answer> {
     const { world } = this;
     const chosen = replica ?? world.clientDice.pick(world.replicas);
-    const answer = await world.call(this.number, chosen, asked);
+    const answer = await world.call(this.number, chosen, request);
     this.learn(answer);
     return answer;
   }
@@ -107,12 +110,12 @@ export class Life {
   private async mint(): Promise<void> {
     const { clientDice: dice } = this.world;
     const ttlSeconds = dice.pick([3, 20, 600]);
-    const asked = { kind: 'mint', user: this.user, ttlSeconds, ...this.key(0.6) } as const;
-    const other = { ...asked, ttlSeconds: ttlSeconds + 1 };
-    if ('key' in asked && dice.chance(0.2)) await this.both(asked, asked);
-    if (this.tokens.length === 0) await this.callWithRetries(asked, FIRST_TRIES_MAX);
-    if ('key' in asked && dice.chance(0.3))
-      await this.callWithRetries(dice.chance(0.3) ? other : asked);
+    const request = { kind: 'mint', user: this.user, ttlSeconds, ...this.key(0.6) } as const;
+    const other = { ...request, ttlSeconds: ttlSeconds + 1 };
+    if ('key' in request && dice.chance(0.2)) await this.both(request, request);
+    if (this.tokens.length === 0) await this.callWithRetries(request, FIRST_TRIES_MAX);
+    if ('key' in request && dice.chance(0.3))
+      await this.callWithRetries(dice.chance(0.3) ? other : request);
   }
 
   /** Issues and voids a token after the storage clock was set back to before an earlier void. */
@@ -135,14 +138,14 @@ export class Life {
     const { clientDice: dice } = this.world;
     await this.think(dice.pick([1, 1, 20]));
     const own = dice.chance(0.6) ? { deviceKey: `device-key-${this.number}` } : {};
-    const asked = this.enrolling('own', { ...own, ...this.key(0.4) });
+    const request = this.enrolling('own', { ...own, ...this.key(0.4) });
     const thief = this.enrolling('thief', { deviceKey: 'of-a-thief' });
     const poison = this.enrolling(UNSTORABLE, own);
     if (dice.chance(0.1)) await this.callWithRetries(poison);
-    if (dice.chance(0.3)) await this.both(asked, dice.chance(0.5) ? asked : thief);
-    await this.callWithRetries(asked, FIRST_TRIES_MAX);
+    if (dice.chance(0.3)) await this.both(request, dice.chance(0.5) ? request : thief);
+    await this.callWithRetries(request, FIRST_TRIES_MAX);
     for (let again = 0; again < 2 && dice.chance(0.4); again += 1) {
-      await this.callWithRetries(dice.chance(0.7) ? this.enrolling('again', asked) : thief);
+      await this.callWithRetries(dice.chance(0.7) ? this.enrolling('again', request) : thief);
     }
   }
 
@@ -199,7 +202,7 @@ export class Life {
     const { id } = this;
     const credential = dice.chance(0.8) ? this.credentials.at(-1) : dice.pick(this.credentials);
     if (id === undefined || credential === undefined) return;
-    const asked: ClientRequest = {
+    const request: ClientRequest = {
       kind: 'rotate',
       id,
       overlapSeconds: dice.pick([0, 1, 4, 300]),
@@ -207,39 +210,39 @@ export class Life {
       ...(dice.chance(settings.crowded ? 0.3 : 0.7) ? { credential } : {}),
       ...this.key(0.5),
     };
-    const result = await this.callWithRetries(asked);
-    if (asked.key !== undefined && dice.chance(0.2)) await this.callWithRetries(asked);
+    const result = await this.callWithRetries(request);
+    if (request.key !== undefined && dice.chance(0.2)) await this.callWithRetries(request);
     if (typeof result !== 'string' && dice.chance(0.5)) await this.authenticateEverywhere();
   }
 
-  /** Tries every credential that the device ever had, on all replicas concurrently. */
+  /** Tries the device's last three credentials on all replicas concurrently. */
   private async authenticateEverywhere(): Promise<void> {
-    const knocks = this.world.replicas.flatMap((replica) =>
+    const attempts = this.world.replicas.flatMap((replica) =>
       this.credentials
         .slice(-3)
         .map((credential) => this.ask({ kind: 'authenticate', credential }, replica)),
     );
-    await Promise.all(knocks);
+    await Promise.all(attempts);
   }
 
-  private async shutOut(): Promise<void> {
+  private async revokeEventually(): Promise<void> {
     const { clientDice: dice, settings } = this.world;
-    // Crowded runs find more while the device is active, so it ends later.
+    // Crowded runs find more races while the device is active, so it is revoked later.
     const [early, late] = settings.crowded ? [0.7, 1] : [0, 0.5];
     await delay(this.world.clock, settings.stormMs * dice.between(early, late));
     if (this.id === undefined || this.ended || dice.chance(0.25)) return;
     const { id } = this;
-    const asked: ClientRequest = { kind: 'revoke', id, reason: 'lost', ...this.key(0.5) };
+    const request: ClientRequest = { kind: 'revoke', id, reason: 'lost', ...this.key(0.5) };
     const other = { kind: 'revoke', id, reason: 'found by another admin' } as const;
-    if (dice.chance(0.3)) await this.both(asked, other);
-    await this.callWithRetries(asked);
+    if (dice.chance(0.3)) await this.both(request, other);
+    await this.callWithRetries(request);
     await this.authenticateEverywhere();
     await Promise.all([
       this.rotate(),
       this.callWithRetries(this.enrolling('after', this.tokenKey())),
     ]);
     await this.authenticateEverywhere();
-    await this.callWithRetries(dice.chance(0.5) ? asked : { ...asked, reason: 'stolen' });
+    await this.callWithRetries(dice.chance(0.5) ? request : { ...request, reason: 'stolen' });
     await this.callWithRetries({ kind: 'get', id });
   }
 
@@ -329,16 +332,16 @@ export async function voidTokens(world: World, users: readonly string[]): Promis
     await delay(world.clock, dice.pauseMs(700));
     // A write that storage rejects shares a batch with other writes, which must still succeed.
     const user = dice.chance(0.3) ? UNSTORABLE : dice.pick(users);
-    const asked: ClientRequest = { kind: 'void', user };
+    const request: ClientRequest = { kind: 'void', user };
     for (let attempt = 0; attempt < TRIES_MAX && !world.calm; attempt += 1) {
-      const answer = await world.call(0, dice.pick(world.replicas), asked);
+      const answer = await world.call(0, dice.pick(world.replicas), request);
       if ('value' in answer || answer.code === 'internal_error') break;
     }
   }
 }
 
 /** A client that tries invalid credentials on every replica, from a few addresses. */
-export async function guess(world: World): Promise<void> {
+export async function sendInvalidCredentials(world: World): Promise<void> {
   const { clientDice: dice } = world;
   while (!world.calm) {
     await delay(world.clock, dice.pauseMs(100));

@@ -29,7 +29,10 @@ export async function checkQuiet(world: World, lives: readonly Life[]): Promise<
   if (world.server.database.evidenceLog.events === 0) world.fail('nothing at all was recorded');
 }
 
-/** Checks that every replica serves requests again, and tries every credential on each. */
+/**
+ * Checks that every replica serves requests again, and tries each device's recent credentials on
+ * it.
+ */
 async function useEverything(world: World, lives: readonly Life[]): Promise<void> {
   for (const [index, replica] of world.replicas.entries()) {
     await newDevice(world, replica, lives.length + index + 1);
@@ -38,8 +41,8 @@ async function useEverything(world: World, lives: readonly Life[]): Promise<void
     for (const replica of world.replicas) {
       for (const credential of life.credentials.slice(-4)) {
         const answer = await life.ask({ kind: 'authenticate', credential }, replica);
-        const refused = 'code' in answer && !/^device_/.test(answer.code);
-        if (refused) world.fail(`${replica.name} did not recover: ${answer.code}`);
+        const isUnavailable = 'code' in answer && !/^device_/.test(answer.code);
+        if (isUnavailable) world.fail(`${replica.name} did not recover: ${answer.code}`);
       }
     }
   }
@@ -48,16 +51,17 @@ async function useEverything(world: World, lives: readonly Life[]): Promise<void
 async function newDevice(world: World, replica: SimulatedReplica, number: number): Promise<void> {
   const user = `late-${number}`;
   world.userOfLife.set(number, user);
-  const ask = async (asked: ClientRequest): Promise<Answer> => world.call(number, replica, asked);
+  const ask = async (request: ClientRequest): Promise<Answer> =>
+    world.call(number, replica, request);
   const works = async (
-    asked: ClientRequest,
+    request: ClientRequest,
   ): Promise<{ credential: string; token: string; id: string }> => {
-    const answer = await ask(asked);
+    const answer = await ask(request);
     if ('value' in answer) {
       const { credential = '', token = '', device } = answer.value;
       return { credential, token, id: device?.id ?? '' };
     }
-    world.fail(`${replica.name} did not recover: ${asked.kind} returned ${answer.code}`);
+    world.fail(`${replica.name} did not recover: ${request.kind} returned ${answer.code}`);
     return { credential: '', token: '', id: '' };
   };
   const { token } = await works({ kind: 'mint', user, ttlSeconds: 60 });
@@ -72,7 +76,7 @@ async function newDevice(world: World, replica: SimulatedReplica, number: number
   }
 }
 
-/** All replicas, including a newly started one, must return the same lists and pages. */
+/** All replicas must return the same device list, whether it is read whole or in pages. */
 async function compareLists(world: World): Promise<void> {
   const lists: string[] = [];
   for (const replica of world.replicas) {
@@ -89,11 +93,11 @@ async function compareLists(world: World): Promise<void> {
 
 /** All replicas share one failure allowance for an address that attacks them concurrently. */
 async function shareOneBudget(world: World): Promise<void> {
-  const asked: ClientRequest = { kind: 'fail', address: '198.51.100.7' };
+  const request: ClientRequest = { kind: 'fail', address: '198.51.100.7' };
   let granted = 0;
   for (let round = 0; round < FAILURE_BURST; round += 1) {
     const answers = await Promise.all(
-      world.replicas.map((replica) => world.call(0, replica, asked)),
+      world.replicas.map((replica) => world.call(0, replica, request)),
     );
     granted += answers.filter((answer) => 'value' in answer).length;
   }

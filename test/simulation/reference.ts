@@ -37,7 +37,7 @@ interface DeviceFacts {
   readonly revoked?: { readonly reason: string; readonly atMs?: number };
 }
 
-interface CredentialCache {
+interface StoredCall {
   readonly body: string;
   readonly superseded?: boolean;
   readonly credential?: string;
@@ -50,14 +50,14 @@ export interface LifeState {
   /** By kind and id. */
   readonly kills: Readonly<Record<string, { readonly expires?: Span }>>;
   /** Idempotent calls, by kind and key. */
-  readonly calls: Readonly<Record<string, CredentialCache>>;
+  readonly calls: Readonly<Record<string, StoredCall>>;
   readonly saved?: LifeState;
 }
 
-/** A possible result of a call. Without `refused`, the call succeeds. */
+/** A possible result of a call. `rejectedWith` is its error code, absent if the call succeeds. */
 export interface Outcome {
   readonly state: LifeState;
-  readonly refused?: string;
+  readonly rejectedWith?: string;
 }
 
 export const NO_LIFE: LifeState = { kills: {}, calls: {} };
@@ -70,40 +70,40 @@ export interface Circumstances {
   readonly secret: string;
 }
 
-const over = (until: Span, { highestMs }: Moment): boolean => highestMs >= until.lowMs;
-const on = (until: Span, { lowMs }: Moment): boolean => lowMs < until.highMs;
+const mayHaveExpired = (until: Span, { highestMs }: Moment): boolean => highestMs >= until.lowMs;
+const mayBeValid = (until: Span, { lowMs }: Moment): boolean => lowMs < until.highMs;
 const after = ({ lowMs, highMs }: Moment, seconds: number): Span => ({
   lowMs: lowMs + seconds * 1000,
   highMs: highMs + seconds * 1000,
 });
 
 /** All possible results of a call. */
-export function outcomesOf(state: LifeState, asked: ClientRequest, at: Circumstances): Outcome[] {
-  const before = rememberedCall(state, asked);
-  if (before === 'mismatch' && asked.kind !== 'rotate') {
-    return [{ state, refused: 'idempotency_mismatch' }];
+export function outcomesOf(state: LifeState, request: ClientRequest, at: Circumstances): Outcome[] {
+  const before = storedCallOf(state, request);
+  if (before === 'mismatch' && request.kind !== 'rotate') {
+    return [{ state, rejectedWith: 'idempotency_mismatch' }];
   }
   const known = before === 'mismatch' ? undefined : before;
-  switch (asked.kind) {
+  switch (request.kind) {
     case 'mint':
-      return mint(state, asked, known, at);
+      return mint(state, request, known, at);
     case 'void':
-      if (asked.user.includes(UNSTORABLE)) return [{ state, refused: 'internal_error' }];
-      return [{ state: known ? state : remember(voided(state), asked) }];
+      if (request.user.includes(UNSTORABLE)) return [{ state, rejectedWith: 'internal_error' }];
+      return [{ state: known ? state : storeCall(voided(state), request) }];
     case 'enroll':
-      return enroll(state, asked, known, at);
+      return enroll(state, request, known, at);
     case 'authenticate':
-      return authenticate(state, asked.credential, at);
+      return authenticate(state, request.credential, at);
     case 'rotate':
-      return rotate(state, asked, before, at);
+      return rotate(state, request, before, at);
     case 'revoke':
-      return revoke(state, asked, known);
+      return revoke(state, request, known);
     case 'get':
-      return withDevice(state, asked.id, () => [{ state }]);
+      return withDevice(state, request.id, () => [{ state }]);
     case 'kill':
-      return kill(state, asked, known, at);
+      return kill(state, request, known, at);
     case 'lift':
-      return [{ state: known ? state : remember(lifted(state, asked.target), asked) }];
+      return [{ state: known ? state : storeCall(lifted(state, request.target), request) }];
     case 'list':
     case 'killList':
     case 'fail':
@@ -116,24 +116,24 @@ export function outcomesOf(state: LifeState, asked: ClientRequest, at: Circumsta
 
 function mint(
   state: LifeState,
-  asked: ClientRequest & { kind: 'mint' },
-  before: CredentialCache | undefined,
+  request: ClientRequest & { kind: 'mint' },
+  before: StoredCall | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
   if (!before) {
-    const expires = after(moment, asked.ttlSeconds);
-    const name = callName(asked);
+    const expires = after(moment, request.ttlSeconds);
+    const name = callName(request);
     const mintedBy = name === undefined ? {} : { mintedBy: name };
     const token = { text: secret, expires, isVoid: false, spent: false, ...mintedBy };
-    return [{ state: remember({ ...state, token }, asked) }];
+    return [{ state: storeCall({ ...state, token }, request) }];
   }
   const { token } = state;
   const outcomes: Outcome[] = [];
   const isGone = !token || token.isVoid || before.superseded === true;
-  if (isGone || over(token.expires, moment)) {
-    outcomes.push({ state, refused: 'replay_superseded' });
+  if (isGone || mayHaveExpired(token.expires, moment)) {
+    outcomes.push({ state, rejectedWith: 'replay_superseded' });
   }
-  if (!isGone && on(token.expires, moment)) {
+  if (!isGone && mayBeValid(token.expires, moment)) {
     outcomes.push({ state: { ...state, token: { ...token, text: secret } } });
   }
   return outcomes;
@@ -145,39 +145,40 @@ function voided(state: LifeState): LifeState {
 
 function enroll(
   state: LifeState,
-  asked: ClientRequest & { kind: 'enroll' },
-  before: CredentialCache | undefined,
+  request: ClientRequest & { kind: 'enroll' },
+  before: StoredCall | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
   const { token, device } = state;
-  const invalid = { state, refused: 'enrollment_token_invalid' };
-  if (!token || token.text !== asked.token || token.isVoid) return [invalid];
-  const outcomes: Outcome[] = over(token.expires, moment) ? [invalid] : [];
-  if (!on(token.expires, moment)) return outcomes;
+  const invalid = { state, rejectedWith: 'enrollment_token_invalid' };
+  if (!token || token.text !== request.token || token.isVoid) return [invalid];
+  const outcomes: Outcome[] = mayHaveExpired(token.expires, moment) ? [invalid] : [];
+  if (!mayBeValid(token.expires, moment)) return outcomes;
   if (token.spent) {
-    const sameKey = token.spentKey !== undefined && token.spentKey === asked.deviceKey;
+    const sameKey = token.spentKey !== undefined && token.spentKey === request.deviceKey;
     const again = (sameKey || before !== undefined) && device?.unconfirmed && !device.revoked;
     if (!again) return [invalid];
     const renewed = { ...state, device: { ...device, current: secret } };
-    return [...outcomes, { state: remember(renewed, asked, { credential: secret }) }];
+    return [...outcomes, { state: storeCall(renewed, request, { credential: secret }) }];
   }
-  if (asked.name.includes(UNSTORABLE)) return [...outcomes, { state, refused: 'internal_error' }];
+  if (request.name.includes(UNSTORABLE))
+    return [...outcomes, { state, rejectedWith: 'internal_error' }];
   const made: LifeState = {
     ...state,
     token: {
       ...token,
       spent: true,
-      ...(asked.deviceKey === undefined ? {} : { spentKey: asked.deviceKey }),
+      ...(request.deviceKey === undefined ? {} : { spentKey: request.deviceKey }),
     },
     device: {
-      name: asked.name,
+      name: request.name,
       current: secret,
       previousUntil: { lowMs: 0, highMs: 0 },
-      unconfirmed: asked.deviceKey !== undefined || asked.key !== undefined,
+      unconfirmed: request.deviceKey !== undefined || request.key !== undefined,
     },
   };
   const minted = token.mintedBy === undefined ? made : supersede(made, token.mintedBy);
-  return [...outcomes, { state: remember(minted, asked, { credential: secret }) }];
+  return [...outcomes, { state: storeCall(minted, request, { credential: secret }) }];
 }
 
 /**
@@ -190,7 +191,7 @@ function withDevice(
   decide: (device: DeviceFacts) => Outcome[],
 ): Outcome[] {
   const { device } = state;
-  const missing = { state, refused: 'device_not_found' };
+  const missing = { state, rejectedWith: 'device_not_found' };
   if (device === undefined || (device.id ?? id) !== id) return [missing];
   return device.id === undefined ? [...decide(device), missing] : decide(device);
 }
@@ -204,108 +205,114 @@ function credentialValidity(
   if (!device) return { live: false, dead: true };
   if (device.current === credential) return { live: true, dead: false };
   if (device.previous !== credential) return { live: false, dead: true };
-  return { live: on(device.previousUntil, moment), dead: over(device.previousUntil, moment) };
+  return {
+    live: mayBeValid(device.previousUntil, moment),
+    dead: mayHaveExpired(device.previousUntil, moment),
+  };
 }
 
 function authenticate(state: LifeState, credential: string, at: Circumstances): Outcome[] {
   const { device } = state;
   const { live, dead } = credentialValidity(device, credential, at.moment);
-  const outcomes: Outcome[] = dead ? [{ state, refused: 'device_unknown' }] : [];
+  const outcomes: Outcome[] = dead ? [{ state, rejectedWith: 'device_unknown' }] : [];
   if (!live || !device) return outcomes;
-  if (device.revoked) return [...outcomes, { state, refused: 'device_revoked' }];
+  if (device.revoked) return [...outcomes, { state, rejectedWith: 'device_revoked' }];
   const kills = Object.entries(state.kills).filter(
     ([name]) => name === `user/${at.user}` || name === `device/${device.id ?? name.slice(7)}`,
   );
-  if (kills.some(([, { expires }]) => !expires || on(expires, at.moment))) {
-    outcomes.push({ state, refused: 'device_killed' });
+  if (kills.some(([, { expires }]) => !expires || mayBeValid(expires, at.moment))) {
+    outcomes.push({ state, rejectedWith: 'device_killed' });
   }
   const surely = device.id === undefined ? [] : kills;
-  if (surely.some(([, { expires }]) => !expires || !over(expires, at.moment))) return outcomes;
+  if (surely.some(([, { expires }]) => !expires || !mayHaveExpired(expires, at.moment)))
+    return outcomes;
   const used = device.unconfirmed ? { ...state, device: { ...device, unconfirmed: false } } : state;
   return [...outcomes, { state: used }];
 }
 
 function rotate(
   state: LifeState,
-  asked: ClientRequest & { kind: 'rotate' },
-  before: CredentialCache | 'mismatch' | undefined,
+  request: ClientRequest & { kind: 'rotate' },
+  before: StoredCall | 'mismatch' | undefined,
   at: Circumstances,
 ): Outcome[] {
   const { device } = state;
-  const own = asked.credential;
+  const own = request.credential;
   if (own === undefined) {
-    return withDevice(state, asked.id, (found) => rotateDevice(state, found, asked, before, at));
+    return withDevice(state, request.id, (found) =>
+      rotateDevice(state, found, request, before, at),
+    );
   }
   const { live, dead } = credentialValidity(device, own, at.moment);
-  const outcomes: Outcome[] = dead ? [{ state, refused: 'device_unknown' }] : [];
+  const outcomes: Outcome[] = dead ? [{ state, rejectedWith: 'device_unknown' }] : [];
   if (!live || !device) return outcomes;
-  if (device.id !== asked.id && !device.revoked) {
-    outcomes.push({ state, refused: 'not_own_device' });
+  if (device.id !== request.id && !device.revoked) {
+    outcomes.push({ state, rejectedWith: 'not_own_device' });
   }
-  if ((device.id ?? asked.id) !== asked.id && !device.revoked) return outcomes;
-  return [...outcomes, ...rotateDevice(state, device, asked, before, at)];
+  if ((device.id ?? request.id) !== request.id && !device.revoked) return outcomes;
+  return [...outcomes, ...rotateDevice(state, device, request, before, at)];
 }
 
 function rotateDevice(
   state: LifeState,
   device: DeviceFacts,
-  asked: ClientRequest & { kind: 'rotate' },
-  before: CredentialCache | 'mismatch' | undefined,
+  request: ClientRequest & { kind: 'rotate' },
+  before: StoredCall | 'mismatch' | undefined,
   { moment, secret }: Circumstances,
 ): Outcome[] {
-  const own = asked.credential;
-  if (device.revoked) return [{ state, refused: 'device_revoked' }];
-  if (before === 'mismatch') return [{ state, refused: 'idempotency_mismatch' }];
+  const own = request.credential;
+  if (device.revoked) return [{ state, rejectedWith: 'device_revoked' }];
+  if (before === 'mismatch') return [{ state, rejectedWith: 'idempotency_mismatch' }];
   if (before && before.credential !== device.current) {
-    return [{ state, refused: 'replay_superseded' }];
+    return [{ state, rejectedWith: 'replay_superseded' }];
   }
   if (!before && own !== undefined && own !== device.current) {
-    return [{ state, refused: 'rotation_refused' }];
+    return [{ state, rejectedWith: 'rotation_refused' }];
   }
   const { previous: _, ...rest } = device;
   const renewed = { ...rest, current: secret, unconfirmed: false };
   const replaced: DeviceFacts = before
     ? { ...device, ...renewed }
-    : asked.overlapSeconds === 0
+    : request.overlapSeconds === 0
       ? { ...renewed, previousUntil: { lowMs: 0, highMs: 0 } }
       : {
           ...renewed,
           previous: device.current,
-          previousUntil: after(moment, asked.overlapSeconds),
+          previousUntil: after(moment, request.overlapSeconds),
         };
-  const next = remember({ ...state, device: replaced }, asked, { credential: secret });
+  const next = storeCall({ ...state, device: replaced }, request, { credential: secret });
   return [{ state: next }];
 }
 
 function revoke(
   state: LifeState,
-  asked: ClientRequest & { kind: 'revoke' },
-  before: CredentialCache | undefined,
+  request: ClientRequest & { kind: 'revoke' },
+  before: StoredCall | undefined,
 ): Outcome[] {
   if (before) return [{ state }];
-  return withDevice(state, asked.id, (device) => {
-    const revoked = device.revoked ?? { reason: asked.reason };
-    return [{ state: remember({ ...state, device: { ...device, revoked } }, asked) }];
+  return withDevice(state, request.id, (device) => {
+    const revoked = device.revoked ?? { reason: request.reason };
+    return [{ state: storeCall({ ...state, device: { ...device, revoked } }, request) }];
   });
 }
 
 function kill(
   state: LifeState,
-  asked: ClientRequest & { kind: 'kill' },
-  before: CredentialCache | undefined,
+  request: ClientRequest & { kind: 'kill' },
+  before: StoredCall | undefined,
   { moment }: Circumstances,
 ): Outcome[] {
   if (before) return [{ state }];
-  const { expiresAtMs, target } = asked;
+  const { expiresAtMs, target } = request;
   if (expiresAtMs === undefined) {
-    return [{ state: remember(killed(state, target, {}), asked) }];
+    return [{ state: storeCall(killed(state, target, {}), request) }];
   }
   const expires = { lowMs: expiresAtMs, highMs: expiresAtMs };
-  const outcomes: Outcome[] = over(expires, moment)
-    ? [{ state, refused: 'kill_already_expired' }]
+  const outcomes: Outcome[] = mayHaveExpired(expires, moment)
+    ? [{ state, rejectedWith: 'kill_already_expired' }]
     : [];
-  if (!on(expires, moment)) return outcomes;
-  return [...outcomes, { state: remember(killed(state, target, { expires }), asked) }];
+  if (!mayBeValid(expires, moment)) return outcomes;
+  return [...outcomes, { state: storeCall(killed(state, target, { expires }), request) }];
 }
 
 function killed(state: LifeState, target: KillSubject, entry: { expires?: Span }): LifeState {
@@ -321,36 +328,36 @@ function killName({ kind, id }: KillSubject): string {
   return `${kind}/${id}`;
 }
 
-function callName(asked: ClientRequest): string | undefined {
-  if (!('key' in asked) || asked.key === undefined) return undefined;
-  return asked.kind === 'enroll'
-    ? `enroll ${asked.token} ${asked.key}`
-    : `${asked.kind} ${asked.key}`;
+function callName(request: ClientRequest): string | undefined {
+  if (!('key' in request) || request.key === undefined) return undefined;
+  return request.kind === 'enroll'
+    ? `enroll ${request.token} ${request.key}`
+    : `${request.kind} ${request.key}`;
 }
 
 /** The part of a request that must match when an idempotency key is reused. */
-function bodyOf(asked: ClientRequest): string {
-  const { kind: _, ...body } = asked;
+function bodyOf(request: ClientRequest): string {
+  const { kind: _, ...body } = request;
   return JSON.stringify('credential' in body ? { ...body, credential: '' } : body);
 }
 
-function rememberedCall(
+function storedCallOf(
   state: LifeState,
-  asked: ClientRequest,
-): CredentialCache | 'mismatch' | undefined {
-  const name = callName(asked);
+  request: ClientRequest,
+): StoredCall | 'mismatch' | undefined {
+  const name = callName(request);
   const found = name === undefined ? undefined : state.calls[name];
-  return found && found.body !== bodyOf(asked) ? 'mismatch' : found;
+  return found && found.body !== bodyOf(request) ? 'mismatch' : found;
 }
 
-function remember(
+function storeCall(
   state: LifeState,
-  asked: ClientRequest,
-  more: Partial<CredentialCache> = {},
+  request: ClientRequest,
+  more: Partial<StoredCall> = {},
 ): LifeState {
-  const name = callName(asked);
+  const name = callName(request);
   if (name === undefined) return state;
-  return { ...state, calls: { ...state.calls, [name]: { body: bodyOf(asked), ...more } } };
+  return { ...state, calls: { ...state.calls, [name]: { body: bodyOf(request), ...more } } };
 }
 
 function supersede(state: LifeState, name: string): LifeState {
@@ -365,17 +372,17 @@ function supersede(state: LifeState, name: string): LifeState {
  */
 export function learn(
   state: LifeState,
-  asked: ClientRequest,
+  request: ClientRequest,
   value: AnswerValue,
   user: string,
 ): LifeState | undefined {
-  switch (asked.kind) {
+  switch (request.kind) {
     case 'mint':
       return learnExpiry(state, value.expiresAtMs);
     case 'enroll':
     case 'revoke':
     case 'get':
-      return value.device && learnView(state, value.device, user, asked.kind === 'enroll');
+      return value.device && learnView(state, value.device, user, request.kind === 'enroll');
     case 'authenticate': {
       const { id, user: allowed } = value.allowed ?? { id: '', user: '' };
       if (allowed !== user || !state.device) return undefined;

@@ -27,9 +27,9 @@ import type { DevicesView } from './view-check.js';
 import type { World } from './world.js';
 
 /**
- * The chainer is excluded, because it signs on real threads and has its own multi-process tests.
- * Audit events therefore stay in the model's outbox, and nothing is exported. There is no leader
- * election, which access requests need to call their webhook.
+ * Actors that the simulation does not run. The chainer signs on real threads and has its own
+ * multi-process tests, so audit events stay in the model's outbox, and nothing is exported. There
+ * is no leader election, which access requests need to call their webhook.
  */
 const LEFT_OUT: readonly string[] = [
   auditChainer.name,
@@ -41,7 +41,9 @@ const LEFT_OUT: readonly string[] = [
   reports.name,
 ];
 const SIMULATED_ACTORS = ACTOR_NAMES.filter((name) => !LEFT_OUT.includes(name));
-/** Injected bugs per actor. Five in a minute would end the process. */
+/**
+ * The most injected bugs per replica. A sixth crash of one actor in a minute would end the process.
+ */
 const BUGS_MAX = 3;
 
 interface ActorThread {
@@ -75,7 +77,7 @@ export class SimulatedReplica {
 
   private openChannel(): ActorChannel {
     return new ActorChannel(this.front, isActorWrite, (actor, broadcast) =>
-      this.forwardAuth.hear(actor, broadcast),
+      this.forwardAuth.onBroadcast(actor, broadcast),
     );
   }
 
@@ -83,14 +85,14 @@ export class SimulatedReplica {
    * Sends a request like a network client. Always resolves, with `connection_lost` if the process
    * dies.
    */
-  ask(asked: ClientRequest): Promise<Answer> {
+  ask(request: ClientRequest): Promise<Answer> {
     const { front, forwardAuth, outstanding } = this;
     return new Promise((resolve) => {
       const settle = (answer: Answer): void => {
         if (outstanding.delete(settle)) resolve(answer);
       };
       outstanding.add(settle);
-      front.schedule(() => forwardAuth.pass(asked, settle), 0);
+      front.schedule(() => forwardAuth.pass(request, settle), 0);
     });
   }
 
@@ -218,7 +220,7 @@ export class SimulatedReplica {
     return { clock, host, store, link, incarnations };
   }
 
-  /** Long enough for its state to become stale, and short enough for others to continue. */
+  /** Pauses for up to 3 s, which is often long enough for its state to become stale. */
   private pauseFromWithin(): void {
     if (this.paused || this.world.calm) return;
     this.pause(this.world.faultDice.between(200, 3_000));

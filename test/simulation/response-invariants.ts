@@ -59,12 +59,13 @@ export class ResponseInvariants {
   }
 
   private forbidden(call: Call): string | undefined {
-    const { asked, answer } = call;
+    const { request, answer } = call;
     const code = answer !== undefined && 'code' in answer ? answer.code : undefined;
-    if (code === 'overloaded' && OPERATORS.includes(asked.kind)) {
+    if (code === 'overloaded' && OPERATORS.includes(request.kind)) {
       return 'an operator was refused because others ask too much';
     }
-    const text = asked.kind === 'enroll' ? asked.name : asked.kind === 'void' ? asked.user : '';
+    const text =
+      request.kind === 'enroll' ? request.name : request.kind === 'void' ? request.user : '';
     const excused = text.includes(UNSTORABLE);
     if (code === 'internal_error' && excused) return undefined;
     return code === 'internal_error' || classifyResponse(call) === 'forbidden'
@@ -72,12 +73,14 @@ export class ResponseInvariants {
       : undefined;
   }
 
-  private late({ asked, beganMs, endedMs }: Call, heldMs: number): string | undefined {
+  private late({ request, beganMs, endedMs }: Call, heldMs: number): string | undefined {
     const deadlineMs =
-      (READS.includes(asked.kind) ? 0 : WRITE_DEADLINE_MS) +
-      (READS.includes(asked.kind) || READ_THEN_WRITE.includes(asked.kind) ? READ_DEADLINE_MS : 0) +
+      (READS.includes(request.kind) ? 0 : WRITE_DEADLINE_MS) +
+      (READS.includes(request.kind) || READ_THEN_WRITE.includes(request.kind)
+        ? READ_DEADLINE_MS
+        : 0) +
       // An invalidated cache entry may cause another actor call within the freshness limit.
-      (asked.kind === 'authenticate' || asked.kind === 'useToken' ? FRESHNESS_MAX_MS : 0);
+      (request.kind === 'authenticate' || request.kind === 'useToken' ? FRESHNESS_MAX_MS : 0);
     const tookMs = (endedMs ?? 0) - beganMs - heldMs;
     if (tookMs <= deadlineMs + ANSWER_GRACE_MS) return undefined;
     return `a response took ${tookMs.toFixed(0)} ms of its process's time`;
@@ -95,25 +98,25 @@ export class ResponseInvariants {
 
   /** Records the facts that constrain later responses. */
   private noted(call: Call): string | undefined {
-    const { asked, answer, beganMs, endedMs = 0 } = call;
+    const { request, answer, beganMs, endedMs = 0 } = call;
     if (!answer || !('value' in answer) || beganMs <= this.restoredMs) return undefined;
     const { value } = answer;
-    if (asked.kind === 'revoke' && !this.revokedMs.has(asked.id)) {
-      this.revokedMs.set(asked.id, endedMs);
+    if (request.kind === 'revoke' && !this.revokedMs.has(request.id)) {
+      this.revokedMs.set(request.id, endedMs);
     }
-    if (asked.kind === 'enroll' && value.device) {
-      const known = this.deviceOfToken.get(asked.token) ?? value.device.id;
-      this.deviceOfToken.set(asked.token, value.device.id);
+    if (request.kind === 'enroll' && value.device) {
+      const known = this.deviceOfToken.get(request.token) ?? value.device.id;
+      this.deviceOfToken.set(request.token, value.device.id);
       if (known !== value.device.id) return 'one token made two devices';
     }
-    if (asked.kind === 'fail' && call.actorThread > 0) {
-      const name = `${call.replica} ${call.actorThread} ${asked.address}`;
+    if (request.kind === 'fail' && call.actorThread > 0) {
+      const name = `${call.replica} ${call.actorThread} ${request.address}`;
       const granted = (this.granted.get(name) ?? 0) + 1;
       this.granted.set(name, granted);
       // A run is shorter than the limiter's window, so the allowance is never refilled.
       if (granted > FAILURE_BURST) return `one replica allowed an address ${granted} failures`;
     }
-    if (asked.kind === 'killList') {
+    if (request.kind === 'killList') {
       const name = `${value.epoch} ${value.version}`;
       const entries = JSON.stringify(value.entries);
       const known = this.killLists.get(name) ?? entries;

@@ -60,7 +60,9 @@ export interface Settings {
   readonly faults: FaultPeriods;
   /** The number of device lifecycles. */
   readonly lives: number;
-  /** A few devices, which all replicas change constantly and concurrently. */
+  /**
+   * Whether the run has only a few devices, which all replicas change constantly and concurrently.
+   */
   readonly crowded: boolean;
   /** How long faults are injected. */
   readonly stormMs: number;
@@ -180,7 +182,10 @@ function sharedSettings(
   };
 }
 
-/** At the default period, background catch-up reads rarely overlap those of batches. */
+/**
+ * Often shortens the background period, since at the default its catch-up reads rarely overlap
+ * those of batches.
+ */
 function boundsOf(dice: Dice, busyChance: number): Partial<ActorBounds> {
   return {
     ...(dice.chance(0.4) ? SMALL_BOUNDS : {}),

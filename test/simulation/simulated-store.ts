@@ -30,7 +30,10 @@ export const UNSTORABLE = 'unstorable';
 
 /** The model database with the run's page size, and a log of all writes for the checks. */
 export class SimulatedDatabase extends ModelDatabase {
-  /** Shared by all replicas, which no real shared backend could do. This is the strictest case. */
+  /**
+   * The revision counter. All replicas share it, which no real shared backend could do, so that the
+   * cache's fast path is tested across replicas.
+   */
   private readonly word = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   readonly log = new DevicesLog();
   readonly evidenceLog = new EvidenceLog();
@@ -178,14 +181,14 @@ function hooksOf(server: StoreServer, client: StoreClient): ModelHooks {
     if (operation !== 'commit') throw unavailable();
     throw new StoreError('outcome_unknown', 'The connection broke during the commit.');
   };
-  const atOnce = (operation: ModelOperation): boolean =>
+  const isSynchronous = (operation: ModelOperation): boolean =>
     operation === 'catchUp' && server.storeFaults.synchronousCatchUps;
   return {
     before: (operation) => {
-      if (!atOnce(operation)) return before(operation);
+      if (!isSynchronous(operation)) return before(operation);
       if (server.down) throw unavailable();
     },
-    after: (operation) => (atOnce(operation) ? undefined : after(operation)),
+    after: (operation) => (isSynchronous(operation) ? undefined : after(operation)),
   };
 }
 

@@ -4,7 +4,7 @@ import { describe } from '../../src/runtime/failure.js';
 import { runAgents } from './agent-lives.js';
 import { startFaults } from './faults.js';
 import { wrongAbout } from './life-check.js';
-import { guess, Life, pollLists, voidTokens } from './lives.js';
+import { Life, pollLists, sendInvalidCredentials, voidTokens } from './lives.js';
 import { checkQuiet } from './quiet-check.js';
 import { settingsOf } from './settings.js';
 import { World } from './world.js';
@@ -50,7 +50,7 @@ async function live(world: World): Promise<void> {
   for (const life of lives) void life.run();
   void pollLists(world);
   void voidTokens(world, USERS);
-  void guess(world);
+  void sendInvalidCredentials(world);
   void runAgents(world);
   startFaults(world, lives);
   await clock.runUntil(() => world.failure !== undefined, settings.stormMs);

@@ -69,14 +69,17 @@ export class World {
     return this.outstanding;
   }
 
-  /** Makes one client call. `life` is the lifecycle that it concerns, or 0 for all. */
-  async call(life: number, replica: SimulatedReplica, asked: ClientRequest): Promise<Answer> {
-    const call = this.history.begin(life, replica, asked, this.clock.monotonicMs());
-    const { kind, ...rest } = asked;
+  /**
+   * Makes one client call. `life` is the lifecycle that it concerns, or 0 if it concerns no single
+   * one.
+   */
+  async call(life: number, replica: SimulatedReplica, request: ClientRequest): Promise<Answer> {
+    const call = this.history.begin(life, replica, request, this.clock.monotonicMs());
+    const { kind, ...rest } = request;
     this.trace.note(`#${call.number} ${replica.name} ${kind} ${shorten(rest)}`);
     const heldMs = replica.heldMs();
     this.outstanding += 1;
-    const answer = await replica.ask(asked);
+    const answer = await replica.ask(request);
     this.outstanding -= 1;
     call.answer = answer;
     if (replica.actorThread !== call.actorThread) call.actorThread = 0;
@@ -88,7 +91,10 @@ export class World {
     return answer;
   }
 
-  /** Valid only within one history, because IDs may be reused after a restore. */
+  /**
+   * Checks the audit events and the replica's view. The view check ends at the first restore,
+   * because IDs may be reused after it.
+   */
   private checkView(replica: SimulatedReplica): void {
     if (this.answersOnly) return;
     const unproved = this.server.database.evidenceLog.fault;
@@ -101,7 +107,7 @@ export class World {
   takeBackup(): void {
     this.trace.note('a backup of the store is taken');
     this.server.takeBackup();
-    this.history.turns.push({ kind: 'backup', atMs: this.clock.monotonicMs() });
+    this.history.backupEvents.push({ kind: 'backup', atMs: this.clock.monotonicMs() });
   }
 
   restore(): void {
@@ -109,7 +115,7 @@ export class World {
     const nowMs = this.clock.monotonicMs();
     this.server.startRestored();
     this.invariants.restored(nowMs);
-    this.history.turns.push({ kind: 'restore', atMs: nowMs });
+    this.history.backupEvents.push({ kind: 'restore', atMs: nowMs });
   }
 
   becomeCalm(): void {

@@ -78,7 +78,7 @@ async function idleLongerThan(database: TestDatabase, role: string): Promise<voi
   });
 }
 
-async function atOnce(
+async function concurrently(
   count: number,
   call: (number: number) => Promise<unknown>,
 ): Promise<string[]> {
@@ -101,7 +101,7 @@ for (const pooled of [false, true]) {
         );
       }
       const stores = [1, 2, 3].map(() => openStore(t, database.url, { pooled }));
-      const failed = await atOnce(120, async (number) => {
+      const failed = await concurrently(120, async (number) => {
         const store = stores[number % stores.length]!;
         await store.count([{ key: 'attempts', delta: 1, ttlMs: 60_000 }]);
         await store.kv.raise('highest', number, null);
@@ -141,14 +141,14 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
       FOR one IN SELECT relname FROM pg_class WHERE relname LIKE 'halo%' AND relkind = 'r' LOOP
         EXECUTE format('ALTER TABLE %I ${what} ROW LEVEL SECURITY', one);
       END LOOP; END $$`);
-  const refused = { code: 'store_unavailable', message: /row-level security/ };
+  const expected = { code: 'store_unavailable', message: /row-level security/ };
   for (const pooled of [false, true]) {
     const store = openStore(t, database.url, { pooled });
     const view = await View.replay(store, ['a']);
     await view.append(unkeyed('a', 'one'));
     await all('ENABLE');
     for (const [name, read] of Object.entries(READS)) {
-      await t.rejects(read(store, view), refused, `${name}, pooled: ${pooled}`);
+      await t.rejects(read(store, view), expected, `${name}, pooled: ${pooled}`);
     }
     await t.rejects(check({ url: database.url }), {
       code: 'database_unsuitable',
@@ -161,7 +161,7 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
   const auditor = await EvidenceReader.open({ url: database.url });
   await t.rejects(
     auditor.table(() => undefined),
-    refused,
+    expected,
     'an audit read fails too',
   );
   await auditor.close();
@@ -219,16 +219,16 @@ t.test(
       END IF;
       RETURN new;
     END $$`);
-    for (const [said, used] of [
+    for (const [configured, used] of [
       ['off', 'on'],
       ['local', 'local'],
       ['remote_apply', 'remote_apply'],
     ] as const) {
-      await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = ${said}`);
+      await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = ${configured}`);
       await database.sql(`CREATE OR REPLACE TRIGGER durable BEFORE INSERT ON halo_journal
       FOR EACH ROW EXECUTE FUNCTION refuse(${used})`);
       const later = await View.replay(openStore(t, database.url), ['a']);
-      t.equal(await codeOf(() => later.append(unkeyed('a', said))), undefined, said);
+      t.equal(await codeOf(() => later.append(unkeyed('a', configured))), undefined, configured);
     }
     await view.catchUp();
     t.equal(view.bodies('a').length, 3);
@@ -250,7 +250,7 @@ t.test('a replica whose commits would not be durable is not ready', async (t: Te
 
 t.test('a query timeout does not abort a migration that waits for another', async (t: Test) => {
   const database = await cluster.emptyDatabase();
-  // This session starts before the bounds are set, so they do not apply to it.
+  // This session starts before the timeouts are set, so they do not apply to it.
   const lock = 'SELECT pg_advisory_xact_lock(7521983763894560626)';
   const release = await holdLocks(t, database.ownerUrl, lock);
   const bounds = ['statement_timeout', 'transaction_timeout', 'lock_timeout'];

@@ -68,7 +68,7 @@ t.test('model: hooks can fail an operation or lose its response', async (t) => {
   );
 });
 
-t.test('model: a delayed response is a snapshot, and an undelayed one synchronous', async (t) => {
+t.test('model: a delayed read returns the earlier state; others are synchronous', async (t) => {
   const database = new ModelDatabase(manualClock(), seededRandom(1));
   let release: () => void = () => undefined;
   const slow = new ModelStore(database, {

@@ -94,7 +94,7 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   t.equal((await store.evidence.page(-1, RECORDS)).length, RECORDS);
   t.ok(read.largest <= RECORD_BYTES_MAX + 1, 'reads are bounded in size');
 
-  t.comment('an index that is missing, damaged, or of another segment is made again');
+  t.comment('a missing, damaged or mismatched index is rebuilt');
   const names = readdirSync(indexes)
     .sort()
     .map((name) => join(indexes, name));

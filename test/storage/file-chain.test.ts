@@ -148,7 +148,7 @@ t.test('segments are repaired only from the log', async (t) => {
   const whole = readFileSync(path);
   const lines = whole.toString().split('\n');
   const begin = (n: number): number => lines.slice(0, n).join('\n').length + 1;
-  t.comment('a torn end, and an end that is missing');
+  t.comment('a torn or missing tail');
   for (const length of [whole.length - 5, begin(7), 0]) {
     await opened.close();
     truncateSync(path, length);
@@ -164,12 +164,12 @@ t.test('segments are repaired only from the log', async (t) => {
   opened = open(dataDir);
   t.equal(readFileSync(path).toString(), whole.toString());
   await opened.close();
-  t.comment('a byte that was changed is no crash');
+  t.comment('a changed byte is damage, not a crash');
   const changed = Buffer.from(whole);
   changed[begin(5) + 30] = (changed[begin(5) + 30] ?? 0) ^ 1;
   writeFileSync(path, changed);
   await t.rejects(async () => open(dataDir), { code: 'damaged', message: /line 6, / });
-  t.comment('nor is a record that the log does not have');
+  t.comment('so is a record that is not in the log');
   writeFileSync(path, Buffer.concat([whole, Buffer.from(`${lines[19]}\n`)]));
   await t.rejects(async () => open(dataDir), { code: 'damaged' });
   writeFileSync(path, whole);
@@ -247,7 +247,7 @@ t.test('a hard-linked copy and its original never write to each other’s files'
     }
     rmSync(copy, { recursive: true });
   }
-  t.comment('while it is written');
+  t.comment('during the write');
   const running = open(live);
   const store = running.connect();
   await record(store);
@@ -364,7 +364,7 @@ t.test('no snapshot replaces the log while a segment could not be synced', async
     readdirSync(dataDir).some((name) => name.startsWith('snapshot')),
     'no snapshot replaces the log',
   );
-  t.comment('what the kernel dropped');
+  t.comment('writes that the kernel dropped');
   for (const name of segments(dataDir)) truncateSync(join(dataDir, 'chain', name), 0);
   await hasAll(t, dataDir, refs.length);
 });

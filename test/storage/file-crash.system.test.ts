@@ -22,7 +22,7 @@ interface Run {
   readonly harmed: boolean;
   readonly acknowledged: number[];
   /** Why the directory could not be opened. */
-  readonly refusal: unknown;
+  readonly openError: unknown;
   /** The number of system calls that opening took. */
   readonly callsToOpen: number;
 }
@@ -33,11 +33,11 @@ async function run(dataDir: string, harm: Harm | undefined, first = 1): Promise<
   const fileSystem = new FaultyFileSystem(dataDir, harm, seededRandom(seed + (harm?.atCall ?? 0)));
   const acknowledged: number[] = [];
   let opened: InProcess | undefined;
-  let refusal: unknown;
+  let openError: unknown;
   try {
     opened = openInProcess(dataDir, { ...SMALL_FILES, fileSystem });
   } catch (error) {
-    refusal = error;
+    openError = error;
   }
   const callsToOpen = fileSystem.calls.length;
   // A dead process cannot acknowledge anything.
@@ -50,7 +50,7 @@ async function run(dataDir: string, harm: Harm | undefined, first = 1): Promise<
   // Data may still be only in the page cache, so a power cut exposes code that ignored the error.
   if (harm?.kind === 'fail') fileSystem.cutPower();
   const { calls, harmed } = fileSystem;
-  return { calls, harmed, acknowledged, refusal, callsToOpen };
+  return { calls, harmed, acknowledged, openError, callsToOpen };
 }
 
 /** Reopens and checks the directory, writes more, then reopens and checks it again. */
@@ -100,8 +100,8 @@ async function sweep(
 }
 
 /** An I/O error must not be reported as damage, which would suggest that a file was modified. */
-function wrongOpenError({ refusal }: Run): string | undefined {
-  const { code, message } = (refusal ?? {}) as { code?: string; message?: string };
+function wrongOpenError({ openError }: Run): string | undefined {
+  const { code, message } = (openError ?? {}) as { code?: string; message?: string };
   return code === 'damaged' ? `refused as damaged: ${message}` : undefined;
 }
 

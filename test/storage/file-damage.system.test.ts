@@ -19,7 +19,9 @@ import { findFault, runWorkload, STREAMS } from './fixtures/file-crash-workload.
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
 
 const LINE_FEED = 0x0a;
-/** Large enough for the whole workload in one log; small enough for several snapshots. */
+/**
+ * Log size limits: `ONE_LOG` holds the whole workload, and `MANY_LOGS` causes several snapshots.
+ */
 const ONE_LOG = 1_000_000;
 const MANY_LOGS = 1_000;
 

@@ -125,7 +125,7 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   await t.rejects(thread.probe(), { code: 'store_unavailable' });
 });
 
-t.test('a storage thread’s death is reported, but a normal close is not', async (t) => {
+t.test('a normal close of the storage thread is not reported as a death', async (t) => {
   const deaths: unknown[] = [];
   const closed = await startStorageThread({ dataDir: t.testdir() });
   closed.onDeath((cause) => deaths.push(cause));

@@ -121,14 +121,14 @@ t.test('files that a replay reads stay until it is done', async (t) => {
   t.equal(names(dataDir, 'snapshot').length, 1);
 });
 
-t.test('a replay of no streams returns the position without reading a file', async (t) => {
+t.test('the position is returned without reading a file', async (t) => {
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir, { fileSystem: unsyncedFileSystem });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   await view.append(unkeyed('a', 'one'));
   const { port } = opened.connection();
-  const refusing: FileSystem = {
+  const unreadable: FileSystem = {
     ...unsyncedFileSystem,
     openToRead: () => {
       throw new Error('a file is read');
@@ -137,7 +137,7 @@ t.test('a replay of no streams returns the position without reading a file', asy
   const store = new FileStore(
     { port, heads: opened.database.sharedHeads, dataDir },
     systemClock,
-    refusing,
+    unreadable,
   );
   t.teardown(() => store.close());
   const { epoch } = await store.position();
@@ -245,7 +245,7 @@ t.test('a store keeps its envelope format until the upgrade is finished', async 
   }
 });
 
-t.test('finishing an upgrade requires and holds the directory lock', async (t) => {
+t.test('finishing an upgrade fails while the directory is locked', async (t) => {
   const dataDir = t.testdir();
   const thread = await startStorageThread({ dataDir });
   await t.rejects(finishUpgrade({ dataDir }), { code: 'directory_held' });

@@ -69,8 +69,8 @@ t.test('an imported database returns the same data as the files', async (t) => {
   }
 });
 
-/** A source that does not finish before `until` does. */
-function slowly(source: StoppedStore, until: () => unknown): CopySource {
+/** A source that delays the end of the import until `until` resolves. */
+function delayedSource(source: StoppedStore, until: () => unknown): CopySource {
   const { writeFormat, newestTimeMs, head, bytes } = source;
   return {
     ...{ writeFormat, newestTimeMs, head, bytes },
@@ -113,7 +113,7 @@ t.test('writes are blocked while rows are copied', async (t) => {
   };
   await importStore(
     { url: database.ownerUrl, onProgress },
-    slowly(await StoppedStore.open({ dataDir }), () => written),
+    delayedSource(await StoppedStore.open({ dataDir }), () => written),
   );
   t.equal(await written, '55P03', 'the lock wait timed out');
 });
@@ -148,18 +148,18 @@ t.test('an import that is killed leaves everything or nothing', async (t) => {
   const source = await StoppedStore.open({ dataDir });
   const { ownerUrl: url } = await databases.database();
   const program = fileURLToPath(new URL('./fixtures/importer.js', import.meta.url));
-  let isWhole = false;
-  for (let steps = 1; !isWhole; steps += 2) {
+  let isComplete = false;
+  for (let steps = 1; !isComplete; steps += 2) {
     const importer = spawn(process.execPath, [program, dataDir, url]);
     const ended = once(importer, 'exit');
-    for (let step = 1; step <= steps && !isWhole; step += 1) {
-      const [said] = (await once(importer.stdout, 'data')) as [Buffer];
-      isWhole = said.toString().endsWith('!');
+    for (let step = 1; step <= steps && !isComplete; step += 1) {
+      const [output] = (await once(importer.stdout, 'data')) as [Buffer];
+      isComplete = output.toString().endsWith('!');
       if (step < steps) importer.stdin.write('.');
     }
     importer.kill('SIGKILL');
     await ended;
-    if (isWhole) t.ok(steps > 5, `killed at every second step of ${steps}`);
+    if (isComplete) t.ok(steps > 5, `killed at every second step of ${steps}`);
     else await requireImportable({ url }, source);
   }
   t.equal(await codeOf(() => requireImportable({ url }, source)), 'database_not_empty');

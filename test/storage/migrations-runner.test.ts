@@ -54,7 +54,7 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   t.match(await database.sql('SELECT seq FROM halo_audit_head'), [{ seq: '-1' }]);
 });
 
-t.test('two databases have two epochs', async (t) => {
+t.test('each database gets its own epoch', async (t) => {
   const databases = await Promise.all([cluster.emptyDatabase(), cluster.emptyDatabase()]);
   const epochs = databases.map(async (database) => {
     await migrate({ url: database.ownerUrl });

@@ -20,7 +20,7 @@ function message(type: string, body: string): Buffer {
 }
 
 const READY = message('Z', 'I');
-const AFTER_SIGNING_IN = {
+const BAD_MESSAGES = {
   'the end of the session': message('E', 'SFATAL\0C57P01\0Mterminating connection\0\0'),
   'a row that lacks its columns': message('D', '\0\x02'),
 };
@@ -31,7 +31,7 @@ async function startProxy(t: Test): Promise<TcpProxy> {
   return proxy;
 }
 
-for (const [what, bytes] of Object.entries(AFTER_SIGNING_IN)) {
+for (const [what, bytes] of Object.entries(BAD_MESSAGES)) {
   t.test(`${what}, in the same packet as the handshake, fails that connection`, async (t) => {
     const proxy = await startProxy(t);
     proxy.watchResponses((chunk, { client }) => {

@@ -24,9 +24,9 @@ function codeOf(url: string, insecureTls = false): string {
 }
 
 t.test('a URL to another host must specify verify-full', async (t) => {
-  const away = `postgres://u:${SECRET}@db.example:5433/halos`;
+  const remote = `postgres://u:${SECRET}@db.example:5433/halos`;
   for (const query of ['', '?sslmode=disable', '?sslmode=require', '?sslmode=verify-ca']) {
-    t.equal(codeOf(away + query), 'database_tls_required', query);
+    t.equal(codeOf(remote + query), 'database_tls_required', query);
   }
   for (const host of [
     '10.0.0.1',
@@ -37,9 +37,9 @@ t.test('a URL to another host must specify verify-full', async (t) => {
   ]) {
     t.equal(codeOf(`postgres://u@${host}/halos`), 'database_tls_required', host);
   }
-  t.equal(codeOf(`${away}?sslmode=verify-full`), 'accepted');
-  t.equal(codeOf(away, true), 'accepted', 'unless explicitly allowed');
-  t.equal(codeOf(`${away}?sslmode=require`, true), 'accepted');
+  t.equal(codeOf(`${remote}?sslmode=verify-full`), 'accepted');
+  t.equal(codeOf(remote, true), 'accepted', 'unless explicitly allowed');
+  t.equal(codeOf(`${remote}?sslmode=require`, true), 'accepted');
 });
 
 t.test('a URL to this machine does not need TLS', async (t) => {

@@ -39,7 +39,11 @@ async function open(t: Test): Promise<Draining> {
   return { ...one, ahead, linked };
 }
 
-async function isWhole(t: Test, one: EvidenceDatabase, names: readonly string[]): Promise<void> {
+async function assertChained(
+  t: Test,
+  one: EvidenceDatabase,
+  names: readonly string[],
+): Promise<void> {
   t.same(await one.chained(), names);
   t.match(await one.verified(), { status: 'verified', pending: 0 });
 }
@@ -48,7 +52,7 @@ t.test('a batch linked in advance is not linked again', async (t) => {
   const one = await open(t);
   while ((await one.ahead.evidence.pending()) > 0) await one.ahead.evidence.drain(LIMIT);
   t.same(one.linked, ['abc', 'def', 'ghi'], 'each batch once');
-  await isWhole(t, one, NAMES);
+  await assertChained(t, one, NAMES);
 });
 
 t.test('events that another replica has chained meanwhile are not chained again', async (t) => {
@@ -57,7 +61,7 @@ t.test('events that another replica has chained meanwhile are not chained again'
   await one.ahead.evidence.drain(LIMIT);
   t.equal(one.linked[2], 'fgh', 'a different batch');
   await one.settle(one.ahead);
-  await isWhole(t, one, NAMES);
+  await assertChained(t, one, NAMES);
 });
 
 t.test('the next batch follows a statement that was appended in between', async (t) => {
@@ -66,7 +70,7 @@ t.test('the next batch follows a statement that was appended in between', async 
   await one.ahead.evidence.drain(LIMIT);
   t.same(one.linked.slice(2, 3), ['def'], 'the same batch is linked to another head');
   await one.settle(one.ahead);
-  await isWhole(t, one, NAMES);
+  await assertChained(t, one, NAMES);
 });
 
 t.test('a change to a row after it was linked in advance is detected', async (t) => {
@@ -85,7 +89,7 @@ t.test('a change to a row after it was linked in advance is detected', async (t)
       INSERT INTO halo_evidence_outbox OVERRIDING SYSTEM VALUE TABLE kept`);
   }
   await one.settle(ahead);
-  await isWhole(t, one, NAMES);
+  await assertChained(t, one, NAMES);
 });
 
 t.test('a row that cannot be chained is reported only when its batch is due', async (t) => {

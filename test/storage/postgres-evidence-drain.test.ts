@@ -32,7 +32,7 @@ async function tables({ database }: EvidenceDatabase): Promise<string> {
   return JSON.stringify(rows);
 }
 
-async function isWhole(t: Test, one: EvidenceDatabase): Promise<void> {
+async function assertChained(t: Test, one: EvidenceDatabase): Promise<void> {
   await until('the rest is drained', () => one.settle().then(() => true));
   t.same(await one.chained(), ['before', 'first', 'second', 'third']);
   t.match(await one.verified(), { status: 'verified', pending: 0, records: 5 });
@@ -41,13 +41,13 @@ async function isWhole(t: Test, one: EvidenceDatabase): Promise<void> {
 /** SQL that makes one statement fail, and SQL that undoes it. */
 const FAILURES: readonly (readonly [name: string, fail: string, heal: string])[] = [
   ...[
-    ['the look at the lock and the head', 'UPDATE', 'halo_audit_head'],
-    ['the look at the head', 'SELECT', 'halo_audit_head'],
-    ['the look at the newest record', 'SELECT', 'halo_audit'],
-    ['the look at what waits', 'SELECT', 'halo_evidence_outbox'],
-    ['the look at the writers', 'SELECT', 'halo_evidence_writers'],
-    ['the insertion of the records', 'INSERT', 'halo_audit'],
-    ['leaving the outbox', 'DELETE', 'halo_evidence_outbox'],
+    ['locking the head', 'UPDATE', 'halo_audit_head'],
+    ['reading the head', 'SELECT', 'halo_audit_head'],
+    ['reading the newest record', 'SELECT', 'halo_audit'],
+    ['reading the outbox', 'SELECT', 'halo_evidence_outbox'],
+    ['reading the writers', 'SELECT', 'halo_evidence_writers'],
+    ['inserting the records', 'INSERT', 'halo_audit'],
+    ['deleting from the outbox', 'DELETE', 'halo_evidence_outbox'],
     ['a new writer', 'INSERT', 'halo_evidence_writers'],
     ['a known writer', 'UPDATE', 'halo_evidence_writers'],
   ].map(
@@ -86,15 +86,15 @@ t.test('a failure of any statement in a drain changes nothing', async (t) => {
     await one.database.sql(heal);
     t.equal(await tables(one), before, `${name}: nothing was written`);
   }
-  await isWhole(t, one);
+  await assertChained(t, one);
 });
 
 t.test('a connection that breaks during a drain loses and duplicates nothing', async (t) => {
   const moments = {
-    'before it began': { side: 'asked', cutAt: 'BEGIN ', code: 'store_unavailable' },
-    'when it had begun': { side: 'answered', cutAt: 'BEGIN\0', code: 'store_unavailable' },
-    'before the commit': { side: 'asked', cutAt: 'COMMIT\0', code: 'outcome_unknown' },
-    'after the commit': { side: 'answered', cutAt: 'COMMIT\0', code: 'outcome_unknown' },
+    'before it began': { side: 'request', cutAt: 'BEGIN ', code: 'store_unavailable' },
+    'when it had begun': { side: 'response', cutAt: 'BEGIN\0', code: 'store_unavailable' },
+    'before the commit': { side: 'request', cutAt: 'COMMIT\0', code: 'outcome_unknown' },
+    'after the commit': { side: 'response', cutAt: 'COMMIT\0', code: 'outcome_unknown' },
   };
   for (const [moment, { side, cutAt, code }] of Object.entries(moments)) {
     const one = await open(t);
@@ -103,12 +103,12 @@ t.test('a connection that breaks during a drain loses and duplicates nothing', a
     const { evidence } = one.another({ url: proxy.urlOf(one.database.url) });
     await evidence.head();
     const watch = (chunk: Buffer): 'cut' | 'pass' => (chunk.includes(cutAt) ? 'cut' : 'pass');
-    if (side === 'asked') proxy.watch(watch);
+    if (side === 'request') proxy.watch(watch);
     else proxy.watchResponses(watch);
     t.equal(await codeOf(() => evidence.drain(10)), code, moment);
     const waits = moment === 'after the commit' ? 0 : 3;
     t.equal(await one.store.evidence.pending(), waits, `${moment}: all or none`);
-    await isWhole(t, one);
+    await assertChained(t, one);
   }
 });
 
@@ -130,7 +130,7 @@ t.test('a drain whose backend is terminated leaves its work to the next one', as
   const code = await codeOf(() => one.another({ linker }).evidence.drain(10));
   t.match(code, /^(store_unavailable|outcome_unknown)$/);
   t.equal(await one.store.evidence.pending(), 3, 'nothing was written');
-  await isWhole(t, one);
+  await assertChained(t, one);
 });
 
 t.test('a drain is atomic across a server restart', async (t) => {
@@ -145,23 +145,23 @@ t.test('a drain is atomic across a server restart', async (t) => {
     const linker = linkerWith(one.parts.store.linker, () => own.server.restart(mode));
     const code = await codeOf(() => one.another({ linker }).evidence.drain(10));
     t.match(code, /^(store_unavailable|outcome_unknown)$/, mode);
-    await isWhole(t, one);
+    await assertChained(t, one);
   }
 });
 
 t.test('a stalled drain blocks others only briefly', async (t) => {
   const one = await open(t);
-  let go: () => void = () => undefined;
-  const stands = new Promise<void>((resolve) => {
-    go = resolve;
+  let release: () => void = () => undefined;
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
   });
-  let isIn: () => void = () => undefined;
+  let enter: () => void = () => undefined;
   const entered = new Promise<void>((resolve) => {
-    isIn = resolve;
+    enter = resolve;
   });
   const linker = linkerWith(one.parts.store.linker, () => {
-    isIn();
-    return stands;
+    enter();
+    return released;
   });
   const stopped = codeOf(() => one.another({ linker }).evidence.drain(10));
   await entered;
@@ -170,9 +170,9 @@ t.test('a stalled drain blocks others only briefly', async (t) => {
     until('it was cut off', async () => (await one.store.evidence.drain(10)).kind === 'drained'),
   );
   t.ok(ms < FREE_WITHIN_MS, `${Math.round(ms)} ms`);
-  go();
+  release();
   t.match(await stopped, /^(store_unavailable|outcome_unknown)$/, 'it writes nothing afterwards');
-  await isWhole(t, one);
+  await assertChained(t, one);
 });
 
 t.test('nothing is appended after a missing or mismatched head', async (t) => {
@@ -188,8 +188,8 @@ t.test('nothing is appended after a missing or mismatched head', async (t) => {
     'a number beyond the end': 'UPDATE halo_audit_head SET seq = 7',
     'no newest record': 'DELETE FROM halo_audit WHERE seq = 1',
     'no record 0': 'DELETE FROM halo_audit WHERE seq = 0',
-    'a record that is none': "UPDATE halo_audit SET record = 'none' WHERE seq = 1",
-    'a record of another place': `UPDATE halo_audit a SET record = k.record
+    'an unparsable record': "UPDATE halo_audit SET record = 'none' WHERE seq = 1",
+    'a record from another position': `UPDATE halo_audit a SET record = k.record
       FROM kept.halo_audit k WHERE k.seq = 0 AND a.seq = 1`,
   };
   for (const [name, sql] of Object.entries(damages)) {
@@ -203,7 +203,7 @@ t.test('nothing is appended after a missing or mismatched head', async (t) => {
       await one.database.sql(`DELETE FROM ${table}; INSERT INTO ${table} TABLE kept.${table}`);
     }
   }
-  await isWhole(t, one);
+  await assertChained(t, one);
 });
 
 /** Queues an event in its own transaction, and returns a function that commits it. */

@@ -28,7 +28,7 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
   t.equal(await streamLocks(one.database, 'waiting'), 0);
   t.equal(await one.store.evidence.pending(), 1);
   await release();
-  await until('the lock is gone with the connection of whoever had it', async () => {
+  await until('the lock is released with its connection', async () => {
     const result = await one.store.evidence.drain(10);
     return result.kind === 'drained' && result.events === 1;
   });
@@ -38,9 +38,9 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
 t.test('recording an event never waits for a drain', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('before');
-  let go = (): void => undefined;
-  const stands = new Promise<void>((resolve) => {
-    go = resolve;
+  let resume = (): void => undefined;
+  const released = new Promise<void>((resolve) => {
+    resume = resolve;
   });
   let enter = (): void => undefined;
   const entered = new Promise<void>((resolve) => {
@@ -48,13 +48,13 @@ t.test('recording an event never waits for a drain', async (t) => {
   });
   const linker = linkerWith(one.parts.store.linker, () => {
     enter();
-    return stands;
+    return released;
   });
   const draining = codeOf(() => one.another({ linker }).evidence.drain(10));
   await entered;
   await one.record('meanwhile');
   t.same(await one.store.evidence.drain(10), BUSY, 'lock and head are still held');
-  go();
+  resume();
   await draining;
   await one.settle();
   t.same(await one.chained(), ['before', 'meanwhile']);

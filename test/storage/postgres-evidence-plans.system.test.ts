@@ -47,7 +47,7 @@ t.test('no audit log read or append scans a table', async (t) => {
   await one.store.close();
   const reads: Record<string, (store: PostgresStore) => Promise<unknown>> = {
     find: (store) => store.evidence.find(chained),
-    'find what waits': (store) => store.evidence.find(waiting[7] ?? ''),
+    'find a pending event': (store) => store.evidence.find(waiting[7] ?? ''),
     'find nothing': (store) => store.evidence.find('ev_none'),
     page: (store) => store.evidence.page(50_000, 100),
     'the first page': (store) => store.evidence.page(-1, 100),

@@ -10,7 +10,7 @@ interface Tampering {
   readonly name: string;
   readonly sql: string;
   readonly code: string;
-  readonly says: RegExp;
+  readonly pattern: RegExp;
 }
 
 const TABLES = ['halo_evidence_outbox', 'halo_evidence_writers'];
@@ -27,31 +27,31 @@ const TAMPERINGS: readonly Tampering[] = [
     name: 'a row planted under a writer of its own',
     sql: copyOf(`${UNKNOWN_REF}, record, 'somebody', 1, mac_key_id, mac`),
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'a row planted with the MAC of no key',
     sql: copyOf(`${UNKNOWN_REF}, record, 'somebody', 1, repeat('a', 32), mac`),
     code: 'signing_key_missing',
-    says: /the signing key a{32} is not in the file/,
+    pattern: /the signing key a{32} is not in the file/,
   },
   {
     name: 'a text changed',
     sql: set('record', `replace(record, 'two', 'too')`),
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'a ref changed',
     sql: set('ref', UNKNOWN_REF),
     code: 'evidence_forged',
-    says: /its ref does not match/,
+    pattern: /its ref does not match/,
   },
   {
     name: 'a MAC changed',
     sql: set('mac', `repeat('0', 64)`),
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'two texts exchanged',
@@ -59,49 +59,49 @@ const TAMPERINGS: readonly Tampering[] = [
           FROM kept.halo_evidence_outbox k
           WHERE o.writer_count IN (2, 3) AND k.writer_count = 5 - o.writer_count`,
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'a row removed',
     sql: 'DELETE FROM halo_evidence_outbox WHERE writer_count = 3',
     code: 'evidence_missing',
-    says: /events 3 to 3 from its writer are missing/,
+    pattern: /events 3 to 3 from its writer are missing/,
   },
   {
     name: 'the first rows removed',
     sql: 'DELETE FROM halo_evidence_outbox WHERE writer_count < 4',
     code: 'evidence_missing',
-    says: /events 2 to 3 from its writer are missing/,
+    pattern: /events 2 to 3 from its writer are missing/,
   },
   {
     name: 'a row moved to another number',
     sql: set('writer_count', '7'),
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'a row moved to another writer',
     sql: set('writer', `'another'`),
     code: 'evidence_forged',
-    says: /its MAC is invalid/,
+    pattern: /its MAC is invalid/,
   },
   {
     name: 'a row that was chained put back',
     sql: `INSERT INTO halo_evidence_outbox OVERRIDING SYSTEM VALUE TABLE kept.chained`,
     code: 'evidence_forged',
-    says: /it is already in the audit log/,
+    pattern: /it is already in the audit log/,
   },
   {
     name: 'the count of a writer set back',
     sql: 'UPDATE halo_evidence_writers SET last = last - 1',
     code: 'evidence_missing',
-    says: /events 1 to 1 from its writer are missing/,
+    pattern: /events 1 to 1 from its writer are missing/,
   },
   {
     name: 'the count of a writer set forward',
     sql: 'UPDATE halo_evidence_writers SET last = last + 1',
     code: 'evidence_forged',
-    says: /it is already in the audit log/,
+    pattern: /it is already in the audit log/,
   },
 ];
 
@@ -114,7 +114,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
   await one.record('one', 'two', 'three');
   for (const name of TABLES) await database.sql(`CREATE TABLE kept.${name} AS TABLE ${name}`);
   const head = await store.evidence.head();
-  for (const { name, sql, code, says } of TAMPERINGS) {
+  for (const { name, sql, code, pattern } of TAMPERINGS) {
     await database.sql(sql);
     const ids = await database.sql('SELECT id FROM halo_evidence_outbox');
     const error = (await store.evidence.drain(10).catch((thrown: unknown) => thrown)) as {
@@ -122,7 +122,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
       message?: string;
     };
     t.equal(error.code, code, name);
-    t.match(error.message, says, name);
+    t.match(error.message, pattern, name);
     const row = /^outbox row (\d+): /.exec(error.message ?? '')?.[1];
     t.ok(
       ids.some(({ id }) => String(id) === row),

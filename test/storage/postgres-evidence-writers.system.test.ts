@@ -70,7 +70,7 @@ t.test('a pending ref cannot be queued a second time', async (t) => {
 });
 
 t.test('after an unknown outcome a writer is never used again', async (t) => {
-  for (const side of ['asked', 'answered'] as const) {
+  for (const side of ['request', 'response'] as const) {
     const one = openEvidence(t, await cluster.database());
     const proxy = await TcpProxy.start(cluster.server);
     t.teardown(() => proxy.stop());
@@ -79,7 +79,7 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
     const [writer = ''] = Object.keys(await numbers(one));
     const watch = (chunk: Buffer) =>
       (chunk.includes('COMMIT\0') ? 'cut' : 'pass') as 'cut' | 'pass';
-    if (side === 'asked') proxy.watch(watch);
+    if (side === 'request') proxy.watch(watch);
     else proxy.watchResponses(watch);
     const unknown = one.event('unknown');
     t.equal(await codeOf(() => recordIn(store, [unknown])), 'outcome_unknown', side);
@@ -90,9 +90,9 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
     });
     const found = await numbers(one);
     t.equal(Object.keys(found).length, 2, 'a separate writer');
-    t.same(found[writer], side === 'asked' ? [1] : [1, 2], 'the old writer adds nothing');
+    t.same(found[writer], side === 'request' ? [1] : [1, 2], 'the old writer adds nothing');
     await one.settle();
-    const isDone = side === 'answered';
+    const isDone = side === 'response';
     t.same(await one.chained(), isDone ? ['before', 'unknown', 'after'] : ['before', 'after']);
     t.equal((await one.verified()).status, 'verified');
   }
@@ -146,7 +146,7 @@ async function kill({ child }: Replica): Promise<void> {
 }
 
 /** Kills random processes one after another, and replaces them. */
-async function dieInTurn(
+async function killInTurn(
   t: Test,
   one: EvidenceDatabase,
   rounds: number,
@@ -171,10 +171,10 @@ async function dieInTurn(
   }
   await Promise.all(all.map(kill));
   t.same(
-    all.flatMap(({ complaints }) => complaints),
+    all.flatMap(({ complaints: errors }) => errors),
     [],
   );
-  await until('what waits is chained', () => one.settle().then(() => true));
+  await until('the outbox is drained', () => one.settle().then(() => true));
   const rows = await one.database.sql('SELECT ref FROM halo_audit');
   const chained = new Set(rows.map(({ ref }) => String(ref)));
   const acknowledged = all.flatMap((replica) => replica.acknowledged);
@@ -190,7 +190,7 @@ async function dieInTurn(
 
 t.test('killing writers and chainers loses, duplicates and forks nothing', async (t) => {
   const one = openEvidence(t, await cluster.database());
-  await dieInTurn(t, one, ROUNDS, { url: one.database.url, pooled: false });
+  await killInTurn(t, one, ROUNDS, { url: one.database.url, pooled: false });
 });
 
 if (hasPgbouncer()) {
@@ -198,7 +198,7 @@ if (hasPgbouncer()) {
     const one = openEvidence(t, await cluster.database());
     const pooler = await startPgbouncer(cluster.server, ['halo_serving']);
     t.teardown(() => pooler.stop());
-    await dieInTurn(t, one, 3, { url: pooler.urlOf(one.database.url), pooled: true });
+    await killInTurn(t, one, 3, { url: pooler.urlOf(one.database.url), pooled: true });
   });
 } else {
   reportMissing(t, 'pgbouncer');

@@ -18,12 +18,12 @@ import { body, unkeyed, View } from './contract/view.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-// They mostly wait, each on a database of its own.
+// These tests mostly wait, and each has its own database.
 t.jobs = 4;
 
-/** A claim may take a third of it, so a term outlasts a stall of one second. */
+/** A claim times out after a third of the TTL, so a term survives a one-second stall. */
 const TTL_MS = 4_500;
-/** A candidate that gets notifications claims its 15 s leases every 5 s. */
+/** Covers one claim: with notifications on, a candidate claims 15 s leases every 5 s. */
 const IDLE_MS = 6_000;
 /** With this TTL, a claim times out after two seconds. */
 const LONG_TTL_MS = 6_000;
@@ -212,7 +212,7 @@ t.test('an unresponsive database ends the term in time, and the claim is retried
   const database = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
-  // The margin before the lease ends is a third of it.
+  // The term should end a third of the TTL before the lease expires.
   const { board, begun, ended } = elect(t, 'a', proxy.urlOf(database.url));
   await until('it leads', () => begun.length === 1);
   const [first] = begun;

@@ -14,7 +14,7 @@ import { eventually } from '../fixtures/programs/halo-server.js';
 
 const BEATS = 5_000;
 /** Less than the cost of one leaked promise and its handlers. */
-const BYTES_OF_A_BEAT_MAX = 150;
+const BYTES_PER_BEAT_MAX = 150;
 
 t.test('listener heartbeats leak no memory', async (t) => {
   const databases = await openDatabases();
@@ -43,5 +43,5 @@ t.test('listener heartbeats leak no memory', async (t) => {
   beats = 0;
   await eventually(() => beats >= BEATS, 200_000, 'the heartbeats');
   const kept = Math.round((heapBytes() - before) / beats);
-  t.ok(kept < BYTES_OF_A_BEAT_MAX, `${kept} bytes each`);
+  t.ok(kept < BYTES_PER_BEAT_MAX, `${kept} bytes each`);
 });

@@ -43,7 +43,7 @@ t.test('a commit whose response was lost is unknown, and takes effect', async (t
   t.same(view.bodies('a'), [body('before'), body('done')], 'the next catch-up shows it');
 });
 
-t.test('a connection that is lost before the commit was sent means nothing was done', async (t) => {
+t.test('a connection lost before the commit is sent writes nothing', async (t) => {
   const { proxy, view, other } = await throughProxy(t);
   proxy.watch((chunk) => (chunk.includes('BEGIN') ? 'cut' : 'pass'));
   t.equal(await codeOf(() => view.append(unkeyed('a', 'lost'))), 'store_unavailable');
@@ -134,7 +134,7 @@ t.test('the same commit takes as many messages for one record as for five hundre
   t.equal(await messages(500), 3);
 });
 
-/** Statements are bound by name, so that the names in the bytes count the messages. */
+/** Counts Bind messages by looking for the names of the prepared statements. */
 function countBinds(chunk: Buffer): number {
   return chunk.toString('latin1').split(/halo_catch_up|halo_append|halo_kv_put_all/).length - 1;
 }

@@ -76,12 +76,12 @@ if (hasPgbouncer()) {
 
   t.test('a pooler that has no database behind it is named as the cause', async (t) => {
     const { url } = await cluster.database();
-    const way = await TcpProxy.start(cluster.server);
-    const alone = await startPgbouncer(way, ['halo_serving']);
-    t.teardown(() => Promise.all([alone.stop(), way.stop()]));
+    const proxy = await TcpProxy.start(cluster.server);
+    const alone = await startPgbouncer(proxy, ['halo_serving']);
+    t.teardown(() => Promise.all([alone.stop(), proxy.stop()]));
     const store = openStore(t, alone.urlOf(url), { pooled: true });
     await store.kv.get(['k']);
-    way.refuse();
+    proxy.refuse();
     const errorMessage = async (): Promise<string> => {
       const error: unknown = await store.kv.get(['k']).catch((reason: unknown) => reason);
       return String(error);
@@ -93,22 +93,22 @@ if (hasPgbouncer()) {
 
   t.test('a commit whose response the pooler lost is unknown, despite its error', async (t) => {
     const one = openEvidence(t, await cluster.database());
-    const way = await TcpProxy.start(cluster.server);
-    const losing = await startPgbouncer(way, ['halo_serving']);
-    t.teardown(() => Promise.all([losing.stop(), way.stop()]));
+    const proxy = await TcpProxy.start(cluster.server);
+    const losing = await startPgbouncer(proxy, ['halo_serving']);
+    t.teardown(() => Promise.all([losing.stop(), proxy.stop()]));
     const store = one.another({ url: losing.urlOf(one.database.url), pooled: true });
     /** Drops all responses from that statement on, and closes the connection once it completes. */
     const unanswered = async (table: string, write: () => Promise<unknown>) => {
       const writing = new WeakSet<object>();
-      way.watch((chunk, link) => {
+      proxy.watch((chunk, link) => {
         if (chunk.includes(`INSERT INTO ${table}`)) writing.add(link);
         return 'pass';
       });
-      way.watchResponses((chunk, link) => {
+      proxy.watchResponses((chunk, link) => {
         if (!writing.has(link)) return 'pass';
         return chunk.includes('COMMIT\0') ? 'cut' : 'drop';
       });
-      return codeOf(write).finally(() => way.heal());
+      return codeOf(write).finally(() => proxy.heal());
     };
     const record = (what: string) => recordIn(store, [one.event(what)]);
     t.equal(await unanswered('halo_evidence_outbox', () => record('lost')), 'outcome_unknown');
@@ -132,9 +132,9 @@ if (hasPgbouncer()) {
 
   t.test('a replica can start while a pooler still has sessions on another server', async (t) => {
     const [home, elsewhere] = await Promise.all([startCluster(), startCluster()]);
-    const way = await TcpProxy.start(elsewhere.server);
-    const kept = await startPgbouncer(way, ['halo_serving']);
-    t.teardown(() => Promise.all([kept.stop(), way.stop(), home.stop(), elsewhere.stop()]));
+    const proxy = await TcpProxy.start(elsewhere.server);
+    const kept = await startPgbouncer(proxy, ['halo_serving']);
+    t.teardown(() => Promise.all([kept.stop(), proxy.stop(), home.stop(), elsewhere.stop()]));
     const { url: directUrl, name } = await home.database();
     t.equal((await elsewhere.database()).name, name, 'its sessions are found under this name');
     const url = kept.urlOf(directUrl);
@@ -151,7 +151,7 @@ if (hasPgbouncer()) {
       await client.query('COMMIT');
       await client.end();
     }
-    way.retarget(home.server);
+    proxy.retarget(home.server);
     await new PostgresProbe(options).compare();
   });
 } else {

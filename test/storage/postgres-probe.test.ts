@@ -115,7 +115,7 @@ t.test('the probe fails on a database that is not writable', async (t) => {
   await cluster.server.sql('SELECT pg_reload_conf()');
   await recovers(probe);
   await database.sql('REVOKE INSERT ON halo_replicas FROM halo_serving');
-  await fails(t, probe, 'without the right to');
+  await fails(t, probe, 'without the privilege');
   await database.sql('GRANT INSERT ON halo_replicas TO halo_serving');
   await recovers(probe);
   const release = await holdLocks(t, database.ownerUrl, 'LOCK TABLE halo_replicas');
@@ -124,7 +124,7 @@ t.test('the probe fails on a database that is not writable', async (t) => {
   const left = `SELECT 1 FROM pg_stat_activity
     WHERE usename = 'halo_serving' AND wait_event_type = 'Lock'`;
   await until(
-    'no session waits on for nobody',
+    'no abandoned session is waiting',
     async () => (await database.sql(left)).length === 0,
   );
   await release();

@@ -26,7 +26,7 @@ async function open(t: Test): Promise<Opened> {
   return { server: cluster.server, database, view };
 }
 
-async function isHistoryChanged(t: Test, view: View, position: Position, why: string) {
+async function assertHistoryChanged(t: Test, view: View, position: Position, why: string) {
   t.equal(await codeOf(() => view.store.catchUp(position)), 'history_changed', why);
   let decided = false;
   const unit = { streams: ['a'], position };
@@ -54,7 +54,7 @@ t.test('any single sign of a changed history is detected', async (t) => {
     await database.sql('CREATE TABLE journal AS TABLE halo_journal');
     await database.sql('CREATE TABLE store AS TABLE halo_store');
     await database.sql(change);
-    await isHistoryChanged(t, view, position, why);
+    await assertHistoryChanged(t, view, position, why);
     await database.sql(`
       TRUNCATE halo_journal, halo_store;
       INSERT INTO halo_journal SELECT * FROM journal; INSERT INTO halo_store SELECT * FROM store;
@@ -92,11 +92,11 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
     'back',
     async () => (await codeOf(() => view.store.catchUp(lost))) !== 'store_unavailable',
   );
-  await isHistoryChanged(t, view, lost, 'before anyone wrote');
+  await assertHistoryChanged(t, view, lost, 'before anyone wrote');
   const fresh = await View.replay(openStore(t, database.url), ['a', 'b']);
   t.same(fresh.bodies('a'), [body('kept')]);
   for (let n = 0; n < 50; n += 1) await fresh.append(keyed('a', `k${n % 3}`), keyed('b', 'key'));
-  await isHistoryChanged(
+  await assertHistoryChanged(
     t,
     view,
     lost,
@@ -114,13 +114,13 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
   ]);
   t.equal(epochs[0], epochs[1], 'concurrent callers replace the epoch once');
   t.not(epochs[0], lost.epoch);
-  await isHistoryChanged(t, fresh, fresh.position, 'those who noticed nothing start over, too');
+  await assertHistoryChanged(t, fresh, fresh.position, 'other replicas replay too');
   const again = await View.replay(view.store, ['a', 'b']);
   t.equal(again.position.epoch, epochs[0]);
   t.notOk(again.bodies('a').includes(body('lost')), 'histories are never mixed');
 
   await database.sql(`UPDATE halo_store SET epoch = '${lost.epoch}'`);
-  await isHistoryChanged(t, again, again.position, 'when the backup was restored once more');
+  await assertHistoryChanged(t, again, again.position, 'when the backup was restored once more');
   const second = await Promise.all([
     view.store.replaceEpoch(again.position.epoch),
     fresh.store.replaceEpoch(again.position.epoch),
@@ -129,7 +129,7 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
   t.notOk([lost.epoch, ...epochs].includes(second[0]), 'an epoch is never reused');
 });
 
-t.test('a server that only restarted is the same history', async (t) => {
+t.test('a server restart is not a changed history', async (t) => {
   const { server, view } = await open(t);
   const before = view.position;
   await server.restart();
@@ -154,7 +154,7 @@ t.test(
       async () => (await codeOf(() => view.store.catchUp(position))) !== 'store_unavailable',
     );
     // It may have been replaced or lost, so the view replays, which is always safe.
-    await isHistoryChanged(t, view, position, 'after a restart');
+    await assertHistoryChanged(t, view, position, 'after a restart');
   },
 );
 

@@ -10,7 +10,7 @@ import { codeOf, keyed } from '../fixtures/postgres/stores.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** A store behind a proxy that counts its requests, after one commit of the usual kind. */
+/** A store behind a proxy that counts round trips, warmed up with one commit. */
 async function setUp(t: Test, pooled = false) {
   const evidence = openEvidence(t, await cluster.database());
   const proxy = await TcpProxy.start(cluster.server);

@@ -9,8 +9,8 @@ import { unkeyed, View } from './contract/view.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
-/** The append of versions before migration 4, in which the server assigns the IDs. */
-const APPEND_OF_BEFORE = `
+/** The append statement used before migration 4, where the database assigned the IDs. */
+const LEGACY_APPEND = `
   INSERT INTO halo_journal (stream, key, batch, body)
   SELECT stream, key, 'before', body
   FROM unnest(ARRAY['a','a','b'], ARRAY[NULL,'k','k'], ARRAY['old', 'old k', 'old k'])
@@ -30,7 +30,7 @@ t.test('older replicas append to the same streams during an upgrade', async (t) 
   const [one, other] = await twoViews(t, database);
   for (let round = 0; round < 3; round += 1) {
     await one.append(unkeyed('a', round), keyed('a', 'k', `new ${round}`), keyed('b', 'k'));
-    await database.sql(`SET ROLE halo_serving; ${APPEND_OF_BEFORE}`);
+    await database.sql(`SET ROLE halo_serving; ${LEGACY_APPEND}`);
     t.same(
       (await other.catchUp()).map((record) => record.body).slice(-3),
       ['old', 'old k', 'old k'],

@@ -58,7 +58,7 @@ t.test('a commit whose network goes silent loses the lock', async (t) => {
       return { appends: [unkeyed('a', 'lost')] };
     }),
   );
-  await until('the unit of the cut off holds the lock', () => proxy.connections > 0);
+  await until('the partitioned client is connected', () => proxy.connections > 0);
   const { ms, code } = await timed(() => view.append(unkeyed('a', 'mine')));
   t.equal(code, undefined);
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);

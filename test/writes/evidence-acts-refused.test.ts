@@ -33,7 +33,7 @@ const SHAPE = { name: 'laptop', platform: 'linux' };
 const HOUR_MS = 3_600_000;
 
 /** Returns the call's result and the number of events that it recorded. */
-async function leaves(
+async function codeAndEventCount(
   replica: RecordingReplica,
   call: () => Promise<unknown>,
 ): Promise<[code: string, events: number]> {
@@ -42,7 +42,7 @@ async function leaves(
   return [code, (await replica.recorded()).length - before];
 }
 
-async function checkRefused(t: Test, replica: RecordingReplica): Promise<void> {
+async function checkRejected(t: Test, replica: RecordingReplica): Promise<void> {
   const { devices, gateways, kills } = replica;
   const { id, credential } = await enrolled(replica);
   const { token } = await mint(replica);
@@ -79,7 +79,8 @@ async function checkRefused(t: Test, replica: RecordingReplica): Promise<void> {
     ],
     ['gateway_not_found', () => gateways.remove({ id: 'gw_0', by: adminParty('root') })],
   ];
-  for (const [code, call] of rejections) t.strictSame(await leaves(replica, call), [code, 0]);
+  for (const [code, call] of rejections)
+    t.strictSame(await codeAndEventCount(replica, call), [code, 0]);
 }
 
 async function checkUnchanged(t: Test, replica: RecordingReplica): Promise<void> {
@@ -103,7 +104,7 @@ async function checkUnchanged(t: Test, replica: RecordingReplica): Promise<void>
     () => kills.kill(kill),
     () => gateways.remove(removal),
   ];
-  for (const call of firsts) t.strictSame(await leaves(replica, call), ['resolved', 1]);
+  for (const call of firsts) t.strictSame(await codeAndEventCount(replica, call), ['resolved', 1]);
   const again = [
     ...firsts,
     () => devices.revoke({ ...revocation, reason: 'again', idempotency: keyOf('revoke 2') }),
@@ -112,8 +113,11 @@ async function checkUnchanged(t: Test, replica: RecordingReplica): Promise<void>
     () => kills.lift(lift),
     () => gateways.remove({ ...removal, idempotency: keyOf('remove 2') }),
   ];
-  for (const call of again) t.strictSame(await leaves(replica, call), ['resolved', 0]);
-  t.strictSame(await leaves(replica, () => replica.authenticate(credential)), ['resolved', 0]);
+  for (const call of again) t.strictSame(await codeAndEventCount(replica, call), ['resolved', 0]);
+  t.strictSame(await codeAndEventCount(replica, () => replica.authenticate(credential)), [
+    'resolved',
+    0,
+  ]);
 }
 
 async function checkFirstUse(t: Test, replica: RecordingReplica): Promise<void> {
@@ -206,7 +210,7 @@ async function checkSecrets(t: Test, replica: RecordingReplica): Promise<void> {
 
 for (const [name, open] of BACKENDS) {
   t.test(`a rejected action leaves no audit event: ${name}`, async (t) => {
-    await checkRefused(t, await open(t));
+    await checkRejected(t, await open(t));
   });
   t.test(`no-ops and replays leave no audit event: ${name}`, async (t) => {
     await checkUnchanged(t, await open(t));
@@ -231,21 +235,21 @@ for (const [name, open] of BACKENDS) {
     isReady = false;
     const revoke = (): Promise<unknown> =>
       replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') });
-    t.strictSame(await leaves(replica, revoke), ['store_unavailable', 0]);
+    t.strictSame(await codeAndEventCount(replica, revoke), ['store_unavailable', 0]);
     t.equal(await replica.authenticate(credential), `${id}ann`);
     isReady = true;
-    t.strictSame(await leaves(replica, revoke), ['resolved', 1]);
+    t.strictSame(await codeAndEventCount(replica, revoke), ['resolved', 1]);
   });
 }
 
 t.test('kills that expire together are lifted and audited atomically', async (t) => {
-  let refused = 1;
+  let rejectionsLeft = 1;
   const isLast = (text: string): boolean => /kill-list\.expired.*"id":"c"/.test(text);
   const replica = await openOnModel(
     t,
     failingRecorder((text) => {
-      if (!isLast(text) || refused === 0) return undefined;
-      refused -= 1;
+      if (!isLast(text) || rejectionsLeft === 0) return undefined;
+      rejectionsLeft -= 1;
       return new CodedError('evidence_invalid', 'Not that one.');
     }),
   );
@@ -271,7 +275,7 @@ t.test('kills that expire together are lifted and audited atomically', async (t)
     ended.map(({ data }) => data['version']),
     [4, 5, 6],
   );
-  t.equal(refused, 0, 'the first attempt had a rejection');
+  t.equal(rejectionsLeft, 0, 'the first attempt had a rejection');
 });
 
 for (const [when, kept] of [
@@ -289,13 +293,13 @@ for (const [when, kept] of [
     const replica = await openOnModel(t, { hooks: { [when]: lose } });
     const { id, credential } = await enrolled(replica);
     isLost = true;
-    const [code, events] = await leaves(replica, () =>
+    const [code, events] = await codeAndEventCount(replica, () =>
       replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') }),
     );
     t.equal(code, when === 'before' ? 'store_unavailable' : 'outcome_unknown');
     t.equal(events, kept, 'one event per change');
-    const isIn = (await replica.authenticate(credential)) === `${id}ann`;
-    t.equal(isIn, kept === 0);
+    const isAuthenticated = (await replica.authenticate(credential)) === `${id}ann`;
+    t.equal(isAuthenticated, kept === 0);
   });
 }
 
@@ -311,11 +315,11 @@ t.test('on PostgreSQL, a rejected write also rolls back its audit event', async 
       WHEN (NEW.key LIKE 'revoked/%') EXECUTE FUNCTION refuse()`);
   const revoke = (): Promise<unknown> =>
     replica.devices.revoke({ id, reason: 'lost', by: adminParty('root') });
-  const [code, events] = await leaves(replica, revoke);
+  const [code, events] = await codeAndEventCount(replica, revoke);
   t.not(code, 'resolved');
   t.equal(events, 0);
   await database.sql('DROP TRIGGER refuse ON halo_journal');
-  t.strictSame(await leaves(replica, revoke), ['resolved', 1]);
+  t.strictSame(await codeAndEventCount(replica, revoke), ['resolved', 1]);
 });
 
 t.test('on PostgreSQL, a failed audit insert also rolls back the write', async (t) => {
@@ -328,6 +332,6 @@ t.test('on PostgreSQL, a failed audit insert also rolls back the write', async (
   t.not(await codeOf(revoke()), 'resolved');
   t.equal(await replica.authenticate(credential), `${id}ann`, 'no device was revoked');
   await database.sql('GRANT INSERT ON halo_evidence_outbox TO halo_serving');
-  t.strictSame(await leaves(replica, revoke), ['resolved', 1]);
+  t.strictSame(await codeAndEventCount(replica, revoke), ['resolved', 1]);
   t.equal(await replica.authenticate(credential), 'device_revoked');
 });

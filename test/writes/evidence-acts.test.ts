@@ -38,7 +38,7 @@ function checkForm(test: Test, { kind, by, data, masked, ref }: RecordedEvent): 
   const described = AUDIT_EVENT_KINDS[kind as AuditEventKindName];
   test.strictSame(Object.keys(data).sort(), Object.keys(described.data).sort(), `data of ${kind}`);
   test.ok((described.by as readonly string[]).includes(by.type), `who may have done ${kind}`);
-  test.strictSame(masked, [], 'nothing is under a name that masking takes for a secret’s');
+  test.strictSame(masked, [], 'no field is masked');
   test.notMatch(JSON.stringify({ by, data }), SECRET, 'no secret and no digest of one');
   test.match(ref, /^ev_/);
 }

@@ -89,7 +89,7 @@ const GATEWAYS: Readonly<Record<KindsOf<typeof gateways, 'write'>, Evidence>> = 
   remove: ['gateway.removed'],
   settleTokens: ['gateway.voided'],
 };
-const STATEMENT = 'It is a statement of the chain, a record by itself.';
+const STATEMENT = 'It appends its own record to the audit log.';
 const AUDIT: Readonly<Record<KindsOf<typeof auditChainer, 'write'>, Evidence>> = {
   checkpoint: STATEMENT,
   rotateKey: STATEMENT,
@@ -119,7 +119,7 @@ const ONCE: Evidence = ['budget.nearly-used'];
 const BUDGETS: Readonly<Record<KindsOf<typeof budgets, 'write'>, Evidence>> = {
   hold: [...ONCE, 'budget.refused'],
   holdEach: [...ONCE, 'budget.refused'],
-  release: 'Use is counted, not recorded: there is more of it than of all acts.',
+  release: 'Usage is counted, not audited, because of its volume.',
   addUsage: ONCE,
   acknowledgeUsage: 'It changes only how a counted batch is stored.',
   releaseAsAdmin: ['budget.hold-released'],
@@ -129,7 +129,7 @@ const BUDGETS: Readonly<Record<KindsOf<typeof budgets, 'write'>, Evidence>> = {
   adjust: ['budget.adjusted'],
 };
 /** These actors' own tests cover their event kinds. */
-const PLAYED_ELSEWHERE = new Set([
+const TESTED_ELSEWHERE = new Set([
   'agents',
   'api-keys',
   'releases',
@@ -172,10 +172,10 @@ const WRITES: Readonly<Record<string, Readonly<Record<string, Evidence>>>> = {
   },
   catalog: { publish: 'It describes a gateway’s files, and allows nothing.' },
   'api-keys': { create: ['api-key.created'], revoke: ['api-key.revoked'] },
-  limiter: { count: 'A failed attempt is no act: it is counted, and is in the metrics.' },
+  limiter: { count: 'Failed attempts are counted in the metrics, not audited.' },
 };
 /** Kinds that the chainer records itself, not as part of a write. */
-const OF_REPLICAS: readonly AuditEventKindName[] = [
+const REPLICA_KINDS: readonly AuditEventKindName[] = [
   'server.started',
   'store.restored',
   'server.stopped',
@@ -204,7 +204,7 @@ t.test('every audited write records exactly the kinds in the table', async (t) =
     }
   }
   for (const [actor, writes] of Object.entries(WRITES)) {
-    if (PLAYED_ELSEWHERE.has(actor)) continue;
+    if (TESTED_ELSEWHERE.has(actor)) continue;
     for (const [kind, evidence] of Object.entries(writes)) {
       const write = `${actor}.${kind}`;
       const kinds = found.get(write) ?? new Set();
@@ -216,11 +216,14 @@ t.test('every audited write records exactly the kinds in the table', async (t) =
 
 t.test('every audit kind is valid and belongs to a write or a replica', (t) => {
   const named = Object.values(WRITES).flatMap((writes) => Object.values(writes));
-  const kinds = new Set([...named.filter((one) => typeof one !== 'string').flat(), ...OF_REPLICAS]);
+  const kinds = new Set([
+    ...named.filter((one) => typeof one !== 'string').flat(),
+    ...REPLICA_KINDS,
+  ]);
   t.strictSame([...kinds].sort(), Object.keys(AUDIT_EVENT_KINDS).sort());
   for (const [kind, { by }] of Object.entries(AUDIT_EVENT_KINDS)) {
-    const isOfPeople = !by.includes('admin') || by.includes('user');
-    t.ok(isOfPeople, `${kind}: users may do what admin tokens may`);
+    const allowsUsers = !by.includes('admin') || by.includes('user');
+    t.ok(allowsUsers, `${kind}: users may do what admin tokens may`);
     t.match(kind, KIND_PATTERN);
     t.ok(kind.length <= KIND_CHARACTERS_MAX && !kind.startsWith(CHAIN_KIND_PREFIX), kind);
   }
@@ -240,21 +243,21 @@ t.test('a replica records its start, a restore and its stop as the table specifi
   const random = seededRandom(1);
   const database = new ModelDatabase(clock, random);
   const { recorder } = evidenceParts(newSigningKeyPem(), clock, random);
-  const deeds = new ReplicaAuditor(new ModelStore(database), recorder, {
+  const auditor = new ReplicaAuditor(new ModelStore(database), recorder, {
     id: 'one',
     version: '1',
   });
-  await deeds.started();
-  t.notOk(await deeds.noticeRestore());
+  await auditor.started();
+  t.notOk(await auditor.noticeRestore());
   database.restore({ ...database.remember(), epoch: 'another' });
-  t.ok(await deeds.noticeRestore());
-  t.notOk(await deeds.noticeRestore(), 'once');
-  await deeds.started();
-  await deeds.stopped();
+  t.ok(await auditor.noticeRestore());
+  t.notOk(await auditor.noticeRestore(), 'once');
+  await auditor.started();
+  await auditor.stopped();
   const own = database.evidence.oldest(100).map(({ text }) => JSON.parse(text) as RecordedEvent);
   t.strictSame(
     own.map(({ kind }) => kind),
-    OF_REPLICAS,
+    REPLICA_KINDS,
   );
   for (const { kind, by, data } of own) {
     t.strictSame(by, { type: 'replica', id: 'one' });

@@ -49,7 +49,7 @@ async function play(seed: number): Promise<Played> {
 }
 
 /** One line per violation. */
-function faultsOf({ world, intents }: Played): string[] {
+function violations({ world, intents }: Played): string[] {
   const faults: string[] = [];
   const arrived = new Map<string, number>();
   for (const { key, process, token, sentMs, atMs } of world.seen) {
@@ -86,7 +86,7 @@ t.test('leaders paused during effects keep the guarantees, in seeded rounds', as
   let terms = 0;
   for (let round = 0; round < ROUNDS; round += 1) {
     const played = await play(SEED + round);
-    const faults = faultsOf(played);
+    const faults = violations(played);
     if (faults.length > 0) t.fail(`seed ${SEED + round}: ${faults.slice(0, 3).join('; ')}`);
     effects += new Set(played.world.seen.map(({ key }) => key)).size;
     repeats += played.world.seen.length;

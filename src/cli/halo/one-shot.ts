@@ -120,7 +120,7 @@ function watchPolicy(policyDir: string | undefined) {
       ? undefined
       : new PolicyWatch(policyDir, systemClock, policyPool(), silentLog, {
           last: undefined,
-          leave,
+          retain: leave,
         });
   return { settings, hasSettings, policySource };
 }

@@ -32,11 +32,11 @@ import { ModelTables } from './model-tables.js';
 interface Stream {
   /** Live records in id order. */
   readonly records: StoredRecord[];
-  /** The batch mark of every ID in this history, including replaced records. */
+  /** The batch ID of every record ID in this history, including replaced records. */
   readonly marks: Map<number, string>;
 }
 
-/** A snapshot that `remember` takes and `restore` applies. */
+/** A snapshot of the data, which `restore` applies. */
 export interface ModelBackup {
   readonly epoch: string;
   readonly writeFormat: Format;

@@ -89,7 +89,11 @@ function verified(records: readonly ChainedRecord[]): string {
   return verifier.finish({ isTorn: false, endsAtHead: true }).status;
 }
 
-async function isNowhere(t: Test, store: Store, events: readonly EvidenceEvent[]): Promise<void> {
+async function assertAbsent(
+  t: Test,
+  store: Store,
+  events: readonly EvidenceEvent[],
+): Promise<void> {
   await settle(store);
   for (const { ref } of events) t.equal(await store.evidence.find(ref), undefined);
   t.equal((await store.evidence.head()).seq, -1);
@@ -125,7 +129,7 @@ function registerUnits(backend: ContractBackend): void {
       }),
       { message: 'no' },
     );
-    await isNowhere(t, store, evidence);
+    await assertAbsent(t, store, evidence);
   });
 
   t.test(`${name}: a conflicting add leaves no audit event`, async (t) => {
@@ -145,7 +149,7 @@ function registerUnits(backend: ContractBackend): void {
     );
     t.equal(code, 'write_refused');
     t.ok(made.length > 1, 'it was retried');
-    await isNowhere(t, store, made);
+    await assertAbsent(t, store, made);
   });
 
   t.test(`${name}: a retried unit of work records only its last attempt`, async (t) => {
@@ -341,7 +345,7 @@ function registerRaces(backend: ContractBackend): void {
         await new Promise((resolve) => setImmediate(resolve));
       }
     });
-    const speakers = stores.map(async ({ evidence }) => {
+    const statementWriters = stores.map(async ({ evidence }) => {
       for (let round = 0; round < RACING_ROUNDS; round += 1) {
         await withRetries(
           () => evidence.append({ kind: 'checkpoint' }),
@@ -355,7 +359,7 @@ function registerRaces(backend: ContractBackend): void {
         refs.push(...(await record(own, `${n}/${round}a`, `${n}/${round}b`)));
       }
     });
-    await Promise.all([...speakers, ...writers]);
+    await Promise.all([...statementWriters, ...writers]);
     writing = false;
     await Promise.all(drainers);
     await settle(store);
@@ -407,7 +411,7 @@ function registerReading(backend: ContractBackend): void {
     const refs = await record(store, ...numbered(60));
     let isSettled = false;
     let missed = 0;
-    const looking = [0, 1, 2, 3].map(async (n) => {
+    const lookups = [0, 1, 2, 3].map(async (n) => {
       for (let at = n; !isSettled; at += 1) {
         const found = await evidence.find(refs[at % refs.length] ?? '');
         if (found === undefined) missed += 1;
@@ -416,7 +420,7 @@ function registerReading(backend: ContractBackend): void {
     });
     for (let left = refs.length; left > 0; left -= 1) await store.evidence.drain(1);
     isSettled = true;
-    await Promise.all(looking);
+    await Promise.all(lookups);
     t.equal(missed, 0);
   });
 

@@ -192,12 +192,12 @@ export function registerJournal(backend: ContractBackend): void {
       );
     }
 
-    let letThrough = 0;
+    let delivered = 0;
     const committed = await other.commit({ streams: ['a'], position: start }, (locked) => {
-      letThrough = locked.records.length;
+      delivered = locked.records.length;
       return { appends: [unkeyed('a', 'last')] };
     });
-    t.equal(letThrough, RECORDS_OVER_A_PAGE, 'a decision sees all pages');
+    t.equal(delivered, RECORDS_OVER_A_PAGE, 'a decision sees all pages');
     t.same((await other.catchUp(committed.position)).records, []);
   });
 

@@ -45,9 +45,9 @@ function registerClaims(backend: ContractBackend): void {
     const first = await claim(one, 'a');
     t.match(first, { lease: 'l', granted: true, holder: 'a', stepDownToken: null });
     t.ok(first.token >= 1 && first.remainingMs > LONG_MS - 5_000 && first.remainingMs <= LONG_MS);
-    const refused = await claim(other, 'b');
-    t.match(refused, { granted: false, holder: 'a', token: first.token });
-    t.ok(refused.remainingMs > LONG_MS - 10_000, 'reports the remaining time');
+    const denied = await claim(other, 'b');
+    t.match(denied, { granted: false, holder: 'a', token: first.token });
+    t.ok(denied.remainingMs > LONG_MS - 10_000, 'reports the remaining time');
     const renewed = await claim(other, 'a', 2 * LONG_MS);
     t.match(renewed, { granted: true, holder: 'a', token: first.token });
     const [row] = await opened.store.leases();
