@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { build } from 'esbuild';
 
-/** Loaded by name, by whom it says. Everything else is loaded by one of them. */
+/** Entry points: the modules that are started by file name. They import everything else. */
 const ENTRIES = [
   'cli/halo-server', // the programs
   'cli/halo',
@@ -26,8 +26,10 @@ const ENTRIES = [
   'actors/identity/devices/cpu-tasks',
   'verify/signatures',
 ];
-/** Packages that look for files of their own, or for each other; `pg-native` is not installed. */
-const LOADED_AS_THEY_ARE = ['@cedar-policy/cedar-wasm', 'pg-native', 'pino', 'piscina', 'undici'];
+/**
+ * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
+ */
+const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'pino', 'piscina', 'undici'];
 /** Large, and loaded only by a gateway that uses their cloud. */
 const CLOUD_LIBRARIES = ['@aws-sdk/*', '@azure/*', '@smithy/*', 'google-auth-library'];
 
@@ -44,15 +46,16 @@ await build({
   target: 'node20',
   sourcemap: true,
   sourcesContent: false,
-  external: [...LOADED_AS_THEY_ARE, ...CLOUD_LIBRARIES],
-  // Packages in the older module format want it for Node's own modules.
+  external: [...EXTERNAL_PACKAGES, ...CLOUD_LIBRARIES],
+  // Bundled CommonJS packages need `require` to load Node's built-in modules.
   banner: {
     js: "import * as nodeModule from 'node:module'; const require = nodeModule.createRequire(import.meta.url);",
   },
   logLevel: 'warning',
 });
 
-// Device owners copy `halod` anywhere as one file, so it contains its bundle as text.
+// `halod` is copied to devices as one file. It embeds its bundle as a string, so that it can cache
+// the compiled code.
 const { version } = JSON.parse(await readFile('package.json', 'utf8'));
 const standalone = { bundle: true, format: 'iife', platform: 'node', target: 'node20' };
 const { outputFiles } = await build({

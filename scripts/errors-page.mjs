@@ -8,7 +8,7 @@ import { allProblems } from '../dist/src/server/routes.js';
 
 const PATH = fileURLToPath(new URL('../docs/reference/errors.md', import.meta.url));
 
-/** The page with the catalogue as it should be; all before the first status is as it was. */
+/** Regenerates the catalog, and keeps the introduction before the first status heading. */
 export function errorsPage(page) {
   const [introduction] = page.split(/^## \d/m, 1);
   const problems = [...allProblems().values()].sort((a, b) => (a.code < b.code ? -1 : 1));

@@ -27,7 +27,8 @@ for (const line of list.trim().split('\n')) {
   if ((await digestOf(to)) === digest) continue;
   if ((await digestOf(from)) !== digest)
     throw new Error(`${from} does not match its expected checksum`);
-  // A server that runs keeps the file that it has loaded. A link takes no room of its own.
+  // Replaced by rename, so a running server keeps the file it has loaded. A hard link saves disk
+  // space.
   await link(from, `${to}.new`).catch(() => copyFile(from, `${to}.new`));
   await rename(`${to}.new`, to);
 }

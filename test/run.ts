@@ -18,7 +18,7 @@ import { cpuSeconds } from './runner/cpu-time.js';
 import { MORE_ROUNDS } from './runner/more-rounds.js';
 import type { FileResult } from './runner/run-files.js';
 
-/** CI has two cores, and a file waits for half of its time: for a lease, a process, a disk. */
+/** CI has two cores, and a test file spends half its time waiting on leases, processes or disk. */
 const JOBS = 4;
 /** Enough files to pay for loading the modules once, and few enough to balance the jobs. */
 const FILES_PER_PROCESS_MAX = 12;
@@ -75,7 +75,7 @@ const ALONE = [
   .map((name) => `${name}.system.test.js`)
   .concat('load/open-loop.long.test.js');
 
-/** What the portable front end emulates is in these, so they run on both. */
+/** These cover the behavior that the portable HTTP server emulates, so they run on both servers. */
 const ON_BOTH_FRONTS = [
   'http/connection-places',
   'http/early-answers',
@@ -106,14 +106,15 @@ function isSelected(name: string): boolean {
 }
 
 const NODE_ARGUMENTS = [
-  // They cost a third of a second per process, so only selected files get them.
+  // Source maps cost a third of a second per process, so they are enabled only when files are
+  // selected by name.
   ...(words.length > 0 ? ['--enable-source-maps'] : []),
   LATE_WASM_OPTIMIZATION,
-  // The same for JavaScript: most test processes end before optimized code pays off.
+  // Delays JavaScript optimization too: most test processes end before optimized code pays off.
   '--interrupt-budget=2000000',
   `--import=${new URL('./fixtures/without-async-hooks.js', import.meta.url).href}`,
 ];
-/** By the sources: what was compiled of a file that has moved since is still in `dist`. */
+/** Lists the sources, because `dist` can still contain the output of a file that has moved. */
 const all = readdirSync(sources, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
   .map((name) => name.replace(/\.ts$/, '.js'))
@@ -125,7 +126,7 @@ const unknown = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...ON_BOTH_FRONTS].filter
 if (unknown.length > 0) throw new Error(`test/run.ts lists missing files: ${unknown.join(', ')}`);
 const names = all.filter(isSelected);
 
-/** The files of one process, and the variables that it gets. */
+/** The test files and environment variables of one process. */
 interface Job {
   readonly title: string;
   readonly files: readonly string[];
@@ -160,17 +161,17 @@ const jobs = [
   ...jobsOf(onBothFronts, { HALO_TEST_FRONT: 'portable' }, ', portable'),
 ].sort((one, other) => rank(one) - rank(other));
 
-/** At a terminal, what `tap` shows there; to anything else, plain TAP. */
-const isWatched = process.stdout.isTTY === true;
-/** All that the reporter wants to know of a configuration is whether it should print comments. */
+/** On a terminal, the output uses tap's reporter. Otherwise it is plain TAP. */
+const isTerminal = process.stdout.isTTY === true;
+/** The reporter reads only one setting, whether to print comments, so a stub is enough. */
 type Configuration = Parameters<typeof report>[2];
-if (isWatched) await report('base', t, { get: () => false } as unknown as Configuration);
+if (isTerminal) await report('base', t, { get: () => false } as unknown as Configuration);
 
-/** Four files at once, each with some replicas and their connections. */
+/** Enough for four concurrent files, each with several replicas. */
 const SHARED_CONNECTIONS_MAX = 400;
 /** Its databases live for seconds, so vacuuming them is wasted work. */
 const SHARED_OPTIONS = { maxConnections: SHARED_CONNECTIONS_MAX, settings: ['autovacuum = off'] };
-// Where it cannot be started, each file that needs one says why.
+// If the shared server cannot start, each file that needs one starts its own and reports the error.
 const shared =
   names.length > 1 ? await startCluster(SHARED_OPTIONS).catch(() => undefined) : undefined;
 if (shared !== undefined) {
@@ -178,16 +179,17 @@ if (shared !== undefined) {
   t.teardown(() => shared.stop());
 }
 
-/** By this in their environment the processes are known that a run has started. */
+/** An environment variable that marks every process started by this run. */
 const MARK = 'HALO_TEST_RUN';
 process.env[MARK] = String(process.pid);
 
-// With it, every Node process parses all certificates at startup. Tests use loopback only.
+// With this variable, every Node process parses all certificates at startup. Tests use only
+// loopback.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
 const options = {
   buffered: true,
-  stdio: isWatched ? 'pipe' : 'inherit',
+  stdio: isTerminal ? 'pipe' : 'inherit',
   timeout: FILE_TIMEOUT_SECONDS * 1_000,
   env: {
     ...process.env,
@@ -197,15 +199,15 @@ const options = {
     ...(process.env['CI'] === 'true' ? { TAP_FAIL_SKIP: '1' } : {}),
   },
 } as const;
-/** Ends what files have left running, such as those that ran out of time; says how many. */
-function endLeftProcesses(): number {
+/** Kills processes that test files left running, as after a timeout. Returns their number. */
+function killLeftoverProcesses(): number {
   const marked = readdirSync('/proc').filter((pid) => {
     if (!/^\d+$/.test(pid) || pid === String(process.pid)) return false;
     try {
       const environment = readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0');
       return environment.includes(`${MARK}=${process.pid}`);
     } catch {
-      // Not ours, or gone since.
+      // The process belongs to another user, or has exited.
       return false;
     }
   });
@@ -214,8 +216,8 @@ function endLeftProcesses(): number {
 }
 
 /**
- * In place of the library, which removes a `t.testdir()` before the test's teardown: that fails if
- * a server still writes there, and the teardown that would stop the server is then left out.
+ * Replaces tap's own cleanup, which removes a `t.testdir()` before the test's teardown. That fails
+ * if a server is still writing there, and tap then skips the teardown that would stop the server.
  */
 function removeTestDirectories(): void {
   const fixtures = join('.tap', 'fixtures');
@@ -256,7 +258,7 @@ t.on('subtestEnd', ({ name, results }) => {
 process.once('exit', () => {
   printResults();
   rmSync(scratch, { recursive: true, force: true });
-  const left = process.platform === 'linux' ? endLeftProcesses() : 0;
+  const left = process.platform === 'linux' ? killLeftoverProcesses() : 0;
   if (left > 0) process.stdout.write(`# ${left} processes were left running, and were ended\n`);
   if (failed.length > 0) process.stdout.write(`# failed: ${failed.join(', ')}\n`);
   removeTestDirectories();
@@ -283,9 +285,9 @@ t.plan(jobs.length);
 for (const job of jobs) {
   waiting.add(job.title);
   const program = [`${folder}runner/run-files.js`, resultsFile, ...job.files];
-  // The library would still put the tracing into NODE_OPTIONS.
+  // tap would otherwise add its tracing to NODE_OPTIONS.
   const command = ['-u', 'NODE_OPTIONS', process.execPath, ...NODE_ARGUMENTS, ...program];
-  // A copy each: the library notes the name and the outcome of a file in what it is given.
+  // Each job gets its own options object, because tap writes the file's name and result into it.
   const env = { ...options.env, ...job.variables };
   void t.spawn('env', command, { ...options, env, buffered: !isAlone(job) }, job.title);
 }

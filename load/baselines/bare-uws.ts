@@ -12,12 +12,12 @@ import { readFileSync } from 'node:fs';
 import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
 
 /** The headers exclude `content-length` and those that uWebSockets.js always adds. */
-export interface ConstantAnswer {
+export interface ConstantResponse {
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly body: string;
 }
 
-function serve(readyFile: string, answer: ConstantAnswer): void {
+function serve(readyFile: string, answer: ConstantResponse): void {
   const [first, ...rest] = answer.headers;
   if (first === undefined) throw new Error('The constant response needs at least one header.');
   // One native call for all headers is the cheapest method, which suits an upper bound.
@@ -33,4 +33,4 @@ function serve(readyFile: string, answer: ConstantAnswer): void {
 }
 
 const options = baselineOptions(['answer']);
-serve(options['ready-file'], JSON.parse(readFileSync(options.answer, 'utf8')) as ConstantAnswer);
+serve(options['ready-file'], JSON.parse(readFileSync(options.answer, 'utf8')) as ConstantResponse);

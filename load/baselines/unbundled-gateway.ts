@@ -1,4 +1,7 @@
-/** `halo-gateway` from its modules. With `unrecorded` as the first argument, it only settles. */
+/**
+ * Runs `halo-gateway` from its unbundled modules. If the first argument is `unrecorded`, it settles
+ * holds but writes no call records.
+ */
 import { runHaloGateway } from '../../src/cli/halo-gateway/program.js';
 import { processConsole } from '../../src/command-line/console.js';
 import { CallRecorder } from '../../src/gateway/calls/call-recorder.js';

@@ -3,7 +3,7 @@
  * generator reports each request and response with its time.
  */
 
-import type { HttpAnswer } from '../generators/http-connections.js';
+import type { HttpResponse } from '../generators/http-connections.js';
 import type { LoadDevice } from './devices.js';
 
 /** While a revocation is in flight, either outcome is valid. Once acknowledged, it is permanent. */
@@ -11,7 +11,7 @@ type DeviceState = 'live' | 'being-revoked' | 'revoked';
 
 export interface FleetDevice {
   readonly device: LoadDevice;
-  standing: DeviceState;
+  state: DeviceState;
 }
 
 /** An authentication to send, to check that a change is visible on the given replica. */
@@ -29,7 +29,7 @@ export class ChurnFleet {
     devices: readonly LoadDevice[],
     private readonly replicas: number,
   ) {
-    this.live = devices.map((device) => ({ device, standing: 'live' }));
+    this.live = devices.map((device) => ({ device, state: 'live' }));
   }
 
   get liveDevices(): LoadDevice[] {
@@ -55,12 +55,12 @@ export class ChurnFleet {
     const at = this.live.indexOf(known);
     const last = this.live.pop();
     if (at >= 0 && last !== undefined && last !== known) this.live[at] = last;
-    known.standing = 'being-revoked';
+    known.state = 'being-revoked';
   }
 
   /** The revocation was acknowledged: every replica must deny requests that start later. */
   wasRevoked(known: FleetDevice): void {
-    known.standing = 'revoked';
+    known.state = 'revoked';
     this.revokedDevices.push(known.device);
     for (let replica = 0; replica < this.replicas; replica += 1)
       this.pendingChecks.push({ known, replica });
@@ -68,7 +68,7 @@ export class ChurnFleet {
 
   /** Replica `by` acknowledged the enrollment: the others must accept the device too. */
   wasEnrolled(device: LoadDevice, by: number): void {
-    const known: FleetDevice = { device, standing: 'live' };
+    const known: FleetDevice = { device, state: 'live' };
     this.live.push(known);
     for (let replica = 0; replica < this.replicas; replica += 1) {
       if (replica !== by || this.replicas === 1) this.pendingChecks.push({ known, replica });
@@ -80,15 +80,16 @@ export class ChurnFleet {
  * Describes an incorrect authentication response, or returns ''. `sentAs` is the device's state
  * when the request was sent.
  */
-export function faultOf(known: FleetDevice, sentAs: DeviceState, answer: HttpAnswer): string {
+export function faultOf(known: FleetDevice, sentAs: DeviceState, response: HttpResponse): string {
   const { id, user } = known.device;
-  const allowed = answer.status === 200 && answer.body === JSON.stringify({ device: { id, user } });
-  const denied = answer.status === 403 && answer.body.includes('"code":"device_revoked"');
-  if (sentAs === 'revoked') return denied ? '' : fault('A revoked device', answer);
-  if (known.standing === 'live') return allowed ? '' : fault('An active device', answer);
-  return allowed || denied ? '' : fault('A device that is being revoked', answer);
+  const allowed =
+    response.status === 200 && response.body === JSON.stringify({ device: { id, user } });
+  const denied = response.status === 403 && response.body.includes('"code":"device_revoked"');
+  if (sentAs === 'revoked') return denied ? '' : fault('A revoked device', response);
+  if (known.state === 'live') return allowed ? '' : fault('An active device', response);
+  return allowed || denied ? '' : fault('A device that is being revoked', response);
 }
 
-function fault(who: string, { status, body }: HttpAnswer): string {
+function fault(who: string, { status, body }: HttpResponse): string {
   return `${who} got ${status} ${body}`;
 }

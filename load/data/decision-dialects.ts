@@ -3,7 +3,7 @@
 export type DecisionKind = 'allow' | 'needs_approval' | 'deny';
 
 /** `env` makes each request unique. */
-export interface DecisionQuestion {
+export interface DecisionInput {
   readonly agent: string;
   readonly tool: string;
   readonly amount: number;
@@ -12,7 +12,7 @@ export interface DecisionQuestion {
 
 export interface DecisionDialect {
   readonly path: string;
-  body(question: DecisionQuestion): object;
+  body(question: DecisionInput): object;
   isRight(kind: DecisionKind, body: string): boolean;
 }
 

@@ -61,17 +61,17 @@ export function checkedResponses(
   devices: readonly LoadDevice[],
 ): Promise<ExpectedResponse[]> {
   return mapConcurrently(devices, async ({ id, user, credential }) => {
-    const answer = await authenticate(url, credential);
+    const response = await authenticate(url, credential);
     const right = JSON.stringify({ device: { id, user } });
     const isRight =
-      answer.status === 200 &&
-      answer.headers.get('x-halo-device') === id &&
-      answer.headers.get('x-halo-user') === user &&
-      JSON.stringify(parsed(answer.text)) === right;
+      response.status === 200 &&
+      response.headers.get('x-halo-device') === id &&
+      response.headers.get('x-halo-user') === user &&
+      JSON.stringify(parsed(response.text)) === right;
     if (!isRight) {
-      throw new Error(`Expected ${right}, but ${url} returned ${answer.status} ${answer.text}`);
+      throw new Error(`Expected ${right}, but ${url} returned ${response.status} ${response.text}`);
     }
-    return { credential, device: id, user, body: answer.text };
+    return { credential, device: id, user, body: response.text };
   });
 }
 
@@ -82,14 +82,14 @@ export interface InvalidCredential {
   readonly status: number;
   readonly code: string;
   /** Counts as a failed attempt. Each address is allowed ten across all replicas. */
-  readonly isGuess: boolean;
+  readonly isFailedAttempt: boolean;
 }
 
 /** Credentials that must be rejected, derived from a valid one and a revoked one. */
 export function invalidCredentials(valid: LoadDevice, revoked: LoadDevice): InvalidCredential[] {
-  const unknown = { status: 401, code: 'device_unknown', isGuess: true };
+  const unknown = { status: 401, code: 'device_unknown', isFailedAttempt: true };
   return [
-    { what: 'no credential', status: 401, code: 'credential_missing', isGuess: false },
+    { what: 'no credential', status: 401, code: 'credential_missing', isFailedAttempt: false },
     { what: 'unknown', credential: mintSecret('device', systemRandom), ...unknown },
     { what: 'truncated', credential: valid.credential.slice(0, -1), ...unknown },
     {
@@ -102,7 +102,7 @@ export function invalidCredentials(valid: LoadDevice, revoked: LoadDevice): Inva
       credential: revoked.credential,
       status: 403,
       code: 'device_revoked',
-      isGuess: false,
+      isFailedAttempt: false,
     },
   ];
 }
@@ -113,24 +113,27 @@ export async function checkRejected(
   expected: readonly InvalidCredential[],
 ): Promise<void> {
   await mapConcurrently(expected, async ({ what, credential, status, code }) => {
-    const answer = await authenticate(url, credential);
-    const body = parsed(answer.text) as { code?: string } | undefined;
-    if (answer.status !== status || body?.code !== code) {
+    const response = await authenticate(url, credential);
+    const body = parsed(response.text) as { code?: string } | undefined;
+    if (response.status !== status || body?.code !== code) {
       throw new Error(
         `An invalid credential (${what}) must get ${status} ${code}, but ${url} returned ` +
-          `${answer.status} ${answer.text}`,
+          `${response.status} ${response.text}`,
       );
     }
   });
 }
 
 /** The headers of a successful authentication, without transport headers. */
-export async function answerHeaders(url: string, device: LoadDevice): Promise<[string, string][]> {
-  return chosenHeaders((await authenticate(url, device.credential)).headers);
+export async function responseHeaders(
+  url: string,
+  device: LoadDevice,
+): Promise<[string, string][]> {
+  return applicationHeaders((await authenticate(url, device.credential)).headers);
 }
 
 /** Removes transport headers. */
-export function chosenHeaders(headers: Headers): [string, string][] {
+export function applicationHeaders(headers: Headers): [string, string][] {
   return [...headers].filter(([name]) => !CONNECTION_HEADERS.has(name));
 }
 

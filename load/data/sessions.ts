@@ -73,12 +73,12 @@ export function checkedUsers(
   people: readonly LoadUser[],
 ): Promise<ExpectedResponse[]> {
   return mapConcurrently(people, async ({ id, user, groups, secret }) => {
-    const answer = await checkSession(url, secret);
-    const body = await answer.text();
+    const response = await checkSession(url, secret);
+    const body = await response.text();
     const right = JSON.stringify({ session: { id, user, groups, roles: [] } });
-    const isRight = body === right && answer.headers.get('x-halo-groups') === groups.join(',');
-    if (answer.status !== 200 || !isRight) {
-      throw new Error(`Expected ${right}, but ${url} returned ${answer.status} ${body}`);
+    const isRight = body === right && response.headers.get('x-halo-groups') === groups.join(',');
+    if (response.status !== 200 || !isRight) {
+      throw new Error(`Expected ${right}, but ${url} returned ${response.status} ${body}`);
     }
     return { credential: secret, device: '', user, body };
   });

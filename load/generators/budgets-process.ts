@@ -5,9 +5,9 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { LatencyHistogram } from '../report/statistics.js';
 import type { LoadResult } from './generator.js';
-import { type HttpAnswer, HttpConnections } from './http-connections.js';
+import { HttpConnections, type HttpResponse } from './http-connections.js';
 import { serveJobs } from './job-process.js';
-import { allAnswered, nowMs } from './open-loop.js';
+import { awaitResponses, nowMs } from './open-loop.js';
 
 /** The budget that all requests are charged to. */
 export const BUDGET = 'load';
@@ -16,7 +16,7 @@ export interface BudgetsJob {
   /** One per replica. Connections are spread evenly over them. */
   readonly urls: readonly string[];
   readonly token: string;
-  readonly asks: keyof typeof REQUEST_KINDS;
+  readonly requestKind: keyof typeof REQUEST_KINDS;
   readonly connections: number;
   readonly durationMs: number;
   /** Requests cycle through the subjects. With one, all contend for the same row. */
@@ -98,7 +98,7 @@ class BudgetsClient {
   private untilMs = 0;
 
   constructor(private readonly job: BudgetsJob) {
-    this.question = REQUEST_KINDS[job.asks];
+    this.question = REQUEST_KINDS[job.requestKind];
     const each = Math.ceil(job.connections / job.urls.length);
     this.servers = job.urls.map((url) => new HttpConnections(new URL(url), each));
     this.head =
@@ -113,7 +113,7 @@ class BudgetsClient {
     this.untilMs = startedMs + this.job.durationMs;
     for (let n = 0; n < this.job.connections; n += 1) this.send();
     await wait(this.job.durationMs);
-    await allAnswered(() => this.out);
+    await awaitResponses(() => this.out);
     const elapsedMs = nowMs() - startedMs;
     for (const server of this.servers) server.stop();
     return elapsedMs;
@@ -129,15 +129,15 @@ class BudgetsClient {
         const body = this.question.body(this.job, n);
         return `${this.head}${Buffer.byteLength(body)}\r\n\r\n${body}`;
       },
-      answered: (answer) => {
+      answered: (response) => {
         this.out -= 1;
-        this.validate(answer, nowMs() - sentMs);
+        this.validate(response, nowMs() - sentMs);
         if (nowMs() < this.untilMs) this.send();
       },
     });
   }
 
-  private validate({ status, body }: HttpAnswer, latencyMs: number): void {
+  private validate({ status, body }: HttpResponse, latencyMs: number): void {
     if (status === 0) {
       this.broken += 1;
       return;

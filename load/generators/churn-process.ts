@@ -7,9 +7,9 @@ import { ChurnFleet, type FleetDevice, faultOf } from '../data/churn-fleet.js';
 import { DEVICE_AUTH_PATH, type LoadDevice } from '../data/devices.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { seededFractions } from '../report/statistics.js';
-import { type HttpAnswer, HttpConnections } from './http-connections.js';
+import { HttpConnections, type HttpResponse } from './http-connections.js';
 import { serveJobs } from './job-process.js';
-import { allAnswered, nowMs, OpenLoop } from './open-loop.js';
+import { awaitResponses, nowMs, OpenLoop } from './open-loop.js';
 
 export interface ChurnJob {
   readonly urls: readonly string[];
@@ -40,9 +40,9 @@ export interface ChurnResult {
 }
 
 /** Fractions of all requests: enrollments, revocations and invalid credentials. */
-const ENROLMENTS = 0.01;
+const ENROLLMENTS = 0.01;
 const REVOCATIONS = 0.01;
-const GUESSES = 0.001;
+const INVALID_CREDENTIALS = 0.001;
 /** At 5,000 requests/s, a latency of 50 ms needs 250 connections. A stall uses all of them. */
 const CONNECTIONS_PER_REPLICA = 256;
 
@@ -81,16 +81,16 @@ class Churn {
   private next(dueMs: number): void {
     const draw = this.fraction();
     const replica = Math.floor(this.fraction() * this.replicas.length);
-    if (draw < ENROLMENTS) this.mint(replica, dueMs);
-    else if (draw < ENROLMENTS + REVOCATIONS) this.revoke(replica, dueMs);
-    else if (draw < ENROLMENTS + REVOCATIONS + GUESSES) this.guess(replica, dueMs);
+    if (draw < ENROLLMENTS) this.mint(replica, dueMs);
+    else if (draw < ENROLLMENTS + REVOCATIONS) this.revoke(replica, dueMs);
+    else if (draw < ENROLLMENTS + REVOCATIONS + INVALID_CREDENTIALS) this.guess(replica, dueMs);
     else this.authenticateAny(replica, dueMs);
   }
 
   private authenticateAny(replica: number, dueMs: number): void {
     const pending = this.fleet.nextPendingCheck();
     if (pending !== undefined) {
-      const isRevoked = pending.known.standing === 'revoked';
+      const isRevoked = pending.known.state === 'revoked';
       const kind = isRevoked ? 'authenticate, just revoked' : 'authenticate, just enrolled';
       this.authenticate(kind, pending.known, pending.replica, dueMs);
       return;
@@ -100,12 +100,12 @@ class Churn {
   }
 
   private authenticate(kind: string, known: FleetDevice, replica: number, dueMs: number): void {
-    let sentAs = known.standing;
+    let sentAs = known.state;
     const text = (): string => {
-      sentAs = known.standing;
+      sentAs = known.state;
       return authentication(known.device.credential, '192.0.2.1');
     };
-    this.send(kind, replica, dueMs, text, (answer) => faultOf(known, sentAs, answer));
+    this.send(kind, replica, dueMs, text, (response) => faultOf(known, sentAs, response));
   }
 
   /**
@@ -176,17 +176,17 @@ class Churn {
     replica: number,
     dueMs: number,
     text: () => string,
-    validate: (answer: HttpAnswer) => string,
+    validate: (response: HttpResponse) => string,
   ): void {
     this.sent += 1;
     this.out += 1;
     const { tally } = this;
     this.replicas[replica]?.send({
       text,
-      answered: (answer) => {
+      answered: (response) => {
         this.out -= 1;
         tally.record(kind, nowMs() - dueMs);
-        this.tallyResponse(kind, answer, validate);
+        this.tallyResponse(kind, response, validate);
         this.loop.sendDue();
       },
     });
@@ -194,15 +194,15 @@ class Churn {
 
   private tallyResponse(
     kind: string,
-    answer: HttpAnswer,
-    validate: (answer: HttpAnswer) => string,
+    response: HttpResponse,
+    validate: (response: HttpResponse) => string,
   ): void {
-    if (answer.status === 0) this.broken += 1;
-    else if (answer.status === 503) {
+    if (response.status === 0) this.broken += 1;
+    else if (response.status === 503) {
       this.unavailable += 1;
-      if (this.firstUnavailable === '') this.firstUnavailable = `${kind}: ${answer.body}`;
+      if (this.firstUnavailable === '') this.firstUnavailable = `${kind}: ${response.body}`;
     } else {
-      const fault = validate(answer);
+      const fault = validate(response);
       if (fault === '') return;
       this.wrong += 1;
       if (this.firstWrong === '') this.firstWrong = `${kind}: ${fault}`;
@@ -230,13 +230,13 @@ async function run(job: ChurnJob): Promise<ChurnResult> {
   const churn = new Churn(job);
   await churn.open();
   await churn.loop.run(job.warmUpMs);
-  await allAnswered(() => churn.out);
+  await awaitResponses(() => churn.out);
   churn.tally = new KindTally();
   churn.loop.late.clear();
   const cpuBefore = process.cpuUsage();
   const startedMs = nowMs();
   await churn.loop.run(job.durationMs);
-  await allAnswered(() => churn.out);
+  await awaitResponses(() => churn.out);
   const cpu = process.cpuUsage(cpuBefore);
   const elapsedMs = nowMs() - startedMs;
   churn.stop();

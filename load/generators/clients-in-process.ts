@@ -23,9 +23,9 @@ export async function runClients(
     Array.from({ length: clients }, async (_, client) => {
       for (let nowMs = systemClock.monotonicMs(); nowMs < endMs; ) {
         await act(client);
-        const answeredMs = systemClock.monotonicMs();
-        latency.record((answeredMs - nowMs) * 1000);
-        nowMs = answeredMs;
+        const respondedMs = systemClock.monotonicMs();
+        latency.record((respondedMs - nowMs) * 1000);
+        nowMs = respondedMs;
       }
     }),
   );

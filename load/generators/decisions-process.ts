@@ -4,12 +4,12 @@
  * must appear in the audit log afterward.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { type DecisionKind, type DecisionQuestion, DIALECTS } from '../data/decision-dialects.js';
+import { type DecisionInput, type DecisionKind, DIALECTS } from '../data/decision-dialects.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { seededFractions } from '../report/statistics.js';
-import { type HttpAnswer, HttpConnections } from './http-connections.js';
+import { HttpConnections, type HttpResponse } from './http-connections.js';
 import { serveJobs } from './job-process.js';
-import { allAnswered, nowMs, OpenLoop } from './open-loop.js';
+import { awaitResponses, nowMs, OpenLoop } from './open-loop.js';
 
 export interface DecisionsJob {
   readonly urls: readonly string[];
@@ -43,7 +43,7 @@ export interface DecisionsResult {
 interface Kind {
   readonly kind: DecisionKind;
   readonly upTo: number;
-  readonly differs: Partial<DecisionQuestion>;
+  readonly differs: Partial<DecisionInput>;
 }
 
 const KINDS: readonly Kind[] = [
@@ -100,7 +100,7 @@ class DecisionsClient {
       for (let n = 0; n < this.job.connections; n += 1) this.send(nowMs());
       await wait(durationMs);
     }
-    await allAnswered(() => this.out);
+    await awaitResponses(() => this.out);
   }
 
   private send(dueMs: number): void {
@@ -122,9 +122,9 @@ class DecisionsClient {
     const { measuring } = this;
     server?.send({
       text: () => this.text(body),
-      answered: (answer) => {
+      answered: (response) => {
         this.out -= 1;
-        this.validate(kind, answer, measuring ? nowMs() - dueMs : undefined);
+        this.validate(kind, response, measuring ? nowMs() - dueMs : undefined);
         if (this.job.ratePerSecond !== undefined) this.loop.sendDue();
         else if (nowMs() < this.untilMs) this.send(nowMs());
       },
@@ -141,7 +141,7 @@ class DecisionsClient {
 
   private validate(
     kind: DecisionKind,
-    { status, body }: HttpAnswer,
+    { status, body }: HttpResponse,
     latencyMs: number | undefined,
   ): void {
     const ref = REF.exec(body)?.[1];

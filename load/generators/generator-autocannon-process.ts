@@ -9,11 +9,11 @@
 import autocannon from 'autocannon';
 import { LatencyHistogram } from '../report/statistics.js';
 import {
-  ANSWER_TIMEOUT_SECONDS,
   credentialHeader,
   type ExpectedResponse,
   type LoadJob,
   type LoadResult,
+  RESPONSE_TIMEOUT_SECONDS,
   shareOf,
 } from './generator.js';
 
@@ -21,7 +21,7 @@ import {
 const SAMPLE_INTERVAL_MS = 50;
 
 /** Payload of the 'headers' event. Header names and values alternate. */
-interface RawAnswerHead {
+interface RawResponseHead {
   readonly statusCode: number;
   readonly headers: readonly string[];
 }
@@ -47,7 +47,7 @@ class Tally {
       this.requested += 1;
     });
     client.on('headers', (head) => {
-      const { statusCode, headers } = head as unknown as RawAnswerHead;
+      const { statusCode, headers } = head as unknown as RawResponseHead;
       if (current !== undefined) this.checkHead(current, statusCode, headers);
     });
     client.on('response', (_status, _bytes, latencyMs) => {
@@ -95,7 +95,7 @@ async function runJob(job: LoadJob): Promise<LoadResult> {
     connections: job.connections,
     duration: job.durationMs / 1000,
     sampleInt: SAMPLE_INTERVAL_MS,
-    timeout: ANSWER_TIMEOUT_SECONDS,
+    timeout: RESPONSE_TIMEOUT_SECONDS,
     pipelining: 1,
     ...(job.ratePerSecond === undefined
       ? {}
@@ -105,7 +105,7 @@ async function runJob(job: LoadJob): Promise<LoadResult> {
       clients += 1;
       client.setRequests(
         answers.map(({ credential }) => ({
-          headers: Object.fromEntries([credentialHeader(job.asks, credential)]),
+          headers: Object.fromEntries([credentialHeader(job.requestKind, credential)]),
         })),
       );
       tally.follow(client, answers);

@@ -11,12 +11,12 @@ import { endChild, exitOf, spawnTracked } from '../harness/child-processes.js';
 import { endedChildrenCpuMs } from '../harness/process-usage.js';
 import { LatencyHistogram } from '../report/statistics.js';
 import {
-  ANSWER_TIMEOUT_SECONDS,
   credentialHeader,
   type ExpectedResponse,
   type Generator,
   type LoadJob,
   type LoadResult,
+  RESPONSE_TIMEOUT_SECONDS,
   shareOf,
 } from './generator.js';
 
@@ -80,17 +80,17 @@ export class WrkGenerator implements Generator {
   ): Promise<WrkOutcome> {
     const replicas = job.urls.length;
     const connections = Math.floor((job.connections + replicas - 1 - index) / replicas);
-    const answersFile = join(this.directory, `wrk-${index}.answers`);
+    const responsesFile = join(this.directory, `wrk-${index}.answers`);
     const resultFile = join(this.directory, `wrk-${index}.result`);
-    writeFileSync(answersFile, asLines(job, shareOf(job.answers, index, replicas)), {
+    writeFileSync(responsesFile, asLines(job, shareOf(job.answers, index, replicas)), {
       mode: 0o600,
     });
     const args = [
       ...['--threads', '1', '--connections', String(connections)],
       // wrk takes whole seconds.
       ...['--duration', `${Math.max(1, Math.round(job.durationMs / 1000))}s`],
-      ...['--timeout', `${ANSWER_TIMEOUT_SECONDS}s`, '--script', SCRIPT],
-      ...[url + job.path, '--', answersFile],
+      ...['--timeout', `${RESPONSE_TIMEOUT_SECONDS}s`, '--script', SCRIPT],
+      ...[url + job.path, '--', responsesFile],
     ];
     const child = spawnTracked('wrk', args, {
       stdio: ['ignore', 'ignore', 'inherit'],
@@ -106,10 +106,10 @@ export class WrkGenerator implements Generator {
   }
 }
 
-function asLines({ asks }: LoadJob, answers: readonly ExpectedResponse[]): string {
+function asLines({ requestKind }: LoadJob, answers: readonly ExpectedResponse[]): string {
   return answers
     .map(({ credential, device, user, body }) => {
-      return `${[...credentialHeader(asks, credential), device, user, body].join('\t')}\n`;
+      return `${[...credentialHeader(requestKind, credential), device, user, body].join('\t')}\n`;
     })
     .join('');
 }

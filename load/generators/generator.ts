@@ -14,10 +14,10 @@ export interface ExpectedResponse {
 export type CredentialKind = 'devices' | 'people';
 
 export function credentialHeader(
-  asks: CredentialKind | undefined,
+  requestKind: CredentialKind | undefined,
   credential: string,
 ): [name: string, value: string] {
-  return asks === 'people'
+  return requestKind === 'people'
     ? ['cookie', `__Host-halo_session=${credential}`]
     : ['authorization', `Bearer ${credential}`];
 }
@@ -27,7 +27,7 @@ export interface LoadJob {
   readonly urls: readonly string[];
   readonly path: string;
   /** Default: devices. */
-  readonly asks?: CredentialKind;
+  readonly requestKind?: CredentialKind;
   readonly connections: number;
   readonly durationMs: number;
   /** Total requests/s. If omitted, each connection sends as fast as responses arrive. */
@@ -63,7 +63,7 @@ export const GENERATOR_NAMES = ['autocannon', 'wrk'] as const;
 export type GeneratorName = (typeof GENERATOR_NAMES)[number];
 
 /** A slower response counts as an error, because the server's own deadlines are shorter. */
-export const ANSWER_TIMEOUT_SECONDS = 10;
+export const RESPONSE_TIMEOUT_SECONDS = 10;
 
 /** The part of `all` that connection `index` of `count` cycles through; never empty. */
 export function shareOf<Item>(all: readonly Item[], index: number, count: number): Item[] {

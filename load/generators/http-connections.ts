@@ -5,7 +5,7 @@
 import { connect, type Socket } from 'node:net';
 
 /** `status` is 0 if the connection broke before the response arrived. */
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly body: string;
 }
@@ -14,10 +14,10 @@ export interface HttpAnswer {
 export interface HttpExchange {
   /** The complete request: head, empty line and body. */
   text(): string;
-  answered(answer: HttpAnswer): void;
+  answered(response: HttpResponse): void;
 }
 
-const BROKEN: HttpAnswer = { status: 0, body: '' };
+const BROKEN: HttpResponse = { status: 0, body: '' };
 const HEAD_END = '\r\n\r\n';
 const LENGTH = /\r\ncontent-length: (\d+)/i;
 
@@ -64,7 +64,7 @@ export class HttpConnections {
   }
 
   /** Sends an ASCII JSON body, or none. `request` is the method and the path. */
-  call(request: string, token: string, sent?: object): Promise<HttpAnswer> {
+  call(request: string, token: string, sent?: object): Promise<HttpResponse> {
     const body = sent === undefined ? '' : JSON.stringify(sent);
     const text =
       `${request} HTTP/1.1\r\nhost: load\r\ncontent-type: application/json\r\n` +

@@ -1,13 +1,13 @@
 /** Simulated gateway processes for a run: opened in batches and queried together. */
 import type { RunContext } from '../harness/run-context.js';
 import { gatewayTokens, STREAM_PATH, StreamClients } from './stream-clients.js';
-import type { StreamAnswer, StreamCommand } from './stream-clients-process.js';
+import type { StreamCommand, StreamReply } from './stream-clients-process.js';
 
 /** Connections per client process: as many as it can read during one fan-out. */
 const STREAMS_PER_PROCESS = 5_000;
 
 /** A group of WebSocket connections to one server. */
-export class KillStreamLot {
+export class ConnectionGroup {
   private constructor(
     private readonly url: string,
     private readonly tokens: readonly string[],
@@ -21,7 +21,7 @@ export class KillStreamLot {
     url: string,
     adminToken: string | undefined,
     count: number,
-  ): Promise<KillStreamLot> {
+  ): Promise<ConnectionGroup> {
     context.progress(`opening ${count} WebSocket connections to ${url}`);
     const processes = Array.from(
       { length: Math.ceil(count / STREAMS_PER_PROCESS) },
@@ -30,13 +30,13 @@ export class KillStreamLot {
     for (const clients of processes) context.onEnd(() => clients.stop());
     const tokens =
       adminToken === undefined ? ['none'] : await gatewayTokens(url, adminToken, count);
-    const lot = new KillStreamLot(url, tokens, count, processes);
+    const lot = new ConnectionGroup(url, tokens, count, processes);
     await lot.openAll();
     return lot;
   }
 
   /** Opens or reopens all connections. `since` is the kill list version that they resume from. */
-  openAll(since?: string): Promise<StreamAnswer> {
+  openAll(since?: string): Promise<StreamReply> {
     const each = this.streams / this.processes.length;
     return this.sendToAll((index) => ({
       type: 'open',
@@ -50,26 +50,26 @@ export class KillStreamLot {
   }
 
   /** Resolves when the last connection has received this version. */
-  reached(version: number): Promise<StreamAnswer> {
+  reached(version: number): Promise<StreamReply> {
     return this.sendToAll(() => ({ type: 'version', version }));
   }
 
   /** Counts the open connections. */
-  count(): Promise<StreamAnswer> {
+  count(): Promise<StreamReply> {
     return this.sendToAll(() => ({ type: 'count' }));
   }
 
   /** Drops all connections. */
-  cut(): Promise<StreamAnswer> {
+  cut(): Promise<StreamReply> {
     return this.sendToAll(() => ({ type: 'cut' }));
   }
 
-  private async sendToAll(command: (index: number) => StreamCommand): Promise<StreamAnswer> {
+  private async sendToAll(command: (index: number) => StreamCommand): Promise<StreamReply> {
     const answers = await Promise.all(
       this.processes.map((clients, index) => clients.ask(command(index))),
     );
-    const sum = (pick: (answer: StreamAnswer) => number): number =>
-      answers.reduce((total, answer) => total + pick(answer), 0);
+    const sum = (pick: (reply: StreamReply) => number): number =>
+      answers.reduce((total, reply) => total + pick(reply), 0);
     return {
       lastMs: Math.max(...answers.map(({ lastMs }) => lastMs)),
       streams: sum(({ streams }) => streams),

@@ -9,7 +9,7 @@ import { LatencyHistogram } from '../report/statistics.js';
 /** Node's timer resolution. Responses that arrive between ticks also trigger due requests. */
 const TICK_MS = 1;
 /** How long to wait for responses after the last request: the server's longest deadline. */
-const LAST_ANSWERS_MS = 8_000;
+const LAST_RESPONSES_MS = 8_000;
 const POLL_MS = 5;
 
 /** Monotonic milliseconds, which all processes of a machine share. */
@@ -58,7 +58,7 @@ export class OpenLoop {
 }
 
 /** Waits until no request is in flight, or the server's longest deadline has passed. */
-export async function allAnswered(inFlight: () => number): Promise<void> {
-  const endMs = nowMs() + LAST_ANSWERS_MS;
+export async function awaitResponses(inFlight: () => number): Promise<void> {
+  const endMs = nowMs() + LAST_RESPONSES_MS;
   while (inFlight() > 0 && nowMs() < endMs) await wait(POLL_MS);
 }

@@ -8,9 +8,9 @@ import { DEVICE_AUTH_PATH, type LoadDevice } from '../data/devices.js';
 import { usageOf } from '../harness/process-usage.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { LatencyHistogram, seededFractions } from '../report/statistics.js';
-import { type HttpAnswer, HttpConnections } from './http-connections.js';
+import { HttpConnections, type HttpResponse } from './http-connections.js';
 import { serveJobs } from './job-process.js';
-import { allAnswered, nowMs, OpenLoop } from './open-loop.js';
+import { awaitResponses, nowMs, OpenLoop } from './open-loop.js';
 
 export interface OverloadJob {
   readonly url: string;
@@ -115,18 +115,21 @@ class Overload {
     this.out += 1;
     this.connections.send({
       text: () => this.text(device, kind),
-      answered: (answer) => {
+      answered: (response) => {
         this.out -= 1;
         const now = nowMs();
         this.noteUnread(now);
-        this.validate(kind, answer, device, now - dueMs);
+        this.validate(kind, response, device, now - dueMs);
         if (this.loop !== undefined) this.loop.sendDue();
         else if (nowMs() < this.closedUntilMs) this.send(nowMs());
       },
     });
   }
 
-  /** Most responses read in one event-loop iteration had already arrived when it began. */
+  /**
+   * Records how long a response waited since the first read of this event-loop iteration, by which
+   * time most of the iteration's responses had arrived.
+   */
   private noteUnread(now: number): void {
     if (this.readsSinceMs === undefined) {
       this.readsSinceMs = now;
@@ -152,8 +155,13 @@ class Overload {
     return `GET ${path} HTTP/1.1\r\nhost: load\r\nauthorization: Bearer ${token}\r\n\r\n`;
   }
 
-  private validate(kind: Kind, answer: HttpAnswer, device: LoadDevice, latencyMs: number): void {
-    const { status, body } = answer;
+  private validate(
+    kind: Kind,
+    response: HttpResponse,
+    device: LoadDevice,
+    latencyMs: number,
+  ): void {
+    const { status, body } = response;
     const isRight =
       kind === 'list' ? body.startsWith(this.pageBegin) : body.includes(`"id":"${device.id}"`);
     if (status === 200 && isRight) this.tally.record(kind, latencyMs);
@@ -172,7 +180,7 @@ async function run(job: OverloadJob): Promise<OverloadResult> {
   await overload.connections.fill();
   for (const [part, rate] of WARM_UP) {
     await overload.run(job.warmUpMs * part, rate);
-    await allAnswered(() => overload.out);
+    await awaitResponses(() => overload.out);
   }
   await overload.run(Math.min(ONSET_MS, job.warmUpMs), 1);
   overload.tally = new KindTally();
@@ -185,7 +193,7 @@ async function run(job: OverloadJob): Promise<OverloadResult> {
   const cpu = process.cpuUsage(cpuBefore);
   const serverCpuMs = usageOf(job.serverPid).cpuMs - serverBeforeMs;
   const { inLine } = overload.connections;
-  await allAnswered(() => overload.out);
+  await awaitResponses(() => overload.out);
   overload.connections.stop();
   const { wrong, firstWrong, broken, out, tally, late, unread } = overload;
   const count = (suffix: string): number =>

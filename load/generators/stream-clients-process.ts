@@ -24,7 +24,7 @@ export type StreamCommand =
   | { readonly type: 'cut' };
 
 /** The reply to a command. `lastMs` is on the monotonic clock, which all processes share. */
-export interface StreamAnswer {
+export interface StreamReply {
   readonly lastMs: number;
   readonly streams: number;
   /** CPU time of this process so far, to show the clients' share of the measured latency. */
@@ -36,7 +36,7 @@ const OPENING_MAX = 200;
 
 const sockets = new Set<Socket>();
 const arrived = new Map<number, { count: number; lastMs: number }>();
-let waiting: { version: number; done: (answer: StreamAnswer) => void } | undefined;
+let waiting: { version: number; done: (reply: StreamReply) => void } | undefined;
 
 function nowMs(): number {
   const [seconds, nanoseconds] = process.hrtime();
@@ -68,7 +68,7 @@ function received(socket: Socket, text: string): void {
   settle();
 }
 
-function answerAt(lastMs: number): StreamAnswer {
+function replyAt(lastMs: number): StreamReply {
   const { user, system } = process.cpuUsage();
   return { lastMs, streams: sockets.size, cpuMs: (user + system) / 1000 };
 }
@@ -79,7 +79,7 @@ function settle(): void {
   if (known === undefined || known.count < sockets.size) return;
   const { done } = waiting;
   waiting = undefined;
-  done(answerAt(known.lastMs));
+  done(replyAt(known.lastMs));
 }
 
 function openOne(url: URL, path: string, token: string): Promise<void> {
@@ -133,7 +133,7 @@ function openOne(url: URL, path: string, token: string): Promise<void> {
   });
 }
 
-async function run(command: StreamCommand): Promise<StreamAnswer> {
+async function run(command: StreamCommand): Promise<StreamReply> {
   switch (command.type) {
     case 'open': {
       const { tokens, count, since } = command;
@@ -146,7 +146,7 @@ async function run(command: StreamCommand): Promise<StreamAnswer> {
         }
       };
       await Promise.all(Array.from({ length: OPENING_MAX }, worker));
-      return answerAt(nowMs());
+      return replyAt(nowMs());
     }
     case 'version':
       return new Promise((done) => {
@@ -154,18 +154,18 @@ async function run(command: StreamCommand): Promise<StreamAnswer> {
         settle();
       });
     case 'count':
-      return answerAt(nowMs());
+      return replyAt(nowMs());
     case 'cut':
       for (const socket of sockets) socket.destroy();
       sockets.clear();
       arrived.clear();
-      return answerAt(nowMs());
+      return replyAt(nowMs());
   }
 }
 
 process.on('message', (command: StreamCommand) => {
   void run(command).then(
-    (answer) => process.send?.(answer),
+    (reply) => process.send?.(reply),
     (error: unknown) => process.send?.({ error: String(error) }),
   );
 });

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { mapConcurrently, postJson } from '../data/devices.js';
 import { endChild, spawnTracked } from '../harness/child-processes.js';
 import { nowMs } from './open-loop.js';
-import type { StreamAnswer, StreamCommand } from './stream-clients-process.js';
+import type { StreamCommand, StreamReply } from './stream-clients-process.js';
 
 const SCRIPT = fileURLToPath(new URL('./stream-clients-process.js', import.meta.url));
 export const STREAM_PATH = '/api/v1/kill-list/stream';
@@ -20,11 +20,11 @@ export class StreamClients {
   });
 
   /** Rejects if the process reports an error or exits. */
-  ask(command: StreamCommand): Promise<StreamAnswer> {
+  ask(command: StreamCommand): Promise<StreamReply> {
     return new Promise((resolve, reject) => {
       const ended = (): void => reject(new Error('the gateway process exited'));
       this.child.once('exit', ended);
-      this.child.once('message', (answer: StreamAnswer & { error?: string }) => {
+      this.child.once('message', (answer: StreamReply & { error?: string }) => {
         this.child.off('exit', ended);
         if (answer.error === undefined) resolve(answer);
         else reject(new Error(answer.error));
@@ -59,8 +59,8 @@ export async function timedKill(
   url: string,
   adminToken: string,
   id: string,
-): Promise<{ version: number; epoch: string; askedMs: number }> {
-  const askedMs = nowMs();
+): Promise<{ version: number; epoch: string; requestedMs: number }> {
+  const requestedMs = nowMs();
   const response = await fetch(`${url}/api/v1/kill-list/agent/${id}`, {
     method: 'PUT',
     headers: { 'content-type': 'application/json', authorization: `Bearer ${adminToken}` },
@@ -68,5 +68,5 @@ export async function timedKill(
   });
   const { version, epoch } = (await response.json()) as { version: number; epoch: string };
   if (response.status !== 200) throw new Error(`a kill returned ${response.status}`);
-  return { version, epoch, askedMs };
+  return { version, epoch, requestedMs };
 }

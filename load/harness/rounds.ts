@@ -21,7 +21,7 @@ export interface Target extends Measurable {
   readonly answers: readonly ExpectedResponse[];
   /** Overrides the plan's path. */
   readonly path?: string;
-  readonly asks?: CredentialKind;
+  readonly requestKind?: CredentialKind;
 }
 
 export interface TurnsPlan {
@@ -148,7 +148,7 @@ function jobFor(target: Target, plan: RoundPlan): LoadJob {
   return {
     urls: target.servers.map(({ url }) => url),
     path: target.path ?? plan.path,
-    ...(target.asks === undefined ? {} : { asks: target.asks }),
+    ...(target.requestKind === undefined ? {} : { requestKind: target.requestKind }),
     connections: plan.connections,
     durationMs: plan.roundMs,
     ...(plan.ratePerSecond === undefined ? {} : { ratePerSecond: plan.ratePerSecond }),

@@ -23,7 +23,7 @@ export interface RunContext {
  * million devices, validation and shutdown.
  */
 const RUN_OVERHEAD_MAX_MS = 600_000;
-/** The most servers that one run measures. */
+/** The time limit allows for this many targets, each measured for the full `--duration`. */
 const TARGETS_MAX = 4;
 
 /**

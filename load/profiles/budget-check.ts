@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { chosenHeaders } from '../data/devices.js';
+import { applicationHeaders } from '../data/devices.js';
 import { FEW_SUBJECTS, type LoadOptions } from '../harness/options.js';
 import { cpuRatio, type Measured } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
@@ -18,7 +18,7 @@ export async function runBudgetCheck(
 ): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
   const { subjects = FEW_SUBJECTS } = options;
-  const few = { asks: 'check', subjects: FEW_SUBJECTS, records: 1 } as const;
+  const few = { requestKind: 'check', subjects: FEW_SUBJECTS, records: 1 } as const;
   const many = { ...few, subjects };
   const halos = await servers.halos(HALOS, few);
   const targets = [
@@ -48,15 +48,18 @@ async function bare(
   halos: BudgetTarget,
   context: RunContext,
 ): Promise<BudgetTarget> {
-  const answer = await fetch(`${halos.servers[0]?.url}/api/v1/budgets/load/check`, {
+  const response = await fetch(`${halos.servers[0]?.url}/api/v1/budgets/load/check`, {
     method: 'POST',
     headers: { authorization: `Bearer ${halos.token}`, 'content-type': 'application/json' },
     body: JSON.stringify({ subject: 's0' }),
   });
-  const body = await answer.text();
-  const answerFile = join(context.directory, 'answer.json');
-  writeFileSync(answerFile, JSON.stringify({ headers: chosenHeaders(answer.headers), body }));
+  const body = await response.text();
+  const responseFile = join(context.directory, 'answer.json');
+  writeFileSync(
+    responseFile,
+    JSON.stringify({ headers: applicationHeaders(response.headers), body }),
+  );
   const name = 'bare-uws';
-  const server = await servers.baseline(name, name, ['--answer', answerFile]);
+  const server = await servers.baseline(name, name, ['--answer', responseFile]);
   return { ...halos, name, servers: [server] };
 }

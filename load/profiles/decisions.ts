@@ -120,13 +120,13 @@ async function measured(
 }
 
 async function newGateway(url: string, adminToken: string): Promise<string> {
-  const answer = await fetch(`${url}/api/v1/gateways`, {
+  const response = await fetch(`${url}/api/v1/gateways`, {
     method: 'POST',
     headers: { authorization: `Bearer ${adminToken}`, 'content-type': 'application/json' },
     body: JSON.stringify({ name: 'load' }),
   });
-  const { token } = (await answer.json()) as { token?: string };
-  if (token === undefined) throw new Error(`Failed to create a gateway: ${answer.status}.`);
+  const { token } = (await response.json()) as { token?: string };
+  if (token === undefined) throw new Error(`Failed to create a gateway: ${response.status}.`);
   return token;
 }
 

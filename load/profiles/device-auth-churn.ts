@@ -89,7 +89,7 @@ async function checkAll(url: string, { live, revoked }: ChurnResult): Promise<vo
       credential,
       status: 403,
       code: 'device_revoked',
-      isGuess: false,
+      isFailedAttempt: false,
     })),
   );
 }

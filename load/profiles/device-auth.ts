@@ -7,13 +7,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { digestOf } from '../../src/credentials/secrets.js';
 import {
-  answerHeaders,
   checkedResponses,
   checkRejected,
   DEVICE_AUTH_PATH,
   enrollDevices,
   invalidCredentials,
   type LoadDevice,
+  responseHeaders,
   revokeDevice,
 } from '../data/devices.js';
 import type { ExpectedResponse } from '../generators/generator.js';
@@ -123,7 +123,7 @@ async function checkHalo(
       throw new Error('Two replicas returned different responses for the same credentials.');
     }
     answers = own;
-    const cases = bad.filter(({ isGuess }) => server === guessAt || !isGuess);
+    const cases = bad.filter(({ isFailedAttempt }) => server === guessAt || !isFailedAttempt);
     await checkRejected(server.url, cases);
   }
   return answers;
@@ -139,10 +139,10 @@ async function startTargets(
   const answers = await checkHalo(halo, devices, firstOf(halo.servers));
   context.progress('starting the baselines');
   const constant = firstOf(answers);
-  const answerFile = join(context.directory, 'answer.json');
-  const headers = await answerHeaders(firstOf(halo.servers).url, firstOf(devices.valid));
-  writeFileSync(answerFile, JSON.stringify({ headers, body: constant.body }));
-  const bare = await startBaseline('bare-uws', ['--answer', answerFile], context);
+  const responseFile = join(context.directory, 'answer.json');
+  const headers = await responseHeaders(firstOf(halo.servers).url, firstOf(devices.valid));
+  writeFileSync(responseFile, JSON.stringify({ headers, body: constant.body }));
+  const bare = await startBaseline('bare-uws', ['--answer', responseFile], context);
   const lookUp = await startLookUp(devices.valid, context);
   const urlFile = await databases.create('baseline');
   await databases.fillBaseline('baseline', devices.valid);

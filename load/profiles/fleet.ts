@@ -9,7 +9,7 @@ import type { Format } from '../../src/storage/envelope.js';
 import type { Store } from '../../src/storage/store.js';
 import { eventually } from '../../test/fixtures/programs/halo-server.js';
 import { checkedResponses, DEVICE_AUTH_PATH, type LoadDevice } from '../data/devices.js';
-import { type HttpAnswer, HttpConnections } from '../generators/http-connections.js';
+import { HttpConnections, type HttpResponse } from '../generators/http-connections.js';
 import { OpenLoop } from '../generators/open-loop.js';
 import { FEW_DEVICES, type LoadOptions } from '../harness/options.js';
 import { cpuRatio, type Measured, measureTurns, type Target } from '../harness/rounds.js';
@@ -189,7 +189,7 @@ function reporter(
   return async (durationMs) => {
     // Not `fetch`, whose CPU time would compete with the server's.
     const http = new HttpConnections(new URL(url), REPORT_CONNECTIONS);
-    const pending: Promise<HttpAnswer>[] = [];
+    const pending: Promise<HttpResponse>[] = [];
     const loop = new OpenLoop(devices.length / REPORT_EVERY_SECONDS, () => {
       const body = { kind: 'device', at: new Date().toISOString(), data: FACTS };
       const credential = devices[sent % devices.length]?.credential ?? '';

@@ -1,7 +1,7 @@
 /**
- * `halo-gateway` with authentication, one budget and its call log, compared with a bare proxy and
- * Portkey: CPU time per call at saturation, and latency on one connection. A second gateway checks
- * everything that it can.
+ * `halo-gateway` with authentication, one budget and call records, compared with a bare proxy and
+ * Portkey: CPU time per call at saturation, and latency on one connection. A second gateway has
+ * every optional check enabled.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';

@@ -17,9 +17,9 @@ const HOLDS = 10;
 
 export async function runHolds(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
-  const job = { asks: 'hold', subjects: 1, records: 1 } as const;
+  const job = { requestKind: 'hold', subjects: 1, records: 1 } as const;
   const one = await servers.halos(HALOS, job);
-  const each = { ...job, asks: 'holds', records: HOLDS } as const;
+  const each = { ...job, requestKind: 'holds', records: HOLDS } as const;
   const many = { ...one, name: `batches of ${HOLDS}`, job: each };
   const targets = [one, many, await servers.fastify(job)];
   const measured = await servers.measure(targets);
@@ -44,7 +44,7 @@ export async function runHolds(options: LoadOptions, context: RunContext): Promi
 /** Compares one record per request on both servers, then batches as gateways send them. */
 export async function runUsage(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
-  const job = { asks: 'usage', subjects: 1, records: 1 } as const;
+  const job = { requestKind: 'usage', subjects: 1, records: 1 } as const;
   const one = await servers.halos(HALOS, job);
   const many = { ...one, name: `batches of ${RECORDS}`, job: { ...job, records: RECORDS } };
   const targets = [one, many, await servers.fastify(job)];

@@ -25,7 +25,7 @@ export async function runHook(options: LoadOptions, context: RunContext): Promis
     policy,
   );
   context.onEnd(async () => void (await server.stop()));
-  // As a device has it.
+  // Uses the downloaded program, as a device does.
   const program = join(directory, 'halod.js');
   writeFileSync(program, (await server.call('GET', '/api/v1/halod')).text);
   const { token } = (await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' })).json;
@@ -44,7 +44,8 @@ export async function runHook(options: LoadOptions, context: RunContext): Promis
     times[name].push(performance.now() - startMs);
   };
   context.progress(`running hooks for ${options.durationSeconds} s`);
-  // In turn, so that background load affects all alike. No command repeats, so none is cached.
+  // Alternates the three, so that background load affects them equally. No command repeats, so no
+  // decision is cached.
   for (
     let n = 0, endMs = performance.now() + options.durationSeconds * 1000;
     n === 0 || performance.now() < endMs;

@@ -3,7 +3,7 @@
  * receiving a heartbeat every five seconds.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { KillStreamLot } from '../generators/kill-streams.js';
+import { ConnectionGroup } from '../generators/kill-streams.js';
 import type { LoadOptions } from '../harness/options.js';
 import { machineCpuMs } from '../harness/process-usage.js';
 import type { RunContext } from '../harness/run-context.js';
@@ -28,7 +28,7 @@ export async function runIdleStreams(
   const windowMs = options.durationSeconds * 1000;
   context.progress(`${options.durationSeconds} s without connections`);
   const without = await idle(server, windowMs);
-  const streams = await KillStreamLot.open(context, server.url, adminToken, count);
+  const streams = await ConnectionGroup.open(context, server.url, adminToken, count);
   context.progress(`${options.durationSeconds} s with ${count} connections`);
   const withStreams = await idle(server, windowMs);
   const { streams: left } = await streams.count();

@@ -5,7 +5,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { KillStreamLot } from '../generators/kill-streams.js';
+import { ConnectionGroup } from '../generators/kill-streams.js';
 import { timedKill } from '../generators/stream-clients.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
@@ -37,9 +37,9 @@ export async function runKillFanout(
     near,
     bare,
     adminToken,
-    nearLot: await KillStreamLot.open(context, near.url, adminToken, count),
-    farLot: await KillStreamLot.open(context, far.url, adminToken, FAR_STREAMS),
-    bareLot: await KillStreamLot.open(context, bare.url, undefined, count),
+    nearGroup: await ConnectionGroup.open(context, near.url, adminToken, count),
+    farGroup: await ConnectionGroup.open(context, far.url, adminToken, FAR_STREAMS),
+    bareGroup: await ConnectionGroup.open(context, bare.url, undefined, count),
   };
   context.progress(`${KILLS} kills`);
   const took: Took[] = [];
@@ -87,26 +87,26 @@ interface Fanout {
   readonly near: ServerProcess;
   readonly bare: ServerProcess;
   readonly adminToken: string;
-  readonly nearLot: KillStreamLot;
-  readonly farLot: KillStreamLot;
-  readonly bareLot: KillStreamLot;
+  readonly nearGroup: ConnectionGroup;
+  readonly farGroup: ConnectionGroup;
+  readonly bareGroup: ConnectionGroup;
 }
 
 async function timeKill(fanout: Fanout, name: string): Promise<Took> {
-  const { near, bare, adminToken, nearLot, farLot, bareLot } = fanout;
+  const { near, bare, adminToken, nearGroup, farGroup, bareGroup } = fanout;
   const serverBefore = near.usage().cpuMs;
-  const { cpuMs: clientBefore } = await nearLot.count();
-  const { version, askedMs } = await timedKill(near.url, adminToken, name);
-  const [one, other] = await Promise.all([nearLot.reached(version), farLot.reached(version)]);
+  const { cpuMs: clientBefore } = await nearGroup.count();
+  const { version, requestedMs } = await timedKill(near.url, adminToken, name);
+  const [one, other] = await Promise.all([nearGroup.reached(version), farGroup.reached(version)]);
   const serverCpuMs = near.usage().cpuMs - serverBefore;
   await wait(PAUSE_MS);
   const published = await timedKill(bare.url, '', name);
-  const last = await bareLot.reached(published.version);
+  const last = await bareGroup.reached(published.version);
   await wait(PAUSE_MS);
   return {
-    nearMs: one.lastMs - askedMs,
-    farMs: other.lastMs - askedMs,
-    bareMs: last.lastMs - published.askedMs,
+    nearMs: one.lastMs - requestedMs,
+    farMs: other.lastMs - requestedMs,
+    bareMs: last.lastMs - published.requestedMs,
     serverCpuMs,
     clientCpuMs: one.cpuMs - clientBefore,
   };

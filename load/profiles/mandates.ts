@@ -89,8 +89,8 @@ class Site {
     const count = await this.saturate(
       (sent) => sent < USES_MAX && nowMs() < untilMs,
       async () => {
-        const answer = await this.http.call('POST /api/v1/decisions', this.gatewayToken, body);
-        if (!answer.body.includes('"decision":"allow"')) this.wrong += 1;
+        const response = await this.http.call('POST /api/v1/decisions', this.gatewayToken, body);
+        if (!response.body.includes('"decision":"allow"')) this.wrong += 1;
       },
     );
     await wait(SETTLE_MS);
@@ -137,7 +137,8 @@ export async function runMandates(options: LoadOptions, context: RunContext): Pr
     redeemed: await full.cpuUs({ ...DEPLOY, mandate: await full.register() }, sliceMs),
   });
   context.progress(`a warm-up, then ${rounds} rounds`);
-  // By count, not by time: registration has already warmed up one of the two servers.
+  // Warms up with a fixed number of decisions. The empty server gets twice as many, because
+  // registration has already warmed up the other.
   for (const site of [empty, empty, full]) await site.cpuUs(ordinary, Number.POSITIVE_INFINITY);
   await round();
   const all: Awaited<ReturnType<typeof round>>[] = [];

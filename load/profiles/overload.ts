@@ -185,10 +185,10 @@ class Offer {
   }
 
   percentiles({ kinds }: OverloadResult): Record<`${'accepted' | 'refused'}P99Ms`, number> {
-    const p99Ms = (isRefused: boolean): number => {
+    const p99Ms = (isRejected: boolean): number => {
       const tally = new KindTally();
       for (const [kind, samples] of Object.entries(kinds)) {
-        if (kind.endsWith(', refused') === isRefused) tally.merge({ together: samples });
+        if (kind.endsWith(', refused') === isRejected) tally.merge({ together: samples });
       }
       return tally.rows().at(-1)?.p99Ms ?? Number.NaN;
     };
@@ -249,11 +249,11 @@ async function revokeMeanwhile(
     await wait(REVOCATION_PERIOD_MS);
     if (stop.aborted) break;
     const startedMs = nowMs();
-    const refused = await revokeDevice(url, adminToken, id).then(
+    const hasFailed = await revokeDevice(url, adminToken, id).then(
       () => false,
       () => true,
     );
-    tookMs.push(refused ? Number.POSITIVE_INFINITY : nowMs() - startedMs);
+    tookMs.push(hasFailed ? Number.POSITIVE_INFINITY : nowMs() - startedMs);
   }
   return tookMs;
 }

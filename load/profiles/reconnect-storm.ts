@@ -4,7 +4,7 @@
  * that they are connected and have received what they missed.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { KillStreamLot } from '../generators/kill-streams.js';
+import { ConnectionGroup } from '../generators/kill-streams.js';
 import { nowMs } from '../generators/open-loop.js';
 import { timedKill } from '../generators/stream-clients.js';
 import type { LoadOptions } from '../harness/options.js';
@@ -90,14 +90,14 @@ class Storm {
     private readonly far: ServerProcess,
     private readonly adminToken: string,
     readonly databases: LoadDatabases,
-    private readonly lot: KillStreamLot,
+    private readonly lot: ConnectionGroup,
   ) {}
 
   static async begin(options: LoadOptions, context: RunContext, count: number): Promise<Storm> {
     const { servers, adminToken, databases } = await startOnPostgres(options, context, 2);
     const [near, far] = servers;
     if (near === undefined || far === undefined) throw new Error('Two replicas are needed.');
-    const lot = await KillStreamLot.open(context, near.url, adminToken, count);
+    const lot = await ConnectionGroup.open(context, near.url, adminToken, count);
     const storm = new Storm(near, far, adminToken, databases, lot);
     context.onEnd(() => storm.near.stop());
     const { version, epoch } = await timedKill(far.url, adminToken, 'before');

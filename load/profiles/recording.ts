@@ -1,4 +1,6 @@
-/** What call records cost a gateway and its server: CPU time per call, and memory over time. */
+/**
+ * The cost of call records to a gateway and its server: CPU time per call, and memory over time.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -22,7 +24,9 @@ const BODY = JSON.stringify({
 });
 /** Code that runs once per call is fully optimized only after some ten thousand calls. */
 const WARM_UP_MS = 9_000;
-/** A batch is sent after a second, and its cost belongs to the round that filled it. */
+/**
+ * A batch is sent after a second. Waiting for it attributes its cost to the round that filled it.
+ */
 const DELIVERY_MS = 1_300;
 const RECORDED_WITHIN_MS = 15_000;
 const HEAP_SAMPLES = 40;

@@ -9,7 +9,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { ROWS_MAX } from '../../src/actors/control/reports/state.js';
 import { REPORTERS } from '../../src/client/assignment.js';
 import { DEVICE_AUTH_PATH, enrollDevices, postJson } from '../data/devices.js';
-import { type HttpAnswer, HttpConnections } from '../generators/http-connections.js';
+import { HttpConnections, type HttpResponse } from '../generators/http-connections.js';
 import { nowMs } from '../generators/open-loop.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
@@ -30,7 +30,7 @@ const RELEASES = `releases:
 `;
 /** Fifty times the default rate, so that even a short slice contains ticks. */
 const TICK_MS = 100;
-/** Per round: one for each kind of request. */
+/** Measurements per round: three pairs. */
 const SLICES = 6;
 
 type Call = readonly [request: string, body?: object];
@@ -68,7 +68,10 @@ class Site {
     }
   }
 
-  /** Sends on every connection while `more` allows it. `callOf` gets a number that increases. */
+  /**
+   * Sends on every connection while `more` returns true. `callOf` gets an increasing serial number.
+   * Returns the latencies.
+   */
   async saturate(
     more: (count: number) => boolean,
     callOf: (serial: number) => Call,
@@ -123,7 +126,7 @@ class Site {
     return this.server.stop();
   }
 
-  private send([request, sent]: Call, token: string): Promise<HttpAnswer> {
+  private send([request, sent]: Call, token: string): Promise<HttpResponse> {
     return this.http.call(request, token, sent);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The requests of the Spend, Activity, person, agent and team screens on 400 days of totals and a
- * thousand calls per user, and admissions while the largest report runs without a pause.
+ * Times the requests of the Spend, Activity, user, agent and team screens, with 400 days of totals
+ * and a thousand calls per user. Also measures admissions while the largest report runs
+ * continuously.
  */
 
 import { CallDocuments } from '../../src/actors/spending/calls/call-documents.js';
@@ -111,7 +112,7 @@ export async function runReports(options: LoadOptions, context: RunContext): Pro
     progress(`${path}: ${times.at(-1)?.toFixed(0)} ms, ${cpuMs() - beforeMs} ms of CPU time`);
   }
   const largestMs = times.pop() ?? 0;
-  const measured = await admissionsBeside(() => timed(LARGEST), {
+  const measured = await measureAdmissions(() => timed(LARGEST), {
     ...{ server, adminToken, credential: device?.credential ?? '', options, progress },
   });
   const p99Ratio = (measured[0]?.p99Ms ?? 0) / (measured[1]?.p99Ms ?? 0);
@@ -130,8 +131,8 @@ interface Site extends Pick<RunContext, 'progress'> {
   readonly options: LoadOptions;
 }
 
-/** Admissions with reports running, then without. */
-async function admissionsBeside(report: () => Promise<unknown>, site: Site) {
+/** Measures admissions with and without concurrent reports, in that order of results. */
+async function measureAdmissions(report: () => Promise<unknown>, site: Site) {
   const { server, adminToken, credential, options, progress } = site;
   const { url } = server;
   const gateways = `${url}/api/v1/gateways`;

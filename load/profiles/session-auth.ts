@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
+  applicationHeaders,
   checkedResponses,
-  chosenHeaders,
   DEVICE_AUTH_PATH,
   enrollDevices,
 } from '../data/devices.js';
@@ -89,11 +89,11 @@ async function startTargets(
   const answers = await checkedUsers(server.url, people);
   const { headers } = await checkSession(server.url, person.secret);
   const [{ body, user, device } = { body: '', user: '', device: '' }] = answers;
-  const answerFile = join(context.directory, 'answer.json');
-  writeFileSync(answerFile, JSON.stringify({ headers: chosenHeaders(headers), body }));
-  const bare = await startBaseline('bare-uws', ['--answer', answerFile], context);
+  const responseFile = join(context.directory, 'answer.json');
+  writeFileSync(responseFile, JSON.stringify({ headers: applicationHeaders(headers), body }));
+  const bare = await startBaseline('bare-uws', ['--answer', responseFile], context);
   return [
-    { name: HALOS, servers, answers, asks: 'people' },
+    { name: HALOS, servers, answers, requestKind: 'people' },
     {
       name: 'device-auth',
       servers,
@@ -104,7 +104,7 @@ async function startTargets(
       name: 'bare-uws',
       servers: [bare],
       answers: answers.map(({ credential }) => ({ credential, body, user, device })),
-      asks: 'people',
+      requestKind: 'people',
     },
   ];
 }

@@ -14,7 +14,7 @@ export async function runShadowReserve(
   context: RunContext,
 ): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
-  const update = await servers.fastify({ asks: 'hold', subjects: 1, records: 1 });
+  const update = await servers.fastify({ requestKind: 'hold', subjects: 1, records: 1 });
   const targets = [await servers.shadow(HALOS), update];
   const measured = await servers.measure(targets);
   const miscounted = await servers.miscounted(targets);

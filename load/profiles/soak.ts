@@ -13,7 +13,7 @@ import { enrollDevices } from '../data/devices.js';
 import { seedSessions } from '../data/sessions.js';
 import { runScenario, SOAK_POLICY, type SoakFleet } from '../data/soak-scenarios.js';
 import { credentialHeader } from '../generators/generator.js';
-import { allAnswered, OpenLoop } from '../generators/open-loop.js';
+import { awaitResponses, OpenLoop } from '../generators/open-loop.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type LoadReport, reportOf, verdict } from '../report/report.js';
@@ -54,7 +54,7 @@ export async function runSoak(options: LoadOptions, context: RunContext): Promis
         running -= 1;
       });
   }).run(durationMs);
-  await allAnswered(() => running);
+  await awaitResponses(() => running);
   const lines = readFileSync(heapFile, 'utf8').trim().split('\n');
   const samples = lines.map((line) => JSON.parse(line) as HeapSample);
   const ofFirst = samples.filter(({ pid }) => pid === halo.servers[0]?.ready.pid);

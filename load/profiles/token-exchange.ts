@@ -9,7 +9,7 @@ import { exchangeForm, type Form } from '../../test/fixtures/agents/issuer.js';
 import { PROVIDER_CLIENT } from '../../test/fixtures/agents/open-id-provider.js';
 import { agentSite } from '../../test/fixtures/agents/site.js';
 import type { LoadResult } from '../generators/generator.js';
-import { type HttpAnswer, HttpConnections } from '../generators/http-connections.js';
+import { HttpConnections, type HttpResponse } from '../generators/http-connections.js';
 import type { LoadOptions } from '../harness/options.js';
 import {
   cpuRatio,
@@ -33,7 +33,10 @@ interface Target extends Measurable {
   form(): Promise<Form>;
 }
 
-/** A faster server ends its round early, which changes no rate. */
+/**
+ * Requests signed in advance per ms of a round. A faster server runs out and ends its round early,
+ * which does not affect the measured rate.
+ */
 const PREPARED_PER_MS = 8;
 const ROWS_PER_COMMIT = 2_000;
 
@@ -138,7 +141,7 @@ async function requestTokens(
   const client = async (_: unknown, index: number): Promise<void> => {
     while (requests.length > 0 && performance.now() - startMs < durationMs) {
       const [request = '', sentMs] = [requests.pop(), performance.now()];
-      const { status, body } = await new Promise<HttpAnswer>((answered) => {
+      const { status, body } = await new Promise<HttpResponse>((answered) => {
         pools[index % pools.length]?.send({ text: () => request, answered });
       });
       latency.record((performance.now() - sentMs) * 1000);

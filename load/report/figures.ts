@@ -1,6 +1,9 @@
 /** Formats numbers and tables for a terminal. */
 
-/** Integers and large values get no decimals, values below 0.1 two digits, others two decimals. */
+/**
+ * No decimals for integers and from 1,000 up, two significant digits below 0.1, and otherwise two
+ * decimals.
+ */
 export function figure(value: number): string {
   if (Number.isInteger(value) || Math.abs(value) >= 1000) return value.toFixed(0);
   return Math.abs(value) < 0.1 ? value.toPrecision(2) : value.toFixed(2);

@@ -36,7 +36,7 @@ const RETRY_DELAY_MS = 500;
 /** A server that counts usage, and the requests to send it. */
 export interface BudgetTarget extends Measurable {
   readonly token: string;
-  readonly job: Pick<BudgetsJob, 'asks' | 'subjects' | 'records'>;
+  readonly job: Pick<BudgetsJob, 'requestKind' | 'subjects' | 'records'>;
 }
 
 /** One run's servers. All stop when the run ends. */
@@ -107,7 +107,12 @@ export class BudgetServers {
     const ready = { directory, readyWithinMs: READY_WITHIN_MS };
     const server = await ServerProcess.start({ name, script, args, ...ready });
     context.onEnd(() => server.stop());
-    return { name, servers: [server], token, job: { asks: 'reserve', subjects: 1, records: 1 } };
+    return {
+      name,
+      servers: [server],
+      token,
+      job: { requestKind: 'reserve', subjects: 1, records: 1 },
+    };
   }
 
   /** Starts Fastify, which runs one statement per hold, record or check. */
@@ -163,7 +168,7 @@ export class BudgetServers {
     for (const { servers, token, job } of targets) {
       const url = servers.at(-1)?.url;
       const { used } =
-        job.asks === 'reserve'
+        job.requestKind === 'reserve'
           ? await shadowUsage(`${url}/api/v1/shadow-budget`, token)
           : await postJson<Used>(`${url}/api/v1/budgets/load/check`, { subject: 's0' }, token);
       difference += Math.abs(used - (this.answered.get(token) ?? 0));
@@ -177,8 +182,8 @@ interface Used {
 }
 
 async function shadowUsage(url: string, token: string): Promise<Used> {
-  const answer = await fetch(url, { headers: { authorization: `Bearer ${token}` } });
-  return (await answer.json()) as Used;
+  const response = await fetch(url, { headers: { authorization: `Bearer ${token}` } });
+  return (await response.json()) as Used;
 }
 
 /** Reports a usage of 1 per subject. Batches are idempotent, so retries are safe. */

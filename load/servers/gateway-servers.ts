@@ -33,11 +33,13 @@ export interface GatewayServers {
   readonly gatewayToken: string;
   /** One per connection, each for a different user. */
   readonly credentials: readonly string[];
-  /** Posts `body`, or else gets the path below `/api/v1`. The default token is an admin's. */
+  /**
+   * Calls a path below `/api/v1`: a POST with `body`, or else a GET. Defaults to the admin token.
+   */
   api(path: string, body?: object, token?: string): Promise<Record<string, string>>;
   /** Starts another gateway; `config` replaces top-level keys. */
   addGateway(name: string, config: object): Promise<ServerProcess>;
-  /** The total charged to those users, including holds. */
+  /** The total charged to the users of `credentials`, including holds. */
   spent(): Promise<number>;
   /** Starts another program of `load/baselines`. */
   baseline(name: string, ...args: string[]): Promise<ServerProcess>;

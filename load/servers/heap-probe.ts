@@ -26,7 +26,10 @@ setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 const periodMs = Number(settings.get('periodMs'));
-/** On a busy machine, collections at a fixed rate would leave the thread no time for its work. */
+/**
+ * The minimum pause, as a multiple of the last collection's duration. On a busy machine, a fixed
+ * period would leave the thread no time for its work.
+ */
 const PAUSE_PER_COLLECTION_TIME = 10;
 
 function takeSample(): void {

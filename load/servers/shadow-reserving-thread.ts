@@ -1,4 +1,7 @@
-/** The HTTP thread of `shadow-reserving.ts`: real calls would cost more than the measured work. */
+/**
+ * The HTTP thread of `shadow-reserving.ts`. It calls no model, which would cost more than the
+ * reservation that is being measured.
+ */
 import { serveShadowFront } from '../../src/shadow/serve-front.js';
 import { Worker } from '../../src/shadow/worker.js';
 

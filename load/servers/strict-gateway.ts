@@ -24,7 +24,7 @@ export interface StrictGateway {
   readonly tokens: readonly string[];
 }
 
-/** What the server needs for it: each user owns an agent, and all are in one team. */
+/** The server configuration for that gateway: each user owns an agent, and all are in one team. */
 export function strictExtras(directory: string, users: readonly string[]): GatewayExtras {
   const keyFile = join(directory, 'token-key.pem');
   writeFileSync(keyFile, newTokenKeyPem());

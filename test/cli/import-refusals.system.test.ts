@@ -195,8 +195,8 @@ t.test('any corrupted byte is rejected', async (t) => {
     changed[at] = (changed[at] ?? 0) ^ (1 << below(8));
     writeFileSync(path, changed);
     const { exitCode, err } = await importFrom(dataDir);
-    const isRefused = exitCode === 3 && /\((damaged|incompatible|chain_invalid)\)/.test(err);
-    if (!isRefused) t.fail(`seed ${seed}: byte ${at} of ${path}: ${exitCode} ${err}`);
+    const isRejected = exitCode === 3 && /\((damaged|incompatible|chain_invalid)\)/.test(err);
+    if (!isRejected) t.fail(`seed ${seed}: byte ${at} of ${path}: ${exitCode} ${err}`);
     writeFileSync(path, bytes);
   }
   appendFileSync(fileIn(dataDir, '', -2), '01234567 [17');

@@ -118,7 +118,7 @@ t.test('a personal entry can be limited to teams', async (t) => {
   await until('the token', mayRunCodex);
 });
 
-t.test('the fallback is flagged, and a new price spares a running call', async (t) => {
+t.test('a fallback price is flagged, and a running call keeps its price', async (t) => {
   const flagged = async (code: string): Promise<string> =>
     (await setup.admin('GET', '/overview')).problems.find((one: any) => one.code === code)?.detail;
   const priceOf = async () =>

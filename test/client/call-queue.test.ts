@@ -17,7 +17,7 @@ const callOf = (microusd: number, user = 'ann'): CallRecord => ({
   ...{ requestId: `req_${microusd}`, at, kind: 'model', outcome: 'ok', user, microusd },
 });
 
-/** Counts each batch once. Like a released replica, it has no route for calls until it is told. */
+/** Counts each batch once. Like an older replica, it has no calls route until `hasRoute` is set. */
 async function startServer(t: Test) {
   const batches = { usage: new Map<string, any[]>(), calls: new Map<string, any[]>() };
   const state = { hasRoute: false };

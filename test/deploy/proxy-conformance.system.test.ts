@@ -1,4 +1,4 @@
-/** What every shipped proxy configuration must do, run against each real proxy. */
+/** Conformance tests for every shipped proxy configuration, run against the real proxies. */
 import t, { type Test } from 'tap';
 import { freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { hasNginx } from '../fixtures/http/nginx.js';

@@ -122,7 +122,7 @@ async function stopHalos(signal: NodeJS.Signals = 'SIGINT'): Promise<void> {
   if (up?.kill(signal)) await once(up, 'close');
 }
 
-/** What the console's command does once it has downloaded `halod`. */
+/** Enrolls the laptop as the console's command does after downloading `halod`. */
 async function enroll(): Promise<void> {
   const { json } = await browser.open(`${origin}/api/v1/me/enrollment-tokens`, {
     method: 'POST',

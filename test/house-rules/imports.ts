@@ -160,7 +160,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
   [/^uWebSockets\.js$/, ['src/http/']],
   [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/cli/demo/']],
   // Log files belong to the file backend. Migrations, configuration and exports are read elsewhere.
-  // The first two write to descriptors that are already open.
+  // `log-lines.ts` and `fsync.ts` only use descriptors that are already open.
   [
     /^(node:)?fs($|\/)/,
     [

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import {
-  answerHeaders,
   checkedResponses,
   checkRejected,
   DEVICE_AUTH_PATH,
   invalidCredentials,
+  responseHeaders,
 } from '../../load/data/devices.js';
 import { LoadDatabases } from '../../load/servers/databases.js';
 import { ServerProcess } from '../../load/servers/server-process.js';
@@ -35,20 +35,20 @@ t.test('bare uWebSockets.js returns the constant response with only its headers'
     ['x-halo-user', user],
     ['x-request-id', 'a-1'],
   ];
-  const answerFile = join(directory, 'answer.json');
+  const responseFile = join(directory, 'answer.json');
   const body = JSON.stringify({ device: { id, user } });
-  writeFileSync(answerFile, JSON.stringify({ headers, body }));
+  writeFileSync(responseFile, JSON.stringify({ headers, body }));
   const server = await ServerProcess.start({
     name: 'bare-uws',
     script: scriptOf('bare-uws'),
-    args: ['--answer', answerFile],
+    args: ['--answer', responseFile],
     directory,
     readyWithinMs: 15_000,
   });
   t.same(await checkedResponses(server.url, [device!]), [
     { credential: device!.credential, device: id, user, body },
   ]);
-  t.same(await answerHeaders(server.url, device!), headers);
+  t.same(await responseHeaders(server.url, device!), headers);
   const usage = server.usage();
   t.ok(usage.cpuMs > 0 && usage.rssBytes > 1e6, 'resource usage is measurable');
   await server.stop();
@@ -73,7 +73,7 @@ t.test('the lookup baseline recognizes each device and responds like Halos', asy
   });
   t.equal((await checkedResponses(server.url, devices)).length, devices.length);
   const [first] = devices;
-  const headers = await answerHeaders(server.url, first!);
+  const headers = await responseHeaders(server.url, first!);
   t.same(headers.map(([name]) => name).sort(), [
     'cache-control',
     'content-type',
@@ -81,7 +81,7 @@ t.test('the lookup baseline recognizes each device and responds like Halos', asy
     'x-halo-user',
     'x-request-id',
   ]);
-  const [one, other] = await Promise.all([0, 1].map(() => answerHeaders(server.url, first!)));
+  const [one, other] = await Promise.all([0, 1].map(() => responseHeaders(server.url, first!)));
   t.not(one!.at(-1)?.[1], other!.at(-1)?.[1], 'request ids are unique');
   for (const authorization of ['', `Bearer ${mintSecret('device', systemRandom)}`]) {
     const answer = await fetch(server.url + DEVICE_AUTH_PATH, { headers: { authorization } });
@@ -122,18 +122,18 @@ t.test('Fastify looks up each credential in its table and rejects unknown ones',
 
 t.test('an incorrect response or a false accept stops a run before it measures', async (t) => {
   const directory = t.testdir({});
-  const answerFile = join(directory, 'answer.json');
+  const responseFile = join(directory, 'answer.json');
   const [one, other] = devices;
   const headers = [
     ['x-halo-device', one!.id],
     ['x-halo-user', one!.user],
   ];
   const body = JSON.stringify({ device: { id: one!.id, user: one!.user } });
-  writeFileSync(answerFile, JSON.stringify({ headers, body }));
+  writeFileSync(responseFile, JSON.stringify({ headers, body }));
   const server = await ServerProcess.start({
     name: 'bare-uws',
     script: scriptOf('bare-uws'),
-    args: ['--answer', answerFile],
+    args: ['--answer', responseFile],
     directory,
     readyWithinMs: 15_000,
   });

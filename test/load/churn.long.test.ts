@@ -23,8 +23,8 @@ t.test('an acknowledged change applies to all later requests', async (t) => {
   const fleet = new ChurnFleet(devices.slice(0, 2), 2);
   const known = fleet.pick(0)!;
   const yes = allowed(known.device);
-  t.equal(faultOf(known, known.standing, yes), '');
-  t.not(faultOf(known, known.standing, refused), '', 'rejecting a live device is a fault');
+  t.equal(faultOf(known, known.state, yes), '');
+  t.not(faultOf(known, known.state, refused), '', 'rejecting a live device is a fault');
   t.not(faultOf(known, 'live', allowed(devices[5]!)), '', 'a wrong identity is a fault');
   fleet.revoking(known);
   for (const sentAs of ['live', 'being-revoked'] as const) {

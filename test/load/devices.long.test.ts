@@ -60,7 +60,7 @@ t.test('a rejection must match in status and code', async (t) => {
     credential: 'x',
     status: 401,
     code: 'device_unknown',
-    isGuess: true,
+    isFailedAttempt: true,
   };
   const answer = { ...right, status: 401, body: { code: 'device_unknown' } };
   await checkRejected(await serve(t, answer), [invalid]);

@@ -19,7 +19,7 @@ const CONNECTIONS = 8;
 const DURATION_MS = 300;
 const DURATION_MAX_MS = 64 * DURATION_MS;
 /** Enough for each connection to cycle through its credentials several times. */
-const ANSWERS_MIN = 200;
+const RESPONSES_MIN = 200;
 const answers: ExpectedResponse[] = Array.from({ length: 40 }, (_, index) => ({
   credential: `credential-${index}`,
   device: `dev_${index}`,
@@ -73,7 +73,7 @@ async function runForLongEnough(t: Test, generator: Generator): Promise<Run> {
   for (let durationMs = DURATION_MS; ; durationMs *= 4) {
     const [left, right] = [await serve(t), await serve(t)];
     const result = await generator.run({ ...job(left.url, right.url), durationMs });
-    const isEnough = result.answered > ANSWERS_MIN;
+    const isEnough = result.answered > RESPONSES_MIN;
     if (isEnough || durationMs >= DURATION_MAX_MS) {
       return { result, durationMs, seen: [left.seen, right.seen] };
     }
@@ -89,7 +89,7 @@ async function runWithFault(
   for (let durationMs = DURATION_MS; ; durationMs *= 4) {
     const { url, seen } = await serve(t, fault);
     const result = await generator.run({ ...job(url), durationMs });
-    if (seen.requests > ANSWERS_MIN || durationMs >= DURATION_MAX_MS) return { result, seen };
+    if (seen.requests > RESPONSES_MIN || durationMs >= DURATION_MAX_MS) return { result, seen };
   }
 }
 
@@ -144,7 +144,7 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     const { result, durationMs, seen } = await runForLongEnough(t, generator);
     const [left, right] = seen;
     t.match(result, { errors: 0, wrong: 0, firstWrong: '' });
-    t.ok(result.answered > ANSWERS_MIN, `${result.answered} answers`);
+    t.ok(result.answered > RESPONSES_MIN, `${result.answered} answers`);
     const { elapsedMs } = result;
     t.ok(elapsedMs > 0.8 * durationMs && elapsedMs < durationMs + 5_000, `took ${elapsedMs} ms`);
     t.ok(result.generatorCpuMs > 0);

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { HttpConnections } from '../../load/generators/http-connections.js';
-import { allAnswered, nowMs, OpenLoop } from '../../load/generators/open-loop.js';
+import { awaitResponses, nowMs, OpenLoop } from '../../load/generators/open-loop.js';
 import { LatencyHistogram, percentileOf, seededFractions } from '../../load/report/statistics.js';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
@@ -63,7 +63,7 @@ t.test('a server stall counts against every request that was due during it', asy
     });
   });
   await loop.run(1_000);
-  await allAnswered(() => out);
+  await awaitResponses(() => out);
   t.equal(latency.count, 400);
   // 120 requests were due within 300 ms: half of them waited for more than half of it.
   t.ok(latency.percentile(84) > 100_000, `p84 is ${latency.percentile(84)} µs`);
@@ -84,7 +84,7 @@ t.test('a fragmented response is reassembled, and the connection is reused', asy
     connections.send({ text: () => GET, answered: ({ body }) => bodies.push(body) });
   }
   t.equal(connections.inLine, 2, 'one in flight, two queued');
-  await allAnswered(() => 3 - bodies.length);
+  await awaitResponses(() => 3 - bodies.length);
   t.same(bodies, ['0123456789', '0123456789', '0123456789']);
   t.equal(ports.size, 1);
 });
@@ -102,7 +102,7 @@ t.test('a broken connection fails its request, and a new one takes over', async 
   for (let index = 0; index < 2; index += 1) {
     connections.send({ text: () => GET, answered: ({ status }) => statuses.push(status) });
   }
-  await allAnswered(() => 2 - statuses.length);
+  await awaitResponses(() => 2 - statuses.length);
   t.same(statuses, [0, 200]);
 });
 

@@ -94,7 +94,7 @@ t.test('a run without responses fails', async (t) => {
   t.notOk(isOk(deviceAuthVerdicts(all, options), false));
 });
 
-t.test('the ratio to the limit depends on backend and connections', async (t) => {
+t.test('the CPU target depends on the backend and the number of connections', async (t) => {
   const misses = (ratio: number, changes: Partial<LoadOptions>): boolean => {
     const cpuUs = 6 * ratio;
     const halos = { serverCpuUs: cpuUs, roundsCpuUs: [cpuUs, cpuUs, cpuUs] };

@@ -1,4 +1,4 @@
-/** `teams.yaml`, budgets with `per`, and the warnings about who a policy misses. */
+/** `teams.yaml`, budgets with `per`, and the warnings about principals that a policy misses. */
 import t from 'tap';
 import { workloadsFile } from '../../src/actors/identity/agents/settings.js';
 import { budgetsFile } from '../../src/actors/spending/budgets/settings.js';

@@ -21,7 +21,7 @@ const [results = '', ...names] = process.argv.slice(2);
 const subtest = root.test.bind(root);
 const fail = root.fail.bind(root);
 
-/** Test files call these on tap's root test. They apply to the running file instead. */
+/** Test files call these methods on tap's root test. They are redirected to the file's subtest. */
 const REDIRECTED = [
   ...(['test', 'before', 'beforeEach', 'afterEach', 'teardown'] as const),
   ...(['testdir', 'comment', 'pass', 'fail'] as const),

@@ -139,7 +139,8 @@ t.test('the daemon waits as long as Retry-After specifies', async (t) => {
   const running = machine.run(['run'], { stopSignal: () => stop.signal });
   await eventually(() => timesMs.length >= 2, WITHIN_MS, 'a retry').finally(() => stop.abort());
   await running;
-  // 400 ms on the machine's clock, and 20 ms without the header. Load only makes it longer.
+  // On the machine's fast clock, 200 s is 400 ms and the default backoff is 20 ms. Load only adds
+  // time.
   t.ok(timesMs[1]! - timesMs[0]! > 300);
 });
 

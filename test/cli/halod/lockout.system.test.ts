@@ -75,7 +75,8 @@ for (const [isCrash, skipsOverlap] of [
     network.skipsOverlap = skipsOverlap;
     const steps = new Set<string>();
     const machine = await enrolled();
-    // Six reports a minute would need a device per step. Rotation does not depend on them.
+    // Reports are mocked: they are limited to six a minute per device, and rotation does not depend
+    // on them.
     const body = JSON.stringify({ posture: 'unknown', reasons: [] });
     network.canned = (path) => (path === '/reports' ? { status: 200, body } : undefined);
     for (let at = 1; ; at += 1) {
