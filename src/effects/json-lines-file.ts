@@ -26,7 +26,7 @@ interface OpenFile {
   readonly handle: FileHandle;
   readonly device: number;
   readonly inode: number;
-  /** Keys of the lines near the end, and of what was written since. */
+  /** Keys of the lines in the file's tail after opening; then only those of the last batch. */
   keys: Set<string>;
 }
 
@@ -39,7 +39,9 @@ export class JsonLinesFile {
     private readonly keyOf: (text: string) => string | undefined,
   ) {}
 
-  /** Resolves once all lines are durable. Skips lines that are already in the file. */
+  /**
+   * Resolves once all lines are durable. Skips lines in `keys`, so a retried batch is written once.
+   */
   async append(lines: readonly JsonLine[]): Promise<void> {
     try {
       const file = await this.current();
@@ -102,7 +104,7 @@ export class JsonLinesFile {
     }
     const end = tail.lastIndexOf(LINE_FEED) + 1;
     const last = tail.toString('utf8', end);
-    // Only incomplete JSON counts as torn. A complete line, or one that is not JSON, is kept.
+    // A line is torn if it starts like a JSON object but has no readable key. Any other is kept.
     const isTorn = last.startsWith('{') && this.keyOf(last) === undefined;
     if (isTorn) await handle.truncate(from + end);
     else if (last !== '') await handle.appendFile('\n');

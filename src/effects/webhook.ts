@@ -11,11 +11,11 @@ import type { HostLookup } from './host-lookup.js';
 import { sendPinned } from './pinned-request.js';
 
 /** The same for every delivery attempt of an event. */
-export const EVENT_ID_HEADER = 'x-halo-event-id';
+const EVENT_ID_HEADER = 'x-halo-event-id';
 /** Seconds since the Unix epoch. The signature covers it. */
-export const TIMESTAMP_HEADER = 'x-halo-timestamp';
+const TIMESTAMP_HEADER = 'x-halo-timestamp';
 /** `v1=` and hex digits. During secret rotation there are two, separated by a comma. */
-export const SIGNATURE_HEADER = 'x-halo-signature';
+const SIGNATURE_HEADER = 'x-halo-signature';
 
 export interface WebhookTarget {
   /** `https:`, or `http:` where private addresses are allowed. */

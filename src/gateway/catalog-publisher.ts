@@ -12,9 +12,9 @@ import type { FailingProvider } from './models/provider-health.js';
 const CHECK_MS = 1_000;
 /** The server keeps a catalog for 20 minutes. */
 const REFRESH_MS = 5 * 60_000;
-/** After a failure. An older server lacks the route until it is upgraded. */
+/** Retry delay after a failure. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 10_000;
-/** A provider that fails now and then must not cause a write each second. */
+/** How often provider health is sampled, so that a flapping one causes no write per second. */
 const HEALTH_MS = 5_000;
 const CALL_MS = 5_000;
 

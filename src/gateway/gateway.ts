@@ -36,13 +36,13 @@ import { ShadowQueue } from './models/shadow-queue.js';
  */
 const CUT_MS = 500;
 const FLUSH_MS = 2_000;
-/** How long `stop` can take beyond its grace. */
+/** How long `stop` can take beyond its grace period. */
 export const STOP_EXTRA_MS = CUT_MS + FLUSH_MS;
 
 export interface GatewayParts {
   readonly config: GatewayConfig;
   readonly serverUrls: readonly string[];
-  /** Reads the gateway token. It is called again after a rejection. */
+  /** Reads the gateway token. It is called again if the server rejects the token. */
   readonly token: () => Promise<string>;
   readonly usageDir: string;
   readonly limits: Limits;
@@ -54,7 +54,7 @@ export interface GatewayParts {
   readonly spans?: SpanSink | undefined;
 }
 
-/** The routes of one version of the configuration. A replaced one serves its calls to their end. */
+/** The routes of one version of the configuration. A replaced one finishes its running calls. */
 interface Generation {
   readonly models: ModelRoutes;
   readonly mcp: McpRoutes;
@@ -97,7 +97,7 @@ export class Gateway {
       spans: parts.spans,
       clock,
     });
-    const metrics = new GatewayMetrics([], []);
+    const metrics = new GatewayMetrics();
     const resolve = parts.resolve ?? systemResolver;
     const egress = following(() => this.config.egress);
     this.egress = new EgressProxy({ ...parts, admission, recorder, metrics, egress, resolve });
@@ -189,7 +189,7 @@ export class Gateway {
     await Promise.all([this.admission.kills.ready(), this.releases?.ready()]);
   }
 
-  /** Publishes the catalog now, and from now on. Call it after `listen`. */
+  /** Publishes the catalog now and then periodically. Call it after `listen`. */
   publish(): Promise<void> {
     return this.publisher.start(this.url);
   }
@@ -209,7 +209,7 @@ export class Gateway {
     });
   }
 
-  /** Lets calls finish within the grace, then cuts and settles the rest. */
+  /** Lets calls finish within the grace period, then aborts and settles the rest. */
   async stop(graceMs: number): Promise<void> {
     const retry = { 'retry-after': '1' };
     const reason = new Rejection('shutting_down', 'The gateway is shutting down.', retry);
@@ -231,7 +231,7 @@ function closeGeneration({ models, mcp, shadow }: Generation): Promise<unknown> 
   return Promise.all([models.close(), mcp.close(), shadow?.close()]);
 }
 
-/** A view whose fields are always those of the current settings. */
+/** An object whose getters always return the current settings, so that it follows reloads. */
 function following<Settings extends object>(current: () => Settings): Settings {
   const fields = Object.keys(current()) as (keyof Settings)[];
   const getters = fields.map((field) => [field, { enumerable: true, get: () => current()[field] }]);

@@ -17,7 +17,7 @@ export const LIMITS = {
   silenceMs: 15 * 60_000,
   /** How often a running call's credential is authenticated again. */
   recheckMs: 30_000,
-  /** The precision of the three times above. */
+  /** How often `callMs`, `silenceMs` and `recheckMs` are checked. */
   sweepMs: 1_000,
   /** How long a call waits while other calls' holds fill a budget, and how many calls can. */
   waitMs: 30_000,

@@ -1,4 +1,7 @@
-/** The gateway's Prometheus metrics. Labels come from the configuration, never from a request. */
+/**
+ * The gateway's Prometheus metrics. Label values are bounded: they come from the configuration,
+ * apart from up to `SERVED_MAX` model names that patterns have served.
+ */
 import type { CallCounts, UsageCounts } from '../client/gateway.js';
 import type { Labels, MetricFamily } from '../http/metrics/families.js';
 import { Histogram } from '../runtime/histogram.js';
@@ -6,7 +9,7 @@ import type { Model } from './config/config.js';
 import { ERROR_STATUS, type ErrorCode } from './errors.js';
 import type { Charge } from './models/charge.js';
 
-/** From a local model to one that reasons for minutes. */
+/** Covers everything from a local model to one that reasons for minutes. */
 const FIRST_BYTE_BOUNDS_MS = [50, 100, 250, 500, 1e3, 2.5e3, 5e3, 10e3, 30e3, 60e3, 180e3, 600e3];
 
 export interface Readings {
@@ -21,7 +24,7 @@ export interface Readings {
   readonly shadowJobs: Readonly<Record<string, number>>;
 }
 
-/** Further models count under their pattern. */
+/** Models beyond this number are counted under their pattern's label. */
 const SERVED_MAX = 200;
 
 class ModelCounts {
@@ -46,10 +49,6 @@ export class GatewayMetrics {
   private readonly failovers = new Map<string, number>();
   private readonly tunnels = new Map([['ok', 0]]);
   private readonly tunnelBytes = { sent: 0, received: 0 };
-
-  constructor(models: Iterable<Model>, mcpServers: Iterable<{ readonly name: string }>) {
-    this.declare(models, mcpServers);
-  }
 
   /** Adds the series of a new configuration. Existing ones keep counting. */
   declare(models: Iterable<Model>, mcpServers: Iterable<{ readonly name: string }>): void {

@@ -22,7 +22,7 @@ export interface GatewayOptions {
 }
 
 /** What `init` writes, and what the other commands read by default. */
-export const CONFIG_FILE_DEFAULT = 'gateway.yaml';
+const CONFIG_FILE_DEFAULT = 'gateway.yaml';
 const LISTEN_DEFAULT = '127.0.0.1:8100';
 const METRICS_LISTEN_DEFAULT = '127.0.0.1:9466';
 /** Leaves time to settle within the 30 seconds that Kubernetes allows by default. */

@@ -61,7 +61,8 @@ export function firstPublishedPrice(
 }
 
 /**
- * Merges several long-context price steps into one, with the lowest threshold and the last prices.
+ * Merges several long-context price steps into one, with the lowest threshold and the highest
+ * prices.
  */
 function tierOf(prices: ModelPrice): TierEntry {
   const starts = Object.values(prices).flatMap((price) =>

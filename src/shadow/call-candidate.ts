@@ -99,7 +99,7 @@ async function rejectionOf(
   clock: Clock,
 ): Promise<Omit<CallResult, 'latencyMs'>> {
   const { status, headers } = response;
-  // The status decides, even if the body is too long or cut off.
+  // Classify by the status alone, so an oversized or truncated body is ignored.
   const body = await readText(response, ERROR_BYTES_MAX).catch(() => '');
   return {
     failure: status >= 500 ? 'server_error' : 'refused',

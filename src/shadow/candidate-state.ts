@@ -21,7 +21,7 @@ export class CandidateState {
     this.price = new Price(candidate.price, 'openai');
   }
 
-  /** Whether a `Retry-After` is still running. */
+  /** Whether a `Retry-After` delay has yet to elapse. */
   get isPaused(): boolean {
     return this.clock.monotonicMs() < this.pausedUntilMs;
   }

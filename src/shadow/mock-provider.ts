@@ -1,5 +1,5 @@
 /**
- * A mock OpenAI-compatible provider on loopback, for the demo and tests. It echoes the request,
+ * A mock OpenAI-compatible provider on loopback, for the demo and tests. It returns a fixed text,
  * with a length and delay determined by the model name.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';

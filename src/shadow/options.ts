@@ -161,7 +161,7 @@ export function readShadowOptions(given: Given): ShadowOptions {
   };
 }
 
-export function readConfigFile(given: GivenOptions<'config-file'>): string {
+function readConfigFile(given: GivenOptions<'config-file'>): string {
   const path = readPath(given, 'config-file');
   if (path !== undefined) return path;
   throw new UsageError('specify --config-file FILE, which defines the candidates and the limit');

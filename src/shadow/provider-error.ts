@@ -10,7 +10,7 @@ const IDENTIFIER = /^[\w.[\]-]{1,64}$/;
 export interface ProviderError {
   /** Its code and the parameter that it names. Never content, so it can be logged. */
   readonly cause?: string;
-  /** May quote the request, so it is stored only in the encrypted pair. */
+  /** May quote the request, so it is stored only in the pair's text, not in its summary. */
   readonly message: string;
 }
 

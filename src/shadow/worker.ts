@@ -50,7 +50,7 @@ const SAMPLE_DIGITS = 13;
 const REPEATABLE = new Set<NotTaken>(['not_sampled', 'not_shadowable']);
 
 export interface WorkerOptions extends Pick<ShadowConfig, 'candidates' | 'production' | 'prices'> {
-  /** For the jobs and requests of all unsettled calls. Default: a share of the heap. */
+  /** The memory limit for all unsettled calls' jobs and requests. Default: a share of the heap. */
   readonly queuedBytesMax?: number;
   /** Encrypts pairs. If undefined, they are stored unencrypted. */
   readonly key: PairKey | undefined;
@@ -217,7 +217,7 @@ export class Worker {
       key,
       random,
     );
-    // Not awaited here, so that the parsed job is freed while the store is unavailable.
+    // Not awaited here, so that the parsed job is freed while storage is unavailable.
     return this.settle({ pair: id, charged, kept });
   }
 

@@ -86,7 +86,7 @@ t.test('a named entry covers its aliases, and the longest pattern wins', async (
   t.equal(models.get('other')?.provider.name, 'o');
 });
 
-t.test('an entry that escapes the rules of a pattern’s model is reported', async (t) => {
+t.test('an entry that bypasses the rules for a pattern’s model causes a warning', async (t) => {
   const own = `{name: claude-a-20300101, provider: a},
     {name: b, provider: a, providerModel: claude-b}`;
   t.same((await open(t, `[{name: claude-*, provider: a}, ${own}]`)).warnings, [
@@ -110,7 +110,8 @@ t.test('a pattern with an inner * or a providerModel is rejected', async (t) => 
 
 t.test('callers cannot create metric series without bound', async (t) => {
   const { models } = await open(t);
-  const metrics = new GatewayMetrics(models.declared, []);
+  const metrics = new GatewayMetrics();
+  metrics.declare(models.declared, []);
   metrics.called(models.get('claude-typo')!, 'provider_error', NO_CHARGE, 1);
   t.equal(metrics.served.size, 0);
   for (let at = 0; at < 300; at += 1) metrics.called(models.get(`gpt-x${at}`)!, 'ok', NO_CHARGE, 1);

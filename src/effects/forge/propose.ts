@@ -26,7 +26,9 @@ export interface PullRequestText {
   readonly body: string;
 }
 
-/** Only another attempt for the same intent, or a reviewer, writes to the branch. */
+/**
+ * Few are needed: only another attempt for the same intent, or a reviewer, writes to the branch.
+ */
 const WRITE_ATTEMPTS = 3;
 
 export function branchOf(key: string): string {
@@ -99,7 +101,7 @@ function decoded(name: string, bytes: Buffer): string {
 }
 
 /** Keeps the encoding, byte-order mark and line endings, so that the diff shows only the change. */
-export function encodedLike(original: Buffer, text: string): Buffer {
+function encodedLike(original: Buffer, text: string): Buffer {
   const start = original.toString('hex', 0, 3);
   const isUtf16 = start.startsWith('fffe') || start.startsWith('feff');
   const mark = isUtf16 || start === 'efbbbf' ? '\uFEFF' : '';

@@ -30,9 +30,9 @@ import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
 import { WaitingCalls } from './waiting-calls.js';
 
 export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
-/** For this long after its last admission, a credential can send a body without being checked. */
+/** For this long after a credential was last accepted, `open` skips its request to the server. */
 const ACCEPTED_MS = 10 * 60_000;
-/** The server's limit for one list. */
+/** The most resources that the server accepts in one `list`. */
 const LISTED_MAX = 1_000;
 const RECHECK_RETRY_MS = 500;
 
@@ -49,7 +49,7 @@ export interface AdmissionOptions {
 /** The checks that a call must pass in addition to authentication. */
 export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list' | 'callerTokenFor'>;
 
-/** `unheld`: the budgets to charge for a call that passed during an outage. */
+/** `unheld`: the items to charge without a hold, for a call that was allowed during an outage. */
 export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
 
 /** Follows the kill list from construction until `close`. */
@@ -96,7 +96,7 @@ export class Admission {
     requireWellFormed(presented, this.options.config.requireAgent);
     const key = keyOf(presented);
     let identified = this.accepted.find(key, ACCEPTED_MS);
-    // The caller may have left a killed team since.
+    // Ask the server again if a cached target is killed: the caller may have left that team.
     if (
       identified === undefined ||
       identified.watch.some(({ kind, id }) => this.kills.find(kind, id))
@@ -124,7 +124,7 @@ export class Admission {
     return grant;
   }
 
-  /** As `admit`, but waits while only other calls' holds are in the way and `isWanted` holds. */
+  /** Like `admit`, but waits while only other calls' holds block it and `isWanted` returns true. */
   async admitOrWait(pass: Pass, needs: Needs, isWanted: () => boolean): Promise<Grant> {
     let busy: BudgetBusy | undefined;
     const attempt = (some: Needs): Promise<Grant | undefined> =>
@@ -184,7 +184,9 @@ export class Admission {
     this.outage.close();
   }
 
-  /** The SDK acknowledges a version when this returns, so passes end before that. */
+  /**
+   * The SDK acknowledges a version only after this returns, so killed passes have ended by then.
+   */
   private onKillList(event: KillListEvent): void {
     const { log } = this.options;
     if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {

@@ -21,7 +21,7 @@ export class Pass {
   checkedAtMs: number;
   /** The kill targets being called, such as a model. The caller's own are in `identified`. */
   private readonly targets: KillTarget[] = [];
-  /** Those of the provider that is serving the call, which changes with a failover. */
+  /** The kill targets of the provider that is serving the call. They change with a failover. */
   providerTargets: readonly KillTarget[] = [];
   private endedBy: Rejection | undefined;
 

@@ -7,7 +7,7 @@ import { type ErrorCode, Rejection } from '../errors.js';
 /** Carries the ref of an approval, in both directions. */
 export const APPROVAL_HEADER = 'x-halo-approval';
 /** Repeats the message for proxy clients, which discard the body of a rejected CONNECT. */
-export const POSTURE_HEADER = 'x-halo-posture';
+const POSTURE_HEADER = 'x-halo-posture';
 const POSTURE_REASONS_MAX = 5;
 const HEADER_LENGTH_MAX = 1_000;
 /** SDKs wait at most this long for a retry. */
@@ -104,7 +104,7 @@ export class BudgetBusy extends Rejection {
   }
 }
 
-/** `hold` is the kind that was denied; `cut` stands for a further hold of a running stream. */
+/** `hold` is the kind that was denied; `cut` is a further hold of a running streamed response. */
 export function budgetExhausted(
   { refusedBy = [], items = [] }: Pick<NotAdmitted, 'refusedBy' | 'items'>,
   hold: 'maximum' | 'metered' | 'cut',

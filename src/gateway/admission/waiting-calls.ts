@@ -13,9 +13,9 @@ const POLL_MS = 500;
 type Subject = Pick<BudgetAmount, 'budget' | 'subject'>;
 
 interface Waiter {
-  /** Ends its pause. */
+  /** Set during a pause; ends it early. */
   wake?: (() => void) | undefined;
-  /** It was woken while it was not pausing. */
+  /** Set by `wake`, so that a wake-up during an attempt skips the next pause. */
   isDue: boolean;
 }
 
@@ -29,8 +29,9 @@ export class WaitingCalls {
   ) {}
 
   /**
-   * Repeats `attempt` in order of arrival until it has a result. Returns undefined if the time is
-   * up, the queues are full or the client has left. Throws if the pass ends.
+   * Queues the call, and repeats `attempt` while it is first in its queue until that returns a
+   * result. Returns undefined on timeout, if the queues are full or if the client has left. Throws
+   * if the pass ends.
    */
   async until<Result>(
     blocked: Subject,
@@ -41,7 +42,7 @@ export class WaitingCalls {
     const { clock, limits, queues } = this;
     const key = keyOf(blocked);
     const queue = queues.get(key) ?? [];
-    // One caller's runaway agent must leave places for the others.
+    // One subject gets a quarter of the capacity, so that a runaway agent cannot take all of it.
     if (this.count >= limits.waitingCalls || queue.length >= limits.waitingCalls / 4) return;
     const waiter: Waiter = { isDue: false };
     queues.set(key, queue);

@@ -12,24 +12,24 @@ import { clientSession } from '../http/client-session.js';
 
 /** About 10 MB. */
 const CALLERS_MAX = 10_000;
-/** Their messages can quote a part of the request's body. */
+/** Errors whose messages can quote the request body, so the record omits their reason. */
 const QUOTING: ReadonlySet<ErrorCode> = new Set(['request_invalid', 'header_mismatch']);
 
-/** What every route knows about a call. */
+/** The call details that are common to all routes. */
 export interface CallContext {
   readonly request: IncomingMessage;
   readonly requestId: string;
   /** On the monotonic clock. */
   readonly startMs: number;
   readonly pass: Pass | undefined;
-  /** Identifies a caller that got no pass. */
+  /** Returns the credential, to identify a caller that was rejected before it got a pass. */
   readonly presented: () => Presented;
   readonly rejection: Rejection | undefined;
   /** For a model call: the gateway's route, and the API that it belongs to. */
   readonly endpoint?: { readonly name: string; readonly dialect: string };
 }
 
-/** What only the route knows. */
+/** The route-specific fields of a record. */
 export type CallFacts = Omit<CallRecord, 'requestId' | 'at'>;
 
 export interface SpanSink {
@@ -45,12 +45,15 @@ export interface RecorderOptions {
 }
 
 export class CallRecorder {
-  /** Halos does not say whose credential it rejected, so these name the caller after a kill. */
+  /**
+   * The last identity of each credential. The server does not identify a credential that it
+   * rejects, so this supplies the caller after a kill.
+   */
   private readonly callers = new BoundedCache<string, Identified>(CALLERS_MAX);
 
   constructor(private readonly options: RecorderOptions) {}
 
-  /** Call this once per call. `settle` runs exactly once, in the same write as the record. */
+  /** Call once per call. `settle` runs exactly once; its usage is written with the record. */
   record(context: CallContext, facts: CallFacts, settle?: () => void): void {
     const { client, spans, clock } = this.options;
     const { rejection } = context;

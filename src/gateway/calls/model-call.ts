@@ -29,7 +29,7 @@ export interface ModelCallEnd extends Partial<RelayResult> {
   readonly audience: string;
 }
 
-/** Does nothing if the call was recorded before, together with its settlement. */
+/** Does nothing if the call is already recorded, which normally happens when it is settled. */
 export function recordModelCall(
   recorder: CallRecorder,
   call: ModelCall,

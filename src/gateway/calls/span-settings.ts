@@ -1,4 +1,4 @@
-/** Reads the standard OpenTelemetry variables. The packages load only if spans are wanted. */
+/** Reads the standard OpenTelemetry variables. The packages load only if spans are enabled. */
 import { UsageError } from '../../command-line/exit-codes.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { SpanExport, SpanProtocol } from './spans.js';

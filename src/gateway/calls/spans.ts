@@ -29,9 +29,9 @@ import type { CallContext, SpanSink } from './call-recorder.js';
 
 export type SpanProtocol = 'http/protobuf' | 'http/json';
 
-/** About 15 MB. Spans beyond the queue are dropped, so a slow collector costs no more. */
+/** The queue takes up to about 15 MB. Further spans are dropped if the collector is slow. */
 const BATCHING = { maxQueueSize: 8_192, scheduledDelayMillis: 1_000 };
-/** Shutdown waits no longer for the collector. */
+/** How long shutdown waits for the collector. */
 const CLOSE_MS = 1_000;
 
 export class SpanExport implements SpanSink {
@@ -46,7 +46,7 @@ export class SpanExport implements SpanSink {
       resource: defaultResource()
         .merge(resourceFromAttributes({ 'service.name': 'halo-gateway' }))
         .merge(detectResources({ detectors: [envDetector] })),
-      // Otherwise a caller could hide its calls with an unsampled `traceparent`.
+      // Always sample, or a caller could hide its calls with an unsampled `traceparent`.
       sampler: new AlwaysOnSampler(),
       spanProcessors: [new BatchSpanProcessor({ exporter: logging(inner, log), ...BATCHING })],
     });
@@ -54,7 +54,7 @@ export class SpanExport implements SpanSink {
   }
 
   add(record: CallRecord, { request, endpoint }: CallContext): void {
-    // Not `tracestate`, which is free text from the client.
+    // `tracestate` is left out, because it is free text from the client.
     const carrier = { traceparent: request.headers['traceparent'] };
     const parent = this.propagator.extract(ROOT_CONTEXT, carrier, defaultTextMapGetter);
     const operation = operationOf(record, endpoint?.name);

@@ -1,23 +1,26 @@
-/** Turns a request of a dialect into what one provider accepts. It never changes the dialect. */
+/** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
 import { isRecord } from '../../runtime/is-record.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 
-/** They select guardrails, service tiers or the billed project, or are part of a signature. */
+/**
+ * Client headers that are dropped: they select guardrails, service tiers or the billed project, or
+ * are part of a signature.
+ */
 const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
 /** Vertex has its own name for Anthropic's first API version. */
 const [FIRST_VERSION, FIRST_VERTEX_VERSION] = ['2023-06-01', 'vertex-2023-10-16'];
 
 export interface Adaptation {
   readonly cloud?: Cloud | undefined;
-  /** Flags of `anthropic-beta`. A trailing `*` matches any rest. */
+  /** Flags to remove from `anthropic-beta`. A trailing `*` matches any suffix. */
   readonly dropBetas?: readonly string[] | undefined;
-  /** Body fields, with dots between levels. A path continues in each element of an array. */
+  /** Body fields to remove, as dotted paths. A path applies to each element of an array. */
   readonly dropFields?: readonly string[] | undefined;
 }
 
 export interface Outgoing {
-  /** Below the base URL. */
+  /** Relative to the base URL. */
   readonly path: string;
   /** Alternating lowercase names and values. */
   readonly headers: string[];

@@ -14,7 +14,8 @@ export async function obtainAws(
   url: string,
   client: TokenClient,
 ): Promise<Credential> {
-  // The library's version is pinned, and this notice about later ones would break the JSON log.
+  // Suppress the SDK's notice about Node versions, which would break the JSON log. The SDK's
+  // version is pinned.
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   const requestHandler = { handle: (request: SignedRequest) => send(request, client) };
   const credentials = await defaultProvider({
@@ -49,7 +50,7 @@ export async function obtainAws(
   };
 }
 
-/** A request of the library to STS or IAM Identity Center. */
+/** Sends one of the SDK's requests to STS or IAM Identity Center. */
 async function send(request: SignedRequest, client: TokenClient) {
   const { protocol, hostname, port, path, query, method, body } = request;
   const { host: _, 'content-length': __, ...headers } = request.headers;

@@ -14,7 +14,7 @@ export async function obtainAzure(url: string, client: TokenClient): Promise<Cre
   const scope = `https://${isFoundry ? 'ai' : 'cognitiveservices'}.azure.com/.default`;
   const options = { httpClient: httpClientOf(client) };
   const { AZURE_TOKEN_CREDENTIALS: only = '', AZURE_CLIENT_ID: clientId } = process.env;
-  // When the chain is limited to this credential, the library drops the options.
+  // `DefaultAzureCredential` ignores the options if it is limited to managed identity.
   const credential = /^\s*ManagedIdentityCredential\s*$/i.test(only)
     ? new ManagedIdentityCredential({ ...options, ...(clientId && { clientId }) })
     : new DefaultAzureCredential(options);

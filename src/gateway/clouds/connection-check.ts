@@ -16,7 +16,7 @@ const PERMISSIONS = {
 
 export interface Finding {
   readonly name: string;
-  /** `unsure`: the server responded, but that does not prove the settings right. */
+  /** `unsure`: the server responded, but that does not prove that the settings are correct. */
   readonly result: 'ok' | 'unsure' | 'failed';
   /** Contains no secret and no control character. */
   readonly detail: string;
@@ -70,18 +70,18 @@ function findingOf(
     return { name, result: 'failed', detail };
   }
   const { status, text } = outcome;
-  const said = `${status} ${text.replace(/[^!-~]+/g, ' ').slice(0, QUOTED_MAX)}`.trim();
+  const summary = `${status} ${text.replace(/[^!-~]+/g, ' ').slice(0, QUOTED_MAX)}`.trim();
   if (status === 401 || status === 403) {
     const advice = cloud === undefined ? 'Check the key.' : PERMISSIONS[cloud.type];
-    return { name, result: 'failed', detail: `${host} denied access: ${said}. ${advice}` };
+    return { name, result: 'failed', detail: `${host} denied access: ${summary}. ${advice}` };
   }
   if (status < 300 || status === 400 || status === 422) {
     return { name, result: 'ok', detail: `${host} accepted the credentials.` };
   }
   if (status === 429 || status >= 500) {
-    return { name, result: 'unsure', detail: `${host} is unavailable: ${said}` };
+    return { name, result: 'unsure', detail: `${host} is unavailable: ${summary}` };
   }
-  const detail = `${host} returned ${said}. Check ${addressed}.`;
+  const detail = `${host} returned ${summary}. Check ${addressed}.`;
   return { name, result: status === 404 ? ifNotFound : 'failed', detail };
 }
 

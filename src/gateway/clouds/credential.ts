@@ -13,9 +13,9 @@ export interface Unsigned {
 }
 
 export interface Credential {
-  /** What a server receives and could echo. */
+  /** The secret that the upstream server receives and could echo, so it must be masked. */
   readonly token: string | undefined;
-  /** Wall time. Undefined if its source does not say. */
+  /** Wall time. Undefined if the source reports no expiration. */
   readonly expiresAtMs: number | undefined;
   /** The headers to add, as alternating names and values. */
   headersFor(request: Unsigned, nowMs: number): readonly string[] | Promise<readonly string[]>;
@@ -39,7 +39,7 @@ export function failure(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** Its message is safe to log. A library's is not: it can quote a key file or a response. */
+/** Its message is safe to log, unlike a library's, which can quote a key file or a response. */
 export class CredentialError extends Error {
   readonly code = 'HALO_CREDENTIAL';
 

@@ -13,7 +13,8 @@ export async function obtainGoogle(
     client.fetch(url, { method, headers: [...(headers as Headers)], body: body ?? null });
   const auth = await new GoogleAuth({
     scopes: 'https://www.googleapis.com/auth/cloud-platform',
-    // Otherwise the library looks for one, by running gcloud and asking the metadata service.
+    // Without this, the library looks up a project by running gcloud or calling the metadata
+    // service.
     projectId: project,
     ...(credentialsFile !== undefined && { keyFilename: credentialsFile }),
     clientOptions: { transporterOptions: { fetchImplementation: send as unknown as typeof fetch } },

@@ -11,17 +11,26 @@ import {
 } from './credential.js';
 import type { TokenClient } from './token-client.js';
 
-/** Renewal starts this long before expiry, or halfway. AWS rotates five minutes ahead. */
+/**
+ * Renewal starts this long before expiry, or at half the lifetime if that is later. AWS rotates
+ * credentials five minutes ahead.
+ */
 const AHEAD_MS = 4 * 60_000;
-/** A credential is not used for its last seconds, or its last tenth: it must survive the trip. */
+/**
+ * A credential is not used for its last ten seconds, or its last tenth if that is shorter, so that
+ * it does not expire in transit.
+ */
 const MARGIN_MS = 10_000;
 /** A credential without an expiry is read again this often, in case its file has changed. */
 const REREAD_MS = 5 * 60_000;
 /** The longest that calls wait for a credential. */
 const OBTAIN_MS = 10_000;
-/** After a failure, and between renewals that rejections cause, such as a model's steady 403. */
+/** The pause after a failed renewal, and between renewals that 401 or 403 responses trigger. */
 const PAUSE_MS = 2_000;
-/** AWS reports a bad credential with 403, which would read as the caller's missing permission. */
+/**
+ * AWS reports a bad credential with 403. These errors become 401, so that they are not mistaken for
+ * a missing permission.
+ */
 const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
 
 type Handlers = Dispatcher.DispatchHandlers;

@@ -4,7 +4,7 @@ import type { Clock } from '../../runtime/time/clock.js';
 
 /** A token response has a few kilobytes. */
 const RESPONSE_BYTES_MAX = 1024 * 1024;
-/** Ends a request that its caller has given up on. */
+/** Ends a request that is still open after `RenewedCredential` has stopped waiting for it. */
 const REQUEST_MS = 10_000;
 
 const LIMITS = {

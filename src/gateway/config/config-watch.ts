@@ -8,14 +8,14 @@ const POLL_MS = 500;
 
 export interface ConfigUser {
   readonly config: GatewayConfig;
-  /** Why the files are ignored; undefined while they are in use. */
+  /** Why the changed files are ignored; undefined while the active configuration is current. */
   problem: string | undefined;
   reload(config: GatewayConfig): void;
 }
 
 /**
- * A version applies once two polls in a row have read it: a file that is still being written can
- * be valid and lack a restriction. An invalid one is retried, as it may wait for a key file.
+ * A version applies once two polls in a row have read it, because a partly written file can be
+ * valid and lack a restriction. An invalid one is retried, because a key file may appear later.
  */
 export function watchConfig(path: string, user: ConfigUser, clock: Clock, log: Log): Timer {
   let candidate: string | undefined;

@@ -20,7 +20,7 @@ import {
   withoutTls,
 } from './upstream-settings.js';
 
-/** The most items that one hold can have. */
+/** Each budget is one item of a hold, and the server accepts at most 32. */
 const BUDGETS_MAX = 32;
 
 export type { McpServer, Model, Provider };

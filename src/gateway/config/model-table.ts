@@ -9,7 +9,10 @@ import type { Model, Provider } from './model.js';
 
 type PriceCatalog = typeof import('../../pricing/published-prices.js');
 
-/** A provider of a model, and its name for it, in which `*` stands for the requested one. */
+/**
+ * One provider of a model. `model` is the provider's name for it; `*` in it stands for the
+ * requested name.
+ */
 interface Server {
   readonly provider: Provider;
   readonly model?: string | undefined;
@@ -26,8 +29,9 @@ const INPUT_TOKENS_DEFAULT = 1_000_000;
 /** Callers choose the names, so the cache is emptied when it is full. */
 const RESOLVED_MAX = 1_000;
 /**
- * What `*` stands for. A provider that ignores case, or decodes or trims names, must not serve a
- * model under a spelling that kills and policies miss.
+ * The text that `*` can match: lowercase, without special characters. Otherwise a provider that
+ * ignores case, or decodes or trims names, could serve a model under a spelling that kills and
+ * policies miss.
  */
 const WILDCARD = /^(?:[a-z0-9._-]{0,99}[a-z0-9])?(?:@\d{8})?$/;
 
@@ -125,7 +129,7 @@ export class ModelTable extends Map<string, Model> {
     const { provider, model: given } = server;
     const own = given?.replace('*', () => providerModel);
     const pattern = matched ?? this.patterns.find((one) => matches(one, name));
-    // Otherwise only the price file applies, and a model that it lacks is rejected.
+    // Without this flag, neither the catalog nor the fallback price applies, only the price file.
     const isAutomatic = pattern !== undefined || isPattern(name) || !entry.maxInputTokens;
     const ids = provider.cloud && own ? [own, providerModel] : [providerModel];
     const published =

@@ -23,7 +23,7 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly maxOutputTokens: number;
   /** Undefined if it has none; its calls are then rejected. */
   readonly price: Price | undefined;
-  /** The price as it is written, and where. */
+  /** The unprocessed price entry. `priceSource` is where it comes from. */
   readonly rates?: PriceEntry | undefined;
   readonly priceSource?: 'file' | 'catalog' | 'fallback' | undefined;
   /** Whether the price is the price file's fallback. */

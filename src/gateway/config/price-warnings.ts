@@ -6,7 +6,7 @@ import { isPattern } from './model-table.js';
 
 /** Provider-run tools whose only cost is tokens, which every response reports. */
 const TOKENS_ONLY = /^(advisor|web_fetch|mcp|tool_search|programmatic_tool_calling)/;
-/** Those with a fee per call, which responses report too. */
+/** Provider-run tools with a fee per call. Responses report these calls too. */
 const FEE_PER_CALL = /^(web_search|file_search|code_interpreter|image_generation)/;
 /** Endpoints whose tokens cost more than the list price, at least for current models. */
 const REGIONAL_HOST = /^[a-z]{2}\.api\.openai\.com$/;

@@ -1,4 +1,6 @@
-/** Turns the entries of `providers` and `mcp` into settings whose secrets follow their files. */
+/**
+ * Turns the entries of `providers` and `mcp` into settings whose secrets reload with their files.
+ */
 import { resolve } from 'node:path';
 import { isLoopback } from '../../command-line/option-values.js';
 import { cloudUrl } from '../clouds/cloud.js';
@@ -15,7 +17,7 @@ export interface McpServer extends UpstreamSettings {
 }
 
 export interface SecretFiles {
-  /** Of the configuration file. */
+  /** The configuration file's directory. */
   readonly directory: string;
   /** A file with one word, and possibly comments. */
   key(name: string): Promise<KeyFile>;

@@ -24,7 +24,7 @@ import { allowedAddresses, connectTo, type Resolver } from './destination.js';
 import { downloadTo, runTunnel } from './tunnel.js';
 
 /** The audience that an agent token needs for tunnels. */
-export const EGRESS_AUDIENCE = 'halo:egress';
+const EGRESS_AUDIENCE = 'halo:egress';
 /** The longest DNS name, and a port. */
 const TARGET_LENGTH_MAX = 260;
 const IDLE_POLL_MS = 20;
@@ -76,7 +76,7 @@ export class EgressProxy {
         { allow: 'CONNECT', [REQUEST_ID_HEADER]: newRequestId(options.random) },
       );
     });
-    // Node's parser rejects some targets itself, and would not say why.
+    // Node's parser rejects some targets itself, and by default sends no explanation.
     this.server.on('clientError', ({ code }: NodeJS.ErrnoException, client: Socket) => {
       if (!client.writable || !code?.startsWith('HPE_')) return void client.destroy();
       const message = `Send CONNECT HOST:PORT in ASCII over plain HTTP/1.1 (${code}).`;
@@ -158,7 +158,7 @@ export class EgressProxy {
       const message = `A caller can have at most ${egress.tunnelsPerCaller} open tunnels.`;
       throw new Rejection('too_many_tunnels', message, { 'retry-after': '1' });
     }
-    // Decided first, because even a DNS query can carry data out.
+    // Decide before resolving the host, because even a DNS query can exfiltrate data.
     const resource = { type: 'Host', id: target };
     const grant = await admission.admit(pass, { decision: { action: 'egress', resource } });
     attempt.decision = grant.decision?.ref;
@@ -225,7 +225,8 @@ function presentedToProxy({ headers, socket }: IncomingMessage): Presented {
     const message = 'Send a Halos device credential or agent token as the proxy password.';
     throw new Rejection('credential_missing', message);
   }
-  // No HTTP proxy stands in front of this listener, so `X-Forwarded-For` would be the client's own.
+  // Ignore `X-Forwarded-For`: no HTTP proxy is in front of this listener, so only the client could
+  // set it.
   return {
     credential,
     audience: EGRESS_AUDIENCE,

@@ -56,7 +56,10 @@ export function runTunnel(
   });
 }
 
-/** A reset also discards what the kernel has not sent yet. It fails during a shutdown. */
+/**
+ * A TCP reset also discards what the kernel has not sent yet. It fails once the socket's write side
+ * is shutting down, so such a socket is only destroyed.
+ */
 function cut(socket: Socket): void {
   if (socket.destroyed) return;
   if (socket.writableEnded) socket.destroy();

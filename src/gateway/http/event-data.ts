@@ -10,7 +10,7 @@ export function eventData(events: string): Json[] {
     const value = parsed(data);
     if (isRecord(value)) found.push(value);
   };
-  // The parser waits for what follows a final CR.
+  // The extra LF makes the parser finish an event that ends with CR, instead of waiting for an LF.
   createParser({ onEvent }).feed(`${events}\n`);
   return found;
 }

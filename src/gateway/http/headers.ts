@@ -8,7 +8,7 @@ const HOP_BY_HOP = [
   ...['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding'],
   ...['upgrade', 'proxy-authenticate', 'proxy-authorization', 'content-length'],
 ];
-/** They select or reveal the account that the provider key belongs to. */
+/** Headers that select or reveal the account that the provider key belongs to. */
 const ACCOUNT = [
   ...['openai-organization', 'openai-project', 'anthropic-organization-id'],
   ...['anthropic-workspace-id', 'anthropic-user-profile-id'],
@@ -47,7 +47,7 @@ export function presentedBy(request: IncomingMessage, audience: string): Present
 }
 
 /** The hops so far and the peer. The server decides which of them to trust. */
-export function forwardedFor({ headers, socket }: IncomingMessage): string {
+function forwardedFor({ headers, socket }: IncomingMessage): string {
   const peer = socket.remoteAddress ?? 'unknown';
   const hops = headers['x-forwarded-for'];
   return hops === undefined ? peer : `${String(hops).slice(-FORWARDED_FOR_MAX)}, ${peer}`;

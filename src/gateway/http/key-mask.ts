@@ -2,7 +2,7 @@
 
 /** Anything shorter is a placeholder, such as `ollama`, and would also match ordinary text. */
 const KEY_LENGTH_MIN = 8;
-/** Tokens last minutes or hours, so this covers every call that can still be running. */
+/** Run-time tokens kept. Each lasts minutes or hours, so this covers every running call. */
 const ADDED_MAX = 8;
 
 /** Replaces each secret with as many asterisks, so that lengths stay the same. */

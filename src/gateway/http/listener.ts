@@ -20,7 +20,7 @@ const HEADER_BYTES_MAX = 32 * 1024;
 const STALLED_MS = 60_000;
 const IDLE_POLL_MS = 20;
 
-/** Resolves when the call is over and accounted for. A `Rejection` is sent to the client. */
+/** Resolves when the call has ended and is recorded. A thrown `Rejection` is sent to the client. */
 export type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 export interface ListenerOptions {
@@ -56,7 +56,7 @@ export class Listener {
     return listenOn(this.server, address, 'listen', this.options.log);
   }
 
-  /** Accepts no more connections, and resolves when all calls are over or the time has passed. */
+  /** Stops accepting connections. Resolves when all calls have ended, or after `withinMs`. */
   async drain(withinMs: number): Promise<void> {
     const { clock } = this.options;
     if (!this.isDraining) this.server.close();

@@ -37,7 +37,7 @@ async function tunnel({ url, key }: ProxySettings, authority: string): Promise<S
     socket.on('error', () => undefined).destroy();
     throw failure(`PROXY_${statusCode}`);
   } catch (error) {
-    // With the library's own codes, a pool would take the failure for its own and reconnect.
+    // Prefix the code: an undici pool would take one of its own codes as a reason to reconnect.
     const { code = 'ERROR' } = error as NodeJS.ErrnoException;
     throw code.startsWith('PROXY_') ? error : failure(`PROXY_${code}`);
   } finally {

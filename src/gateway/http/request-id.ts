@@ -29,7 +29,10 @@ export function requestIdOf(response: ServerResponse): string {
   return (response as IdentifiedResponse).requestId;
 }
 
-/** A copy, because one rejection can end many calls. Clients show the text, but not the headers. */
+/**
+ * Appends the ID to the message, because clients show that but not the headers. Returns a copy,
+ * because one rejection can end many calls.
+ */
 export function withRequestId({ code, message, headers }: Rejection, id: string): Rejection {
   return new Rejection(code, `${message} (request ${id})`, headers);
 }

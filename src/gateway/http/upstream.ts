@@ -58,7 +58,7 @@ export class Upstream {
     const url = new URL(settings.url);
     const { cloud, proxy, dropBetas, dropFields } = settings;
     const connect = proxy && proxyConnector(proxy);
-    // Admission ends silent calls; the library's own timeouts would do so after five minutes.
+    // Disable undici's five-minute timeouts; `Admission` ends idle calls instead.
     const timeouts = { headersTimeout: 0, bodyTimeout: 0 };
     this.pool = new Pool(url.origin, { ...timeouts, ...(connect && { connect }) });
     this.host = url.host;
@@ -88,8 +88,8 @@ export class Upstream {
   }
 
   /**
-   * Sends the body below the upstream URL, with the client's method, query and headers. If no
-   * credential can be obtained, `onError` gets a `CredentialError` before any `onConnect`.
+   * Sends the body to `path` under the upstream URL, with the client's method, query and headers.
+   * If no credential can be obtained, `onError` gets a `CredentialError` before any `onConnect`.
    */
   forward(
     request: ClientRequest,

@@ -1,4 +1,4 @@
-/** Relays one response of an MCP server: a stream event by event, and anything else whole. */
+/** Relays one response of an MCP server: event by event if it is streamed, and otherwise whole. */
 import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
 import type { Pass } from '../admission/pass.js';
@@ -31,7 +31,7 @@ export interface McpRelayParts {
 /** Aborts the upstream request when the pass ends or the client disconnects. */
 export class McpRelay implements Dispatcher.DispatchHandlers {
   private abort: (() => void) | undefined;
-  private isOver = false;
+  private isFinished = false;
   private status = 0;
   private readonly headers: string[] = [];
   private splitter: EventSplitter | undefined;
@@ -48,11 +48,11 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
 
   onConnect(abort: () => void): void {
     this.abort = abort;
-    if (this.isOver) abort();
+    if (this.isFinished) abort();
   }
 
   onHeaders(status: number, raw: Buffer[], resume: () => void): boolean {
-    if (status < 200 || this.isOver) return true;
+    if (status < 200 || this.isFinished) return true;
     const { response, mask, sessions } = this.parts;
     const { headers, isEventStream, isCompressed } = responseHead(raw, mask);
     if (status === 401) {
@@ -83,7 +83,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   }
 
   onData(chunk: Buffer): boolean {
-    if (this.isOver) return false;
+    if (this.isFinished) return false;
     const { response, pass, mask, buffers, allocation, limits } = this.parts;
     pass.hasMoved = true;
     if (this.splitter !== undefined) {
@@ -110,7 +110,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   }
 
   onComplete(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     const rest = this.splitter?.rest ?? joined(this.chunks).toString('latin1');
     if (this.parts.intercept === undefined) this.finish(rest);
     else this.enqueue(rest, (text) => this.finish(text));
@@ -119,8 +119,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   private enqueue(latin1: string, write: (latin1: string) => void): void {
     this.queue = this.queue
       .then(async () => {
-        const text = this.isOver ? '' : await this.intercepted(latin1);
-        if (!this.isOver) write(text);
+        const text = this.isFinished ? '' : await this.intercepted(latin1);
+        if (!this.isFinished) write(text);
       })
       .catch((error: unknown) => {
         this.stop(error instanceof Rejection ? error : unusable('a message that cannot be read'));
@@ -146,7 +146,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   }
 
   private finish(rest: string): void {
-    this.isOver = true;
+    this.isFinished = true;
     const { response, mask, onEnd } = this.parts;
     if (this.splitter === undefined) {
       if (this.status !== 204) this.headers.push('content-length', String(rest.length));
@@ -169,8 +169,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   }
 
   private stop(rejection: Rejection | undefined): false {
-    if (this.isOver) return false;
-    this.isOver = true;
+    if (this.isFinished) return false;
+    this.isFinished = true;
     this.abort?.();
     this.parts.onEnd(rejection);
     return false;

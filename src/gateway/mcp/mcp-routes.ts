@@ -116,8 +116,8 @@ export class McpRoutes {
   }
 
   /**
-   * For shutdown: these responses never finish and would use up the grace period. Clients
-   * reconnect.
+   * For shutdown: ends notification responses, which never finish and would use up the grace
+   * period. Clients reconnect.
    */
   endListening(reason: Rejection): void {
     this.listeningEndedBy = reason;
@@ -259,7 +259,8 @@ export class McpRoutes {
       ...call.pass?.caller,
     };
     if (fields.tool !== undefined) metrics.toolCalled(fields.server, fields.outcome);
-    // Of the other messages, such as `initialize`, only those that were denied are of interest.
+    // Messages other than tool calls, such as `initialize`, are recorded only if they were
+    // rejected.
     if (fields.tool !== undefined || (rejection && response.statusCode >= 400)) {
       const presented = () => presentedBy(request, call.route.resource);
       const context = { request, requestId, startMs, pass: call.pass, presented, rejection };
@@ -272,7 +273,10 @@ export class McpRoutes {
   }
 }
 
-/** Such a response never finishes. If it ends without an error, the client opens a new one. */
+/**
+ * Whether the response only delivers notifications, and so never finishes. If it ends without an
+ * error, the client opens a new one.
+ */
 function isListening({ request, message }: Call): boolean {
   return request.method === 'GET' || message?.method === 'subscriptions/listen';
 }

@@ -18,7 +18,7 @@ export interface Charge {
   readonly isEstimated: boolean;
 }
 
-/** What a response has shown so far. */
+/** The state of a response so far. */
 export interface Progress {
   /** Undefined until the provider has reported any. */
   readonly usage: Usage | undefined;
@@ -47,12 +47,15 @@ export function estimatedCharge(
 ): Charge {
   const cacheRead = Math.floor(request.likelyInputTokens * cachedShare);
   const input = request.likelyInputTokens - cacheRead;
-  // Steps would price the reported output, not this one.
+  // Drop `steps`, which would be priced with the reported output instead of `output`.
   const { steps: _, ...counts } = reported ?? { ...NO_USAGE, input, cacheRead };
   return priced(request, { ...counts, output }, true);
 }
 
-/** The reported usage or else an estimate, which a maximum hold bounds. */
+/**
+ * The reported usage, or else an estimate. Unless the hold is metered, the estimate is capped at
+ * the maximum charge.
+ */
 export function finalCharge(
   request: ModelRequest,
   progress: Progress,
@@ -74,7 +77,10 @@ export function meteredOutput(request: ModelRequest, progress: Progress): number
   return withinLimit(request, Math.ceil(Math.max(bySize, assumed, progress.usage?.output ?? 0)));
 }
 
-/** Output can outgrow a `maxOutputTokens` that is set too low, and must still be metered. */
+/**
+ * Caps `output` only if the provider enforces a limit: real output can exceed a `maxOutputTokens`
+ * that is set too low, and must still be metered.
+ */
 export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: number): number {
   return isOutputLimited ? Math.min(output, bounds.outputTokens) : output;
 }

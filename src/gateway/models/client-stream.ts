@@ -6,18 +6,21 @@ import type { ServerResponse } from 'node:http';
 import type { Endpoint } from './endpoints.js';
 
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
-/** Until then, the client can still receive the next provider's status and headers. */
+/** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
-/** Codex ends a stream after five minutes without an event, whatever comments it has. */
+/**
+ * Events are withheld at most this long: Codex gives up after five minutes without an event, and
+ * ignores comments.
+ */
 const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
-/** Anthropic's clients expect its own event. Others ignore a comment. */
+/** The keep-alive for Anthropic's clients. Other clients get an SSE comment. */
 const PING = 'event: ping\ndata: {"type":"ping"}\n\n';
 
 export class ClientStream {
   /** The events as they arrived, and as the client is to receive them. */
   private withheld: { text: string; shown: string } | undefined;
-  /** Defined once the provider has begun a stream. */
+  /** Defined once the provider has begun a streamed response. */
   private head: readonly [status: number, headers: string[]] | undefined;
 
   constructor(
@@ -65,7 +68,7 @@ export class ClientStream {
     response.write(this.endpoint.name === 'messages' ? PING : ': waiting\n\n');
   }
 
-  /** An earlier provider's attempt may have written it. */
+  /** An earlier provider's attempt may already have written the headers. */
   private writeHead(): void {
     if (this.head && !this.response.headersSent) this.response.writeHead(...this.head);
   }

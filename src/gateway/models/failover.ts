@@ -29,8 +29,8 @@ export class Failover {
   private hasFailed = false;
 
   /**
-   * `session` is undefined unless the client names one and the model has several providers.
-   * `prepare` throws a `Rejection`, and so does this.
+   * `session` is undefined unless the client sent one and the model has several providers. Throws
+   * the `Rejection` that `prepare` throws.
    */
   constructor(
     private readonly host: FailoverHost,
@@ -49,7 +49,7 @@ export class Failover {
     return this.untried.length > 0;
   }
 
-  /** If every provider is killed, the targets of one of them. */
+  /** If every provider is killed, the current one's kill targets; otherwise empty. */
   get blockingTargets(): KillTarget[] {
     return this.best() === undefined ? this.targets : [];
   }
@@ -58,12 +58,18 @@ export class Failover {
     return providerTargets(this.request.model, this.request.providerTools);
   }
 
-  /** Chooses the provider of the first attempt, which can change while a call is admitted. */
+  /**
+   * Starts the first attempt. Chooses the provider again, because kills and pauses may have changed
+   * during admission.
+   */
   first(): void {
     if (!this.next()) this.begin(this.request.model);
   }
 
-  /** Returns true if `request` is now for another provider, or else an error to send instead. */
+  /**
+   * Records a failed attempt. Returns true if `request` is now for another provider, false to pass
+   * the failure on to the client, or a `Rejection` to send instead.
+   */
   failed(failure: ProviderFailure, isWanted: boolean): boolean | Rejection {
     const { health } = this;
     this.cause = failure.cause;
@@ -80,8 +86,9 @@ export class Failover {
   }
 
   /**
-   * The provider has generated output, or has rejected the request. A rejection binds no session,
-   * because it may be this provider's alone, as for a model or a beta flag that it lacks.
+   * Call when the provider has generated output (`isServed`) or rejected the request. A rejection
+   * does not pin the session to the provider, because another one might accept the request, for
+   * example if this one lacks the model or a beta flag.
    */
   responded(isServed: boolean): void {
     const { state, clock } = this.host;
@@ -92,7 +99,10 @@ export class Failover {
     state.sessionProviders.set(this.session, sticky);
   }
 
-  /** Counting tokens has its own quota and permission, so it says nothing about generation. */
+  /**
+   * Undefined for token counting, which has its own quota and permission, and so does not indicate
+   * whether generation works.
+   */
   private get health(): ProviderHealth | undefined {
     return this.request.endpoint.isFree ? undefined : this.host.state.health;
   }

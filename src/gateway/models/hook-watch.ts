@@ -1,10 +1,10 @@
 /**
- * Notices coding agents that run tools, and has the server check that their hooks ran.
+ * Detects coding agents that run tools, and has the server check that their hooks ran.
  *
- * A request's last tool result becomes a mark. Any result that follows a mark in a later request
- * answers a call that the model made after the mark's time, so its hook ran after that too. This
- * holds for resumed sessions, parallel sub-agents and several gateways. Bounds: `MARKS_MAX` marks,
- * and `REPORTS_MAX` reports in flight.
+ * The last tool result in a request is kept as a mark, with the current time. If a later request
+ * has results after that mark, the model called those tools after that time, so the session must
+ * have had a hook call since. This holds for resumed sessions, parallel sub-agents and several
+ * gateways. Bounds: `MARKS_MAX` marks, and `REPORTS_MAX` reports in flight.
  */
 import type { Caller } from '../../client/admission-types.js';
 import type { ServerAccess } from '../../client/server-access.js';
@@ -14,14 +14,14 @@ import { isRecord } from '../../runtime/is-record.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { JsonObject } from '../http/json-object.js';
 
-/** One result could be an oddity of the client. */
+/** Results needed for a report. A single one could be a quirk of the client. */
 const RESULTS_MIN = 3;
 /** About 3 MB. A conversation needs only its newest mark. */
 const MARKS_MAX = 10_000;
 /** The items at the end of a conversation that are searched for a mark. */
 const ITEMS_MAX = 128;
 const ID_LENGTH_MAX = 128;
-/** The server's limit. */
+/** The longest `withinMs` that the server accepts. */
 const WITHIN_MS_MAX = 3_600_000;
 /** Within the margin that the server allows for a report's delay. */
 const REPORT_MS_MAX = 10_000;
@@ -29,7 +29,7 @@ const REPORTS_MAX = 64;
 
 /** The tools that always run the hook. */
 const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep|exec_command|shell_command|apply_patch)$/;
-/** Codex's `exec` tool runs JavaScript, which may call them. */
+/** Codex's `exec` tool runs JavaScript, which may call the hooked tools. */
 const HOOKED_SCRIPT = /\btools\.(?:exec_command|apply_patch)\(/;
 /** Codex marks no errors, so its successes are recognized by their text. */
 const CODEX_SUCCESS = /^(?:Chunk ID: |Exit code: 0|Script completed)/;

@@ -16,7 +16,7 @@ const IMAGE_TOKENS = {
 };
 /** A page of a PDF takes about 3,000 tokens, as text and image, and about 50 KB. */
 const DOCUMENT = { tokensMin: 3_000, base64PerToken: 20 };
-/** For what the gateway has not seen: a conversation or a file, and one item of a response. */
+/** Estimates for stored input of unknown size: a conversation or file, and one response item. */
 const UNSEEN_TOKENS = { whole: 20_000, item: 1_000 };
 
 export interface InputSize {

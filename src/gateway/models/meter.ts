@@ -1,6 +1,7 @@
 /**
- * One call's account with its budgets, from its first hold to its settlement. With metered holds,
- * it takes further holds while a stream runs, and cuts the stream when they are denied.
+ * Tracks one call's cost against its holds, from the first hold to settlement. With metered holds,
+ * it requests further holds during a streamed response, and ends the response if they are denied
+ * and the existing ones are used up.
  */
 import type { Budgets, FullBudget, Hold, HoldItem } from '../../client/gateway.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -29,7 +30,7 @@ export interface MeterHost {
   readonly budgets: Budgets;
   readonly admission: Pick<Admission, 'outage'>;
   readonly clock: Clock;
-  /** Has the metered streams that are running in this gateway. */
+  /** `meters`: the metered responses that are running in this gateway. */
   readonly state: { readonly meters: Set<Meter> };
 }
 
@@ -80,12 +81,12 @@ export class Meter {
     else if (!isOutputLimited) this.checkAtTokens = bounds.outputTokens;
   }
 
-  /** Call this as a stream proceeds. Returns false if it must pause until a hold has arrived. */
+  /** Call as the response proceeds. Returns false if it must pause until a further hold arrives. */
   advance(): boolean {
     if (this.checkAtTokens === Infinity || this.source === undefined) return true;
     const output = meteredOutput(this.source.request, this.source.progress());
     if (output < this.checkAtTokens) return true;
-    // After a denial, the stream may still finish within what it holds.
+    // After a denial, the response may still finish within the amount already held.
     const isDue = this.lacks(this.wasDenied ? 0 : MARGIN_TOKENS);
     if (!isDue) this.checkAtTokens = output + CHECK_TOKENS;
     else if (!this.isRequesting) void this.extend();
@@ -115,7 +116,7 @@ export class Meter {
     return estimatedCharge(request, limited, progress.usage, this.call.cachedShare);
   }
 
-  /** What the holds lack for this many more output tokens; negative for a surplus. */
+  /** The amounts not yet held for `aheadTokens` more output tokens; negative for a surplus. */
   private shortfall(aheadTokens: number): Amounts {
     const { microusd, tokens } = this.runningCharge(aheadTokens);
     return { microusd: microusd - this.held.microusd, tokens: tokens - this.held.tokens };
@@ -145,7 +146,7 @@ export class Meter {
     }
     if (hold?.allowed) this.further.push(hold);
     if (this.isClosed) return this.close();
-    // Only a full budget ends a stream. During an outage, it finishes and is charged later.
+    // Only a full budget ends the response. During an outage, it finishes and is charged later.
     const refusedBy = hold?.refusedBy ?? [];
     this.wasDenied = refusedBy.length > 0 && !this.borrow(amounts, refusedBy);
     if (!this.wasDenied) add(this.held, amounts, 1);
@@ -158,7 +159,10 @@ export class Meter {
     }
   }
 
-  /** Takes over what another stream holds on the full budgets for input that was overestimated. */
+  /**
+   * Borrows `amounts` from another running call that holds a surplus on the same full budgets, as
+   * it does if its input was overestimated. Returns false if no call has enough.
+   */
   private borrow(amounts: Amounts, full: readonly FullBudget[]): boolean {
     const wanted = this.items.filter((item) => full.some(({ budget }) => budget === item.budget));
     for (const lender of this.host.state.meters) {

@@ -17,7 +17,7 @@ const CHOICES_MAX = 128;
 const OUTPUT_TOKENS_MAX = 10_000_000;
 /** With these, a provider may run another model, whose kills, policy and price were not checked. */
 const FALLBACK_FIELDS = ['fallbacks', 'models'];
-/** Each takes a decision of its own. */
+/** Each other model needs its own policy decision. */
 const OTHER_MODELS_MAX = 8;
 /** These search on every chat completion, also without `web_search_options`. */
 const SEARCH_MODEL = /-search-(preview|api)/;
@@ -45,12 +45,13 @@ export interface ModelRequest {
   readonly providerTools: ReadonlySet<string>;
   /** Fees that the response does not report. */
   readonly impliedTools: Usage['tools'];
-  /** The names of other models that the provider is to run, and the prices of those with usage. */
+  /**
+   * Other models that the provider will run. `otherPrices` has those that report usage: advisors.
+   */
   readonly otherModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
 }
 
-/** What the gateway knows beyond the request. */
 export interface RequestContext {
   readonly stored: Pick<StoredContext, 'find'>;
   /** Throws a `Rejection` for a model that is not configured. */
@@ -197,7 +198,7 @@ function choicesOf(body: JsonObject): number {
   return choices;
 }
 
-/** Some servers would convert a string, which the hold would then not cover. */
+/** Rejects a string: some servers would convert it to a number that the hold does not cover. */
 function integerIn(body: JsonObject, key: string): number | undefined {
   const value = body.get(key);
   if (value === undefined || Number.isInteger(value)) return value as number | undefined;

@@ -172,7 +172,9 @@ export class ModelRoutes {
     return new Meter(this.options, { pass, grant, held, isMetered, cachedShare });
   }
 
-  /** Keeps what a call's final usage says about the input of later calls. */
+  /**
+   * Caches the session's cache hit ratio and stored context sizes, to estimate later calls' input.
+   */
   private learn(call: Call, request: ModelRequest, reader: ResponseReader): void {
     const { inputTokens, cachedTokens, outputTokens, isEstimated } = call.charge;
     if (isEstimated || inputTokens === 0) return;
@@ -290,7 +292,7 @@ export class ModelRoutes {
     else log.warn({ ...fields, reason: rejection.message }, 'Call failed.');
   }
 
-  /** One body serves both dialects: their lists have different fields. */
+  /** One body serves both dialects: it has the fields of both, which do not conflict. */
   private async list(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { models } = this.options.config;
     const [, encoded] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];

@@ -1,4 +1,4 @@
-/** What a gateway knows about running and earlier model calls. It outlives a reload. */
+/** A gateway's state about running and earlier model calls. It outlives a configuration reload. */
 import { RecentMap } from '../../runtime/collections/recent-map.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Meter } from './meter.js';

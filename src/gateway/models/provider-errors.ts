@@ -16,7 +16,7 @@ const CONTEXT_ERRORS = [
 const REQUEST_ERROR =
   /invalid|bad_?request|context_length|too_large|not_found|content_filter|policy/i;
 
-/** What a provider said in an error response or event. */
+/** The fields of a provider's error response or error event. */
 export interface ProviderError {
   readonly type: string;
   readonly code: string;

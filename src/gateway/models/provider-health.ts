@@ -8,7 +8,7 @@ const PAUSE = { backoffMinMs: 2_000, backoffMaxMs: 60_000 };
 const RETRY_AFTER_MAX_MS = 300_000;
 /** A probe without a result by then, such as one whose client left, is replaced by another. */
 const PROBE_MS = 30_000;
-/** A pair that no call has tried for this long after its pause is no longer reported. */
+/** A provider and model are no longer reported as failing this long after their pause has ended. */
 const REPORTED_MS = 120_000;
 /** With a model pattern such as `claude-*`, clients can send any number of names. */
 const PAIRS_MAX = 1_000;

@@ -1,8 +1,8 @@
 /**
- * Relays one provider response to the client. A stream passes event by event, with backpressure;
- * anything else is buffered, so that it can be masked and a kill can still replace it with an
- * error. The call is charged exactly once, and before the client learns that it has ended. While
- * another provider could still take over, nothing of this one's response reaches the client.
+ * Relays one provider response to the client. A streamed one passes event by event, with
+ * backpressure; any other is buffered, so that it can be masked and a kill can still replace it
+ * with an error. The call is charged exactly once, before the client learns that it has ended.
+ * While another provider could still take over, none of this one's events reach the client.
  */
 import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
@@ -31,9 +31,9 @@ import {
 import type { ProviderFailure } from './provider-health.js';
 import { ResponseReader } from './response-reader.js';
 
-/** A proxy gave up on the provider, which may have generated and billed a response all the same. */
+/** An intermediate proxy gave up on the provider, which may still have billed a response. */
 const MAYBE_BILLED = new Set([502, 504, 524]);
-/** Sooner than this, such a proxy did not reach the provider. */
+/** Such a status within this time is taken to mean that the proxy did not reach the provider. */
 const MAYBE_BILLED_AFTER_MS = 5_000;
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
@@ -65,7 +65,7 @@ export interface RelayResult {
   readonly status: number;
   /** Why the gateway ended the call. If no response has begun, the caller must send it. */
   readonly rejection: Rejection | undefined;
-  /** The provider sent an error status, an error event, or a body that is no result. */
+  /** The provider sent an error status, an error event, or a body that is not a JSON object. */
   readonly hasFailed: boolean;
   readonly isClientGone: boolean;
   /** From sending the request until the provider's headers. */
@@ -81,21 +81,21 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private firstByteMs: number | undefined;
   private status = 0;
   private headers: string[] = [];
-  /** Defined if the response is a stream. */
+  /** Defined if the response is streamed. */
   private splitter: EventSplitter | undefined;
   private chunks: Buffer[] = [];
   private bytes = 0;
   /** Streaming was requested, but the content type is not SSE. The body's first bytes decide. */
   private mayBeStream = false;
   private readonly client: ClientStream;
-  /** The failover knows how this provider did. */
-  private isRated = false;
+  /** Whether this attempt's success or failure has been reported to the `Failover`. */
+  private isReported = false;
   private readonly onClose = (): void => this.onClientClosed();
   private isFlushDue = false;
-  /** The stream has used up its holds, and waits for another. */
+  /** The call has used up its holds, and waits for another. */
   private isPaused = false;
   private isCharged = false;
-  private isOver = false;
+  private isFinished = false;
   private isClientGone = false;
   private draining: Timer | undefined;
   private rejection: Rejection | undefined;
@@ -127,17 +127,17 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   proceed(): void {
     const { isPaused } = this;
     this.isPaused = !this.call.meter.advance();
-    if (isPaused && !this.isPaused && !this.isOver) this.resume?.();
+    if (isPaused && !this.isPaused && !this.isFinished) this.resume?.();
   }
 
   onConnect(abort: () => void): void {
     this.abort = abort;
-    if (this.isOver) abort();
+    if (this.isFinished) abort();
     else this.sentAtMs = this.host.clock.monotonicMs();
   }
 
   onHeaders(status: number, raw: Buffer[], resume: () => void): boolean {
-    if (status < 200 || this.isOver) return true;
+    if (status < 200 || this.isFinished) return true;
     const { request, pass, mask } = this.call;
     const { headers, isEventStream, isCompressed } = responseHead(raw, mask);
     this.firstByteMs = this.host.clock.monotonicMs() - (this.sentAtMs ?? 0);
@@ -161,7 +161,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   onData(chunk: Buffer): boolean {
-    if (this.isOver) return true;
+    if (this.isFinished) return true;
     const { response, pass, allocation } = this.call;
     pass.hasMoved = true;
     this.chunks.push(chunk);
@@ -181,13 +181,13 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   onComplete(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     if (this.splitter === undefined) this.completeBody();
     else this.completeStream(this.splitter);
   }
 
   onError(error: Error): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     this.flush();
     this.fail(connectionError(error, this.sentAtMs !== undefined));
   }
@@ -200,7 +200,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   private sweep(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     this.client.keepAlive(this.progress().elapsedMs);
     this.meter();
   }
@@ -215,11 +215,11 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   flush(): void {
     this.isFlushDue = false;
     const { splitter } = this;
-    if (this.isOver || splitter === undefined) return;
+    if (this.isFinished || splitter === undefined) return;
     const { response } = this.call;
     const isFirst = this.bytes === 0;
     const events = this.takeEvents(splitter);
-    if (this.isOver) return;
+    if (this.isFinished) return;
     if (this.reader.hasEnded) this.charge();
     if (events !== '' && !this.isClientGone) response.write(events, 'latin1');
     else if (isFirst && !this.isClientGone && !this.client.canMove) response.flushHeaders();
@@ -240,7 +240,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     return this.take(splitter.push(text));
   }
 
-  /** Returns what the client is to receive now. The relay is over afterward if the call moved. */
+  /** Returns the text to send to the client now. Finishes the relay if the call fails over. */
   private take(unmasked: string): string {
     if (unmasked === '') return '';
     const { reader } = this;
@@ -251,18 +251,21 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     return this.client.pass(events, shown, isDecided);
   }
 
-  /** Rates the provider by its first output or error, and returns whether that ended the relay. */
+  /**
+   * Reports the provider's first output or error to the `Failover`. Returns whether that finished
+   * the relay.
+   */
   private moves(error: ProviderError | undefined): boolean {
-    if (this.isRated) return false;
+    if (this.isReported) return false;
     const failure = error && failureOf(this.status, error, this.headers, this.host.clock.wallMs());
     if (failure !== undefined) return this.movesAfter(failure);
-    this.isRated = true;
+    this.isReported = true;
     this.call.failover.responded(error === undefined);
     return false;
   }
 
   private movesAfter(failure: ProviderFailure): boolean {
-    this.isRated = true;
+    this.isReported = true;
     const next = this.call.failover.failed(failure, this.client.canMove && !this.isClientGone);
     if (next === false) return false;
     if (next === true) {
@@ -277,7 +280,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   private fail(reason: Rejection): void {
-    if (this.isOver || (!this.isRated && this.movesAfter({ cause: reason.code }))) return;
+    if (this.isFinished || (!this.isReported && this.movesAfter({ cause: reason.code }))) return;
     this.cut(reason);
   }
 
@@ -286,8 +289,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { reader } = this;
     let events = this.takeEvents(splitter);
     // Some servers omit the empty line after their last event.
-    const rest = this.isOver ? '' : this.take(splitter.rest);
-    if (this.isOver) return;
+    const rest = this.isFinished ? '' : this.take(splitter.rest);
+    if (this.isFinished) return;
     if (reader.isComplete) {
       events += rest;
       this.charge();
@@ -315,7 +318,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (status < 300) onText?.(text);
     this.charge();
     if (response.headersSent && error !== undefined) {
-      // An earlier provider has begun a stream, so the error can only be an event.
+      // An earlier attempt has already sent streaming headers, so the error must be an event.
       const { type, code } = error;
       const message = error.message || `The provider returned status ${status}.`;
       response.end(
@@ -330,7 +333,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   /** Ends the call early. Nothing more of the provider's response is forwarded. */
   private cut(reason: Rejection | undefined, replacesEnd = false): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     const { response } = this.call;
     const rejection = this.reader.hasEnded && !replacesEnd ? undefined : reason;
     this.rejection = rejection;
@@ -345,14 +348,14 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   /** The provider bills the call anyway, so it may finish and report its usage. */
   private onClientClosed(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     this.isClientGone = true;
     if (this.sentAtMs === undefined) {
       this.cut(undefined);
     } else if (this.call.request.isStream) {
       this.draining = this.host.clock.schedule(() => this.cut(undefined), this.host.drainMs);
     }
-    if (!this.isOver && this.splitter !== undefined) this.resume?.();
+    if (!this.isFinished && this.splitter !== undefined) this.resume?.();
   }
 
   private charge(): void {
@@ -376,10 +379,10 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   private stop(): void {
     const { resume } = this;
-    this.isOver = true;
+    this.isFinished = true;
     this.chunks = [];
     this.draining?.cancel();
-    // The connection may already serve another call.
+    // The provider connection may be reused, and this client must not resume another call on it.
     if (resume !== undefined) this.call.response.off('drain', resume);
   }
 

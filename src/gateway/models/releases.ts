@@ -8,7 +8,7 @@ import { clientSession } from '../http/client-session.js';
 import type { Endpoint } from './endpoints.js';
 import type { RelayResult } from './relay.js';
 
-/** A client that leaves sooner has changed its mind, which says nothing about the model. */
+/** A client that disconnects sooner is taken to have canceled, which is not the model's fault. */
 const ABANDONED_MS = 2_000;
 /** The gateway's errors with these statuses are the provider's fault. All others are its own. */
 const PROVIDER_FAULTS: ReadonlySet<number> = new Set([502, 504]);
@@ -72,7 +72,7 @@ export class ReleaseCall {
       if (this.leftAtMs - sentAtMs >= ABANDONED_MS) this.report(1, 0);
     });
     return (text) => {
-      // Headers and keep-alive comments are no response.
+      // Headers and keep-alive comments do not count as a response.
       if (this.leftAtMs === undefined) this.hasResponded ||= text.includes('data:');
       next?.(text);
     };
@@ -98,7 +98,7 @@ export class ReleaseCall {
   }
 }
 
-/** Never a token's ID, which changes with each renewal. */
+/** The unit to assign. Never a token's ID, which changes with each renewal. */
 function unitOf(request: IncomingMessage, { device, user, workload, agent }: Caller): string {
   const given = request.headers['x-halo-unit'] as string | undefined;
   // Node decodes header bytes as Latin-1, but units are hashed as UTF-8.

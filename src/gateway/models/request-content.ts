@@ -36,7 +36,7 @@ const TOOL_FIELDS = [
 const VERSION_SUFFIX = /_\d{4}_?\d\d_?\d\d$/;
 
 export interface Media {
-  /** Of its data in the request, in Base64. Zero for a URL or a file ID. */
+  /** The length of its Base64 data in the request. Zero for a URL or a file ID. */
   readonly length: number;
   /** An image that is to keep its full resolution. */
   readonly isOriginal?: boolean;
@@ -171,7 +171,7 @@ function addModel(holder: unknown, where: string, { otherModels }: Content): voi
   if (typeof model !== 'string' || !/^[!-~]{1,200}$/.test(model)) {
     throw invalid(`The "model" of ${quoted(where)} must be a name in ASCII.`);
   }
-  // An advisor must be priced, also if something else names the same model.
+  // Keep `advisor` if another tool names the same model, because an advisor must be priced.
   if (otherModels.get(model) !== 'advisor') otherModels.set(model, where);
 }
 

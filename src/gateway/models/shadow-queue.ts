@@ -94,7 +94,7 @@ export class ShadowQueue {
   }
 }
 
-/** The first choice of a stream, in the form of an unstreamed completion. */
+/** The first choice of a streamed response, in the form of an unstreamed completion. */
 function assembled(events: string): { readonly choices: object[]; readonly usage?: unknown } {
   let [content, usage]: [string, unknown] = ['', undefined];
   const toolCalls: unknown[] = [];

@@ -6,12 +6,18 @@ import { LIMITS } from '../limits.js';
 import { type Charge, estimatedCharge, maximumCharge } from './charge.js';
 import type { ModelRequest } from './model-request.js';
 
-/** The longest call, and time to deliver its usage. */
+/** The longest call, plus time to deliver its usage. */
 export const HOLD_TTL_SECONDS = LIMITS.callMs / 1000 + 300;
-/** The output that one metered hold covers. A growing step lets runaway streams overspend. */
+/**
+ * The output that one metered hold covers. Fixed, because larger steps would let runaway responses
+ * overspend more.
+ */
 export const STEP_TOKENS = 4_096;
 
-/** What the call's first hold covers. Only a stream can be stopped, so only it takes one step. */
+/**
+ * The charge that the first hold covers. A metered hold covers one step of output if the response
+ * is streamed, and otherwise all of it, because only a streamed one can be stopped.
+ */
 function heldCharge(request: ModelRequest, isMetered: boolean): Charge {
   if (!isMetered) return maximumCharge(request);
   const { outputTokens } = request.bounds;
@@ -21,7 +27,7 @@ function heldCharge(request: ModelRequest, isMetered: boolean): Charge {
   );
 }
 
-/** At the price of the dearest provider. `hold` is undefined for a call that no budget counts. */
+/** Uses the most expensive provider's price. `hold` is undefined for a free endpoint. */
 export function firstHold(
   request: ModelRequest,
   candidates: readonly Model[] | undefined,
@@ -35,7 +41,7 @@ export function firstHold(
   }
   if (request.endpoint.isFree) return { held, hold: undefined };
   const { microusd, tokens, requests } = held;
-  // A subject above its limit would be denied even a hold of zero.
+  // Omit the cost of a free model: a subject above its limit is denied even a hold of zero.
   const amounts = isFree ? { tokens, requests } : { microusd, tokens, requests };
   const metered = isMetered || undefined;
   const hold = {

@@ -11,7 +11,7 @@ import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/stat
 import { type Catalog, catalogs } from './contract.js';
 import { KIND, merged, publish, type Stored } from './state.js';
 
-/** Bounds the cost of a list. Replicas of one gateway repeat each other. */
+/** Bounds the cost of a list. Gateways with the same URL and revision count separately. */
 const READ_MAX = 200;
 
 export function catalogActor(environment: StreamEnvironment): ActorDefinition {

@@ -1,4 +1,3 @@
-/** The calls of the catalog actor. */
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { catalog, publication } from './schemas.js';
@@ -14,7 +13,7 @@ export const catalogs = actor(
   'catalog',
   { place: 3 },
   {
-    /** Of the gateways that still exist, oldest first. */
+    /** Omits removed gateways. Sorted by gateway ID, which is creation order. */
     list: read<void, readonly Catalog[]>(),
     publish: write<Publish, null>(),
   },

@@ -51,7 +51,7 @@ const getCatalog = defineRoute({
   handle: async ({ caller }, { ask }) => {
     await requesterOf(caller, ask);
     const all = await ask(catalogs).list();
-    // A problem names files on the gateway's host.
+    // `problem` can contain paths on the gateway's host, so only operators see it.
     const isOperator =
       caller.kind === 'admin' || (caller.kind === 'person' && mayActAs(caller.roles, 'viewer'));
     const items = isOperator ? all : all.map(({ problem: _, ...others }) => others);

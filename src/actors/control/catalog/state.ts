@@ -18,7 +18,10 @@ export function publish(unit: OpenUnitOfWork, { gateway, publication }: Publish)
   return null;
 }
 
-/** Each process with the same configuration knows only the models that it has served itself. */
+/**
+ * Adds the used models of `other` if it has the same revision, because each gateway process reports
+ * only the models that it has served itself.
+ */
 export function merged(one: Publish['publication'], other: Stored | undefined): Stored['models'] {
   const used = other?.revision === one.revision ? other.models.filter(({ used }) => used) : [];
   const byName = new Map([...one.models, ...used].map((model) => [model.name, model]));

@@ -1,6 +1,6 @@
 /**
- * Approving or denying involves two actors: one knows the request, the other the owners of the
- * devices in it, which never change.
+ * Approving or denying involves two actors: the decisions actor lists the request's devices, and
+ * the devices actor supplies their users. A device's user never changes, so the two cannot race.
  */
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { decisions, type Settle, type Settled } from './contract.js';

@@ -2,8 +2,8 @@
  * Tool calls that take several rounds: the tool asks for more input, and the client repeats the
  * call with it. One approval or mandate use covers them all, and each round is allowed once.
  *
- * An allowed round is stored under its decision's ref. If the tool then asks for input, the gateway
- * reports that, and the document moves to the key that only the matching follow-up has.
+ * An allowed round is stored under its decision's ref. When the gateway reports that the tool asked
+ * for input, the document moves to a key derived from the call and its next `round` value.
  */
 import type { DocumentKey } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';

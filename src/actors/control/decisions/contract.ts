@@ -65,7 +65,7 @@ export interface MissingInputs {
   readonly mandatesFor?: Party;
 }
 
-/** Evaluates the request once for each of these resources. */
+/** Evaluates the request once for each of `resources`. */
 export interface ListDenied extends Decide {
   readonly resources: readonly Party[];
 }

@@ -80,7 +80,7 @@ export class DecisionsDraft {
     if (gatewayToken !== undefined) {
       requireLiveGateway(this.state, caller.id, gatewayToken, this.unit.nowMs);
     }
-    const evaluated = this.evaluate(this.asRead(asked));
+    const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
     const { input, verdict } = evaluated;
     const locks = 'policy' in verdict ? this.missingLocks(input) : [];
@@ -90,14 +90,14 @@ export class DecisionsDraft {
       return { missing: { hold: true } };
     }
     // Only an allow grants access, so only an allow is rechecked before it is replayed.
-    const holds = (before: Decided): boolean =>
+    const isStillValid = (before: Decided): boolean =>
       before.decision !== 'allow' ||
       ('policy' in verdict ? this.isRepeated(verdict, before) : verdict.decision === 'allow');
-    return this.unit.once(input.idempotency, () => this.record(input, outcome), holds);
+    return this.unit.once(input.idempotency, () => this.record(input, outcome), isStillValid);
   }
 
   listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
-    const input = this.asRead(asked);
+    const input = this.normalize(asked);
     const missing = this.evaluation?.missingFacts(input);
     if (missing !== undefined) return { missing };
     const isDenied = (resource: Party): boolean =>
@@ -123,7 +123,7 @@ export class DecisionsDraft {
     return evaluateHook(input, input.hook, { policy, evaluation, isMandated });
   }
 
-  private asRead(asked: Decide): NormalizedDecide {
+  private normalize(asked: Decide): NormalizedDecide {
     const { request: sent, arguments: all } = asked;
     const request = this.process.holder.inForce?.normalize(sent, agentOf(asked), all) ?? sent;
     return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
@@ -163,7 +163,8 @@ export class DecisionsDraft {
     const { decision, reasons, redeems, use, follows } = outcome;
     const opens = decision === 'needs_approval' && outcome.approval === undefined;
     const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
-    // A hook's arguments are its command or path. Only those of other tools can hold contents.
+    // Record a hook's command, path or URL, but not other tools' arguments, which can contain file
+    // contents.
     const isShown = opens || use !== undefined || (!!input.hook && request.action !== 'tool:call');
     const data = recordedData(input, isShown, this.process.recorder);
     if (opens && data.arguments !== (input.arguments ?? null) && this.unit.fill > LARGE_FILL_MAX) {

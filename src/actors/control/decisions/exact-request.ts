@@ -26,7 +26,7 @@ export function exactKey(ref: string): DocumentKey {
   return { kind: EXACT_KIND, id: ref };
 }
 
-export function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactRequest {
+function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactRequest {
   const resourceAttributes = request.resource.attrs ?? {};
   const { context = {} } = request;
   if (all === undefined) return { context, resourceAttributes };
@@ -34,17 +34,20 @@ export function exactRequestOf({ request, arguments: all }: NormalizedDecide): E
   return { arguments: all, context: others, resourceAttributes };
 }
 
-/** `isVouched`: the call opens an approval or redeems a mandate, so all arguments are recorded. */
+/**
+ * `recordsArguments`: whether to record all arguments, as for a call that opens an approval or
+ * redeems a mandate. Oversized arguments are replaced by their size and HMAC.
+ */
 export function recordedData(
   input: NormalizedDecide,
-  isVouched: boolean,
+  recordsArguments: boolean,
   recorder: EvidenceRecorder,
 ): RecordedData {
   const { arguments: all, argumentsText: text = '' } = input;
   const { context = {} } = input.request;
   const bytes = Buffer.byteLength(text);
-  const whole = { context, arguments: isVouched ? (all ?? null) : null };
-  if (bytes <= REPEATED_BYTES_MAX && !isVouched) return whole;
+  const whole = { context, arguments: recordsArguments ? (all ?? null) : null };
+  if (bytes <= REPEATED_BYTES_MAX && !recordsArguments) return whole;
   const others = exactRequestOf(input).context;
   // Masking can enlarge the arguments, because a mask is longer than most secrets.
   const isTooLarge = (): boolean => {
@@ -55,7 +58,7 @@ export function recordedData(
     const hmac = recorder.hmac('call-arguments', text);
     return { context: others, arguments: { omitted: true, bytes, hmac } };
   }
-  return isVouched && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
+  return recordsArguments && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
 }
 
 /** Whether the audit record masks or omits part of the request. */

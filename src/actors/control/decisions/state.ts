@@ -44,14 +44,14 @@ export interface Approval {
   readonly caller: { readonly type: string; readonly id: string };
   /** Canonical names of the requester and the principal's owners, who may not settle it. */
   readonly askers: readonly string[];
-  /** Ids of devices whose users may not settle it either. */
+  /** IDs of devices whose users may not settle it either. */
   readonly devices?: readonly string[];
   /** The audit record hides part of the request: see `exact-request.ts`. */
   readonly isMasked?: boolean;
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed';
   readonly by?: string;
   readonly atMs?: number;
-  /** Id of the temporary grant by which `by` approved. It cannot be redeemed once that ends. */
+  /** The temporary grant under which `by` approved. The approval is unusable once that ends. */
   readonly backedBy?: string;
   /** The ref of the decision that redeemed it. */
   readonly redeemedBy?: string;

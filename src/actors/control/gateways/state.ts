@@ -56,7 +56,8 @@ export class GatewaysState {
   readonly byDigest = new Map<string, Gateway>();
   readonly removals = new Map<string, Removal>();
   /**
-   * The gateways actor compares acknowledgments with its version; the decisions actor enforces it.
+   * The gateways actor compares acknowledgments with the kill list's version; the decisions actor
+   * enforces the kills.
    */
   readonly kills = new KillListState();
   /** Digests of tokens that ended since the last broadcast. */

@@ -10,7 +10,7 @@ export interface ListPosition {
 
 export interface AckStatus {
   readonly connected: number;
-  /** Connected, and has not acknowledged the kill. */
+  /** Connected gateways that have not acknowledged the kill. */
   readonly laggards: ReadonlyArray<{
     readonly gateway: string;
     readonly name: string;

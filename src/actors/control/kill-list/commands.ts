@@ -17,7 +17,7 @@ import {
 import { killChecked, type Target } from './kill-target.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
-/** A temporary kill lasts at most a year; a longer one would be forgotten. */
+/** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
 /** Up to an hour, far longer than gateways need to reconnect. */
 const WAIT_BOUNDS = { minMs: 100, maxMs: 3_600_000 };
@@ -59,7 +59,7 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
     { name: 'timeout', value: 'DURATION', help: `Timeout for --wait (default ${WAIT_DEFAULT})` },
   ],
   prepare: ({ words, given }) => {
-    // With an ID, `list` would be a custom kind.
+    // Only a bare `list` lists kills. Followed by an ID, it is a custom kind.
     if (words.length === 1 && words[0] === 'list') return listKills;
     const target = targetOf(words);
     const reason = reasonOf(given);

@@ -77,11 +77,11 @@ export const killList = actor(
   {
     /** Reflects every change committed before the call. */
     version: read<void, KillListVersion>(),
-    /** The whole list, with the same guarantee. */
+    /** The whole list. Also reflects every change committed before the call. */
     list: read<void, KillListView>(),
     kill: write<Kill, Killed>({ operator: true, revokes: true }),
     lift: write<Lift, Lifted>({ operator: true }),
-    /** Copies each kill of a user to names that the identity has gained since. */
+    /** Internal: copies each kill of a user to names that the identity has gained since. */
     followRenames: write<void, Lifted>({ operator: true, revokes: true }),
     /** Internal: lifts the kills that have expired by the storage clock. */
     liftExpired: write<void, Lifted>(),

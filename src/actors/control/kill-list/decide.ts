@@ -161,7 +161,10 @@ function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
   return { ...draft.at(), lifted: entry !== undefined };
 }
 
-/** Older releases kept spaces around an ID, and a host may be lifted as it was typed. */
+/**
+ * Finds a kill stored under another spelling: older releases did not trim IDs, and hosts are stored
+ * normalized.
+ */
 function inOtherSpelling(
   { entries }: KillListDraft,
   { kind, id }: KillTarget,

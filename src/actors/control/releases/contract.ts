@@ -35,7 +35,10 @@ export interface Trial
   /** The runs of earlier steps, which a rollback also kills. */
   readonly earlierRuns: readonly string[];
   readonly hasWaited?: boolean;
-  /** The step was probably worse at its end, so only a user or a verdict can advance it. */
+  /**
+   * The verdict was `probably_worse` after the step's duration, so only an approval or a `promote`
+   * verdict can advance it.
+   */
   readonly isSuspect?: boolean;
   readonly hasProposal?: boolean;
 }
@@ -55,7 +58,7 @@ export interface Release {
   readonly jobs: number;
 }
 
-/** Names a trial. Code: `trial_unknown`. */
+/** Identifies a trial. Calls fail with `trial_unknown` if it does not exist. */
 export interface TrialName {
   readonly kind: TrialKind;
   readonly name: string;
@@ -65,7 +68,9 @@ export type CommandName = 'approve' | 'pause' | 'resume' | 'restart' | 'rollback
 
 /** Codes: `trial_unknown`, `not_waiting`, `trial_inactive`. */
 export interface Command extends TrialName, ByAdmin {
-  /** Found with `get`, because the rows to lock must be known before the write is decided. */
+  /**
+   * The trial's release ID. Callers look it up with `get`, because it determines the rows to lock.
+   */
   readonly release: string;
   readonly command: CommandName;
   readonly reason?: string | undefined;
@@ -74,7 +79,7 @@ export interface Command extends TrialName, ByAdmin {
   readonly step?: number | undefined;
 }
 
-/** Stores what the leader's policy specifies. Without `spec`, removes the release. */
+/** Stores a release as the leader's `releases.yaml` defines it. Without `spec`, removes it. */
 export interface Configure extends UnderTerm {
   readonly release: string;
   readonly spec?: ReleaseSpec | undefined;

@@ -29,7 +29,7 @@ export function receiversOf({ settings, forge }: ControllerEnvironment): Receive
   return { hasWebhook, hasForge: forge !== undefined };
 }
 
-/** One per term, so that a new leader starts with no assumptions. */
+/** One instance per term, so that no cached state survives a change of leader. */
 export class Controller {
   /** Changes to existing releases that are waiting out the delay, by release ID. */
   private readonly changes = new Map<string, { readonly spec: string; readonly sinceMs: number }>();
@@ -74,8 +74,8 @@ export class Controller {
   }
 
   /**
-   * A failure for one release stops no other. Rejects with `fenced` at once, or else with the first
-   * failure at the end.
+   * A failure for one release does not stop the others. Rejects immediately with `fenced`, and
+   * otherwise with the first failure after all work is done.
    */
   async tick(): Promise<void> {
     const snapshot = await this.environment.ask(releases).snapshot();

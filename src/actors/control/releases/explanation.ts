@@ -24,7 +24,7 @@ export function explanationOf(
     return 'A step needs 100 requests in each arm, from at least three sessions or devices.';
   }
   if (reason !== 'probably_worse' && reason !== 'undecided') return undefined;
-  // The table of metrics has the rest.
+  // Name at most three; the table of intervals shows the rest.
   const findings = suspects
     .slice(0, 3)
     .map(

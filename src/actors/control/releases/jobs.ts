@@ -18,7 +18,7 @@ export const NOTICE_KIND = 'release-notice';
  * How long a rollback's kills last: far longer than a gateway is expected to keep an old
  * configuration.
  */
-export const KILL_FOR_MS = 30 * 86_400_000;
+const KILL_FOR_MS = 30 * 86_400_000;
 
 /** Sets a release's `current`, and removes the experiment if one is named. */
 export interface CurrentChange {

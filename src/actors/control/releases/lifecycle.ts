@@ -107,7 +107,8 @@ export class Transition {
       this.keepRunning(trial);
       return;
     }
-    // Otherwise, a step that is checked every few seconds would advance at its first lucky moment.
+    // Once suspect, stay suspect: a step that is evaluated every few seconds would otherwise
+    // advance on the first evaluation that looks fine by chance.
     if (verdict.reason === 'probably_worse' || (trial.isSuspect && verdict.action !== 'promote')) {
       this.wait({ ...trial, isSuspect: true }, WAITS.probably_worse);
       return;

@@ -1,19 +1,25 @@
 /** The merged observations of a run, and the rule that stops an obvious failure. Pure. */
 import { GAPS_MAX, type Gap, type Observations } from '../../../client/run-observations.js';
 
-/** One user's requests can be bad, and so can those of two. */
+/** Fewer failing users could be explained by their own bad requests. */
 const USERS_MIN = 3;
-/** More than a few users' first calls and their retries. */
+/** The fewest failed calls for a rollback: more than a few users' first calls and their retries. */
 const FAILURES_MIN = 20;
 /** A user for whom the candidate once worked is failing after this many failures in a row. */
 const RELAPSE_MIN = 5;
-/** A report is repeated one interval later, so this covers as many gateway processes. */
+/**
+ * Report IDs kept for deduplication. A gateway process retries one interval later, so this is
+ * enough for 256 processes.
+ */
 const IDS_KEPT = 256;
-/** Processes share a gateway's token, so one report without a gap does not close it. */
+/**
+ * A gap is a value or metric that a gateway lacks. It is kept this long after it was last reported,
+ * because processes that share a gateway token may not all have it.
+ */
 const GAP_KEPT_MS = 5 * 60_000;
 
 export interface Observed {
-  /** The latest reports, so that a repeated one is not counted again. */
+  /** IDs of the latest reports, so that a repeated one is not counted again. */
   readonly ids: readonly string[];
   readonly worked: readonly number[];
   /** Failed calls by user, since the last report with a success for that user. */

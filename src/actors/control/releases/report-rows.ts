@@ -11,7 +11,7 @@ import type { Totals } from './verdict.js';
 const REPORT_KIND = 'report';
 const FINISHED_KIND = 'finished-run';
 const KEPT_MS = 7 * 86_400_000;
-const DELETED_AT_ONCE = 500;
+const DELETE_BATCH_MAX = 500;
 
 /** The latest report of one gateway process for one reporter. */
 export function rowKey(
@@ -28,7 +28,7 @@ export function totalsKey(run: string, reporter: number): DocumentKey {
   return { kind: REPORT_KIND, id: `${run}/totals/${reporter}` };
 }
 
-/** Holds the rows of several processes, once the run has no more of its own. */
+/** Holds the rows of several processes once the run has reached `ROWS_MAX` individual rows. */
 export function sharedRowsKey(run: string, reporter: number, document: number): DocumentKey {
   return { kind: REPORT_KIND, id: `${run}/shared/${reporter}/${document}` };
 }
@@ -63,7 +63,7 @@ export async function readObserved(store: Store, run: string): Promise<Observed>
   return document === undefined ? NOTHING_OBSERVED : (JSON.parse(document.body) as Observed);
 }
 
-/** Deletes one page of the reports that have expired. Returns whether there were any. */
+/** Deletes one page of expired reports. Returns false if no run's reports have expired. */
 export async function deleteExpiredReports(
   store: Store,
   fence: Fence,
@@ -72,9 +72,9 @@ export async function deleteExpiredReports(
   const [marker] = await store.listDocuments(FINISHED_KIND, '', 1);
   const [expiresAt, run] = marker?.id.split('/') ?? [];
   if (marker === undefined || Number(expiresAt) > nowMs) return false;
-  const page = await store.listDocuments(REPORT_KIND, `${run}/`, DELETED_AT_ONCE);
+  const page = await store.listDocuments(REPORT_KIND, `${run}/`, DELETE_BATCH_MAX);
   const own = page.filter(({ id }) => id.startsWith(`${run}/`));
-  const expired = own.length < DELETED_AT_ONCE ? [...own, marker] : own;
+  const expired = own.length < DELETE_BATCH_MAX ? [...own, marker] : own;
   const documents = expired.map(({ kind, id }) => ({ op: 'delete', kind, id }) as const);
   await store.commit({ streams: [], position: await store.position(), fence }, () => ({
     documents,

@@ -15,7 +15,7 @@ import { pullRequest } from '../../delivery/pull-requests/proposal.js';
 export const TRIAL_KINDS = ['experiment', 'rollout'] as const;
 
 /** The first three have an active run. */
-export const TRIAL_STATES = [
+const TRIAL_STATES = [
   'running',
   'waiting',
   'paused',
@@ -26,7 +26,7 @@ export const TRIAL_STATES = [
   'canceled',
 ] as const;
 
-export const TRIAL_EVENTS = [
+const TRIAL_EVENTS = [
   'started',
   'waiting',
   'approved',

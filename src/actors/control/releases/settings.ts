@@ -18,7 +18,7 @@ import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outb
 /** Keeps a tick short and the configuration that gateways poll small. */
 export const RELEASES_MAX = 100;
 /** Each metric adds to the chance of a false rollback. */
-export const METRICS_MAX = 16;
+const METRICS_MAX = 16;
 const STEPS_MAX = 20;
 /** Forced units are for testers, and are searched on every evaluation. */
 const FORCED_MAX = 1_000;

@@ -32,9 +32,14 @@ const EXPECTED_MIN = 1_000;
 /** Without intervals, a step needs this much in each arm to show that it does no harm. */
 const STEP_REQUESTS_MIN = 100;
 const STEP_REPORTERS_MIN = 3;
-/** Standard errors above the allowed increase. Chance alone stops a few percent of steps. */
+/**
+ * A metric is suspect if its increase exceeds the allowed one by this many standard errors. A few
+ * percent of harmless steps are held by chance.
+ */
 const SUSPECT_DEVIATIONS = 1.8;
-/** An error rate from here to 1 is an outage, in which equal arms say nothing. */
+/**
+ * An error rate from this value to 1 counts as an outage, during which similar arms prove nothing.
+ */
 const OUTAGE_RATE = 0.9;
 /** A verdict that needs more than this many times the traffic so far is out of reach. */
 const GROWTH_MAX = 10_000;
@@ -128,8 +133,8 @@ function estimateOf(
   const variance =
     clustered(reporters.map((one) => candidate.residual(one) - weight * current.residual(one))) +
     least;
-  // The variance if the candidate varied as the current value does. A bad candidate's own scatter
-  // must not excuse it.
+  // The variance if the candidate varied only as much as the current value, so that a bad
+  // candidate's high variance cannot hide its regression.
   const spread = effective(reporters.map((one) => one.current.count));
   const ofCurrent = sum(reporters, (one) => current.residual(one) ** 2) / (1 - 1 / spread);
   const ifEqual = ofCurrent * (1 + current.count / candidate.count) + least;
@@ -153,8 +158,9 @@ function ratioOf(reporters: readonly Totals[], share: number): Verdict['ratio'] 
     return 'unknown';
   const residuals = reporters.map((one) => (one.candidate.count - share * pooled(one)) / total);
   const excess = sum(residuals, (one) => one);
-  // A small share of a few heavy units may include none of them, which the residuals cannot show.
-  // How unevenly the reporters are used estimates the sum of the units' squared weights.
+  // With a few heavy units, a small share may include none of them, which the residuals cannot
+  // show. So the variance has a lower bound from the sum of the units' squared weights, which is
+  // estimated from how unevenly the reporters are loaded.
   const unevenness = sum(reporters, (one) => (pooled(one) / total) ** 2) - 1 / REPORTERS;
   const variance = Math.max(clustered(residuals), share * (1 - share) * unevenness);
   const width = bound(variance + total ** -2, share / 10, RATIO_ALPHA);
@@ -172,7 +178,7 @@ function clustered(residuals: readonly number[]): number {
   return (length / (length - 1)) * sum(residuals, (one) => one ** 2);
 }
 
-/** How many equally used reporters would carry as much information. */
+/** The effective sample size: the number of equally loaded reporters with the same information. */
 function effective(counts: readonly number[]): number {
   return counts.length === 0 ? 0 : sum(counts, Number) ** 2 / sum(counts, (one) => one ** 2);
 }

@@ -1,7 +1,7 @@
 /**
- * Where reports go once a run has `ROWS_MAX` rows: a fixed number of documents that each hold the
- * rows of the processes that reported last. An evicted row stays in its reporter's totals,
- * so restarts take no more space and lose nothing. Pure.
+ * Overflow storage for a run that has `ROWS_MAX` rows: a fixed number of documents, each with the
+ * rows of the processes that reported most recently. An evicted row's counts stay in its reporter's
+ * totals, so gateway restarts need no more space. Pure.
  */
 import { hash } from 'node:crypto';
 import type { Totals } from '../releases/verdict.js';
@@ -9,7 +9,10 @@ import type { Totals } from '../releases/verdict.js';
 /** Together, about 250 running processes for each reporter. */
 const DOCUMENTS = 32;
 const ROWS_KEPT = 8;
-/** Recognizes a process that was silent during about 2,000 starts of others. */
+/**
+ * Evicted process names per document. A process is still recognized after about 2,000 others have
+ * started.
+ */
 const EVICTED_KEPT = 64;
 
 export type Row = Totals & { readonly sequence: number };

@@ -67,7 +67,8 @@ export class ReportsDraft {
       this.set(ownRow, row);
     } else {
       this.set(sharedRow, withRow(shared, process, row));
-      // An unknown part of this report is in the totals, so it is only the base for the next one.
+      // This process's row was evicted, so an unknown part of the report is already in the totals.
+      // Store it only as the baseline for the next report.
       if (shared.evicted.includes(process)) return true;
     }
     const totals = this.get<Totals>(totalsRow);

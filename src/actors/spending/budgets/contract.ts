@@ -59,7 +59,10 @@ export interface CreateHold extends HoldKey {
   readonly ttlMs: number;
   /** Lets the hold overdraw its budgets, within the bounds of `BudgetUsage.admits`. */
   readonly metered?: Metering | null | undefined;
-  /** The caller waits if only other holds are in the way, so that is not audited as a denial. */
+  /**
+   * Set if the caller waits and retries when only other holds block it. Such a denial is not
+   * audited.
+   */
   readonly waits?: boolean;
 }
 
@@ -153,7 +156,7 @@ export type UsageErrorCode = (typeof USAGE_ERROR_CODES)[number];
 export interface AddedUsage {
   /** False if the batch had already been counted. */
   readonly applied: boolean;
-  /** Ids of holds that were settled after their expiry. */
+  /** IDs of holds that were settled after their expiry. */
   readonly late: readonly string[];
   readonly refused: readonly { readonly index: number; readonly code: UsageErrorCode }[];
 }

@@ -62,7 +62,7 @@ export class BudgetsDraft {
   private readonly rows = new Map<string, { budget: string; use: UsageRow }>();
   private readonly uses = new Map<UsageRow, BudgetUsage>();
   /** The largest amount that each subject was denied in this batch. */
-  private readonly refused = new Map<BudgetUsage, number>();
+  private readonly denied = new Map<BudgetUsage, number>();
 
   /** `known` must be the snapshot that selected the batch's rows, since only those are locked. */
   constructor(
@@ -102,7 +102,7 @@ export class BudgetsDraft {
   }
 
   recordDenial(use: BudgetUsage, amount: number): void {
-    this.refused.set(use, Math.max(amount, this.refused.get(use) ?? 0));
+    this.denied.set(use, Math.max(amount, this.denied.get(use) ?? 0));
     use.renew();
   }
 
@@ -110,7 +110,7 @@ export class BudgetsDraft {
   finish(): void {
     const { evidence } = this.unit;
     evidence.recordAll(
-      [...this.uses.values()].flatMap((use) => alertOnce(use, this.refused.get(use))),
+      [...this.uses.values()].flatMap((use) => alertOnce(use, this.denied.get(use))),
     );
     this.putChanged();
   }

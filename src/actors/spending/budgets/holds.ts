@@ -123,8 +123,8 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
  * ones add to the same slot. Returns `unknown` if the hold has no such item.
  *
  * With `wanted` set to `open`, a settled item is also `unknown`, so it is not charged again. This
- * protects records outside the accepted time range, for example, whose batch may already have been
- * counted and forgotten.
+ * is for records such as very old ones, whose batch may already have been counted although its
+ * deduplication row has expired.
  */
 export function settleHold(
   draft: BudgetsDraft,

@@ -26,7 +26,7 @@ import { type BudgetUsage, UsageRow, usageKey } from './state.js';
 type View = Omit<ReadView<StorageTypes>, 'position'>;
 
 /** Coalesces the document reads of one event-loop iteration into one statement. */
-export class SharedReads {
+class SharedReads {
   private wanted = new Map<string, DocumentKey>();
   private reading: Promise<ReadonlyMap<string, string>> | undefined;
 

@@ -25,7 +25,7 @@ const KEPT_DAYS = 95;
 const HOLD_DAYS = 8;
 /** While a period change rolls out, replicas count under the old and the new definition. */
 const COUNTS_MAX = 2;
-/** The share of a limit that running streams can hold beyond it. */
+/** The fraction of a limit that running streamed responses can hold beyond the limit. */
 const ALLOWANCE = 0.1;
 
 /**
@@ -54,7 +54,9 @@ interface Count {
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
   readonly told: { [What in AlertKind]?: SentAlert };
-  /** What continued holds have taken of the allowance since usage was last below the limit. */
+  /**
+   * The amount of `ALLOWANCE` that continued holds have used since usage was last below the limit.
+   */
   lent?: number | undefined;
 }
 
@@ -270,9 +272,9 @@ export class BudgetUsage {
   }
 
   /**
-   * A metered hold is admitted while usage is below the limit, even if it overdraws the budget. So
-   * that this cuts no running stream, continued holds then share an allowance, which covers at
-   * least one of them. Requests are known in advance, so they are always exact.
+   * A metered hold is allowed while usage is below the limit, even if it overdraws the budget. At
+   * or above the limit, `continue` holds share `ALLOWANCE` so that running responses can finish;
+   * the first is allowed whatever its size. Budgets that count requests are never overdrawn.
    */
   admits(amount: number, metered: Metering | undefined): boolean {
     if (metered === undefined || this.budget.unit === 'requests') return this.fits(amount);
@@ -298,7 +300,7 @@ export class BudgetUsage {
   }
 
   /** Reduces slots newest first, never below 0, and settled usage before held amounts. */
-  lower(amount: number): number {
+  lower(amount: number): void {
     let left = amount;
     for (const slot of this.activeSlots()) {
       const [used, held, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
@@ -309,7 +311,6 @@ export class BudgetUsage {
       const now: SlotUse = rest < held ? [rest, rest, cuts + 1, rest] : [rest, held, cuts, uncut];
       this.use.put(this.count.slots, slot, now);
     }
-    return amount - left;
   }
 
   /** Marks an alert as sent. Returns false if it already was, for this limit and period. */

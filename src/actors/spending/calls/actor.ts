@@ -29,7 +29,7 @@ import { dailyTotals, firstKeptDay, spendReport } from './state.js';
 const DAYS_DEFAULT = 7;
 /** The file backend keeps records in memory, at about 1 KB each. */
 const RECORDS_MAX_DEFAULT = { tables: 1_000_000, documents: 100_000 };
-/** More reads than this would not finish before their deadline. */
+/** Queued storage operations. Reads beyond this would not finish before their deadline. */
 const WAITING_MAX = 256;
 const PRUNE_PERIOD_MS = 600_000;
 /** Pruning is also due when this share of the allowed records has been added. */
@@ -83,7 +83,7 @@ class CallsActor implements ActorHandlers {
   read(kind: string, payload: unknown): Promise<unknown> {
     if (this.waiting >= WAITING_MAX) throw refused(httpProblems.overloaded);
     const deadlineMs = this.clock.monotonicMs() + READ_DEADLINE_MS;
-    return this.inTurn(async () => {
+    return this.enqueue(async () => {
       if (this.clock.monotonicMs() > deadlineMs) throw refused(httpProblems.deadline_exceeded);
       if (kind === 'spend') {
         const today = this.days.at(this.clock.wallMs());
@@ -115,7 +115,7 @@ class CallsActor implements ActorHandlers {
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
     const firstDay = firstKeptDay(this.days.at(clock.wallMs()));
     const retention = { sinceMs: this.keptSinceMs, recordsMax, firstDay };
-    while (await this.inTurn(() => this.store.prune(retention)));
+    while (await this.enqueue(() => this.store.prune(retention)));
   }
 
   async close(): Promise<void> {
@@ -128,7 +128,7 @@ class CallsActor implements ActorHandlers {
 
   /** A record from a clock that is ahead counts at the current time. */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
-    return this.inTurn(() => {
+    return this.enqueue(() => {
       const [nowMs, sinceMs] = [this.clock.wallMs(), this.keptSinceMs];
       const all = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
       const records = all.filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs);
@@ -137,7 +137,7 @@ class CallsActor implements ActorHandlers {
     });
   }
 
-  private inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  private enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
     this.waiting += 1;
     const result = this.last.then(work).finally(() => {
       this.waiting -= 1;

@@ -16,13 +16,13 @@ const CALL_FIELDS = Object.keys(call.schema).filter((name) => name !== 'calls');
 
 const fieldOf = (row: object, name: string): unknown => (row as Record<string, unknown>)[name];
 
-/** CSV may be printed to a terminal too. */
+/** Escapes control characters, because CSV may be printed to a terminal too. */
 function csvRow(row: object, names: readonly string[]): string {
   const values = names.map((name) => fieldOf(row, name) ?? '');
   return csvLine(values.map((one) => (typeof one === 'number' ? one : printable(String(one)))));
 }
 
-/** Whole cents, except for amounts below one. */
+/** Rounds to whole cents, except for amounts below one cent. */
 function cost(microusd: number): string {
   return dollarsText(microusd < CENT ? microusd : Math.round(microusd / CENT) * CENT);
 }

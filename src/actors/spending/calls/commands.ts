@@ -1,4 +1,3 @@
-/** `halo spend` and `halo calls`. */
 import { type Api, ApiError } from '../../../command-line/api.js';
 import type { CommandSpec, Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
@@ -44,7 +43,7 @@ function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
   return given.on('csv');
 }
 
-/** The server counts the days, because they are in its time zone. */
+/** Sends a number of days as is, because the dates depend on the server's time zone. */
 function rangeOf(given: GivenOptions<string>): Query {
   const [since = '30d', to] = [given.text('since'), given.text('until')];
   if (to !== undefined && !isDay(to)) {
@@ -142,7 +141,7 @@ async function follow(
   first: { readonly items: readonly ShownCall[]; readonly more: boolean },
 ): Promise<undefined> {
   const shown = new Map<string, number>();
-  // Calls that `--limit` left out are not new.
+  // Start after the calls that `--limit` left out, so that they are not printed as new.
   const oldest = first.more ? first.items.at(-1)?.at : undefined;
   let sinceMs = oldest ? Date.parse(oldest) + 1 : Date.parse(query['since'] ?? '') || 0;
   const endMs = systemClock.monotonicMs() + forMs;

@@ -1,4 +1,3 @@
-/** The calls of the calls actor, declared as data that can cross threads. */
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type {
@@ -13,7 +12,7 @@ export type Call = View<typeof call>;
 export type SpendReport = View<typeof spendReport>;
 
 export interface AddCalls {
-  /** Makes a retry harmless. Without it, the records must not be sent again. */
+  /** Deduplicates retries. Records sent without it must not be sent again. */
   readonly batchId?: string;
   readonly records: readonly Call[];
 }
@@ -38,7 +37,8 @@ export interface ListCalls {
 
 export const calls = actor(
   'calls',
-  // With many threads, each has a single pooled connection. Admissions need none on this one.
+  // With many threads, each has one pooled database connection. Admissions do not use this
+  // thread's, so a slow report cannot delay them.
   { place: 4 },
   {
     /** False if the batch was added before. Code: `store_full`. */

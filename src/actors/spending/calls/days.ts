@@ -2,7 +2,7 @@
 import { BoundedCache } from '../../../runtime/collections/bounded-cache.js';
 import { DAY_MS } from '../../../storage/call-store.js';
 
-/** Every time zone's day begins at a multiple of this. */
+/** Every time zone's day begins at a multiple of 15 minutes, so dates are cached per such slot. */
 const SLOT_MS = 15 * 60_000;
 /** Ten days of slots. */
 const CACHED_MAX = 1_000;

@@ -1,4 +1,3 @@
-/** Errors of the calls actor. */
 import { problems } from '../../../runtime/problem.js';
 
 export const callProblems = problems({

@@ -5,7 +5,7 @@ import { type Call, calls } from './contract.js';
 
 /**
  * Returns immediately, so the response does not wait for storage. The record is lost if storage is
- * unavailable; the decision itself is in the audit log. Untrusted text is made to fit.
+ * unavailable; the decision itself is in the audit log. Untrusted text is sanitized and truncated.
  */
 export function recordCall(
   { ask, clock, log }: Pick<RouteContext, 'ask' | 'clock' | 'log'>,

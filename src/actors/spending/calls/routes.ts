@@ -102,7 +102,7 @@ const pages = paging('Calls', BY_TIME);
 
 const { user: _, provider, ...shared } = dimensions;
 
-/** What differs between a query for everyone and its twin for the signed-in user. */
+/** The differences between a route for all users and its `/me` variant for the signed-in user. */
 function scopeOf(isOwn: boolean) {
   const user = { user: optional(userName()) };
   return {

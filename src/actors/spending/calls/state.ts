@@ -18,7 +18,7 @@ import { callProblems } from './problems.js';
 const DAYS_DEFAULT = 30;
 /** Serializing more would block an HTTP thread for too long. */
 const ROWS_MAX = 10_000;
-/** Values that `top` can choose from. They are not sent. */
+/** The most distinct values that `top` can rank. Only the top ones are serialized. */
 const RANKED_MAX = 100_000;
 /** 132 bits of a digest. */
 const KEY_LENGTH = 22;

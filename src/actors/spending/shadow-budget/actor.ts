@@ -47,7 +47,7 @@ import {
 /** Same bound as the budgets actor: keeps a commit far below PostgreSQL's timeouts. */
 const ROWS_MAX = 4_096;
 /** A reservation's TTL. It exceeds the longest candidate call. */
-export const RESERVATION_MS = 900_000;
+const RESERVATION_MS = 900_000;
 /** Idempotency window: a repeated job gets the same response for this long. */
 const JOB_KEPT_MS = 86_400_000;
 

@@ -61,6 +61,6 @@ export const hookCalls = {
   findMandates: read<FindMandates, readonly string[]>(),
   /** Notes a hook call that needs no decision. */
   noteHook: write<HookSession, true>(),
-  /** Flags the device if the session had no hook call in that time. Returns whether it had none. */
+  /** Flags the device and returns true if the session had no hook call within `withinMs`. */
   checkHook: write<ToolResults, boolean>(),
 };

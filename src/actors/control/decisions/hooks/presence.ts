@@ -1,4 +1,4 @@
-/** Remembers when each session last ran its hook, and flags the devices on which one did not. */
+/** Tracks when each session last ran its hook, and flags devices that ran tools without it. */
 import type { DocumentKey, Store } from '../../../../storage/store.js';
 import { SERVER } from '../../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
@@ -13,9 +13,9 @@ const MARGIN_MS = 30_000;
 /** The longest period that a report can cover. */
 export const WITHIN_MS_MAX = 3_600_000;
 const SESSION_KEPT_MS = 2 * WITHIN_MS_MAX;
-/** The flag of a device that is no longer used disappears by itself. */
+/** Expires the flag of a device that is no longer used. */
 const MISSING_KEPT_MS = 7 * 86_400_000;
-export const MISSING_LISTED_MAX = 100;
+const MISSING_LISTED_MAX = 100;
 
 interface SessionState {
   /** 0 if it has had no hook call. */
@@ -46,7 +46,7 @@ export function checkHook(unit: OpenUnitOfWork, { withinMs, ...of }: ToolResults
   const state = stateOf(unit, sessionKey);
   const { nowMs } = unit;
   if (state.hookAtMs >= nowMs - withinMs - MARGIN_MS) return false;
-  // Another session's hook clears the flag, which must not cause a record for every report.
+  // Audit once per session: another session's hook may clear the flag between reports.
   if (unit.document(missingKey) === undefined && !state.wasFlagged) {
     unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
   }

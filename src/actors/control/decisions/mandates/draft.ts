@@ -30,7 +30,7 @@ export interface Redemption {
   readonly request: PolicyRequest;
   /** The user that the agent acts for, according to its token. */
   readonly user: string | undefined;
-  /** A kill of any of these parties denies the request. */
+  /** The mandate does not apply if any of these was killed since its registration. */
   readonly parties: readonly Party[];
   /** The users behind the request. A mandate that one of them signed does not apply. */
   readonly requesters: () => readonly string[];

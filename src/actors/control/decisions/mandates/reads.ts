@@ -11,7 +11,7 @@ import { MANDATE_KIND, mandateKey, mandateOf, mandateView, type Standing } from 
 const DOCUMENTS_PER_READ = 500;
 /** Bounds the work for one page of a filtered list. */
 const DOCUMENTS_SCANNED_MAX = 5_000;
-/** The decision locks each one. */
+/** Limits the result of `findMandates`, because the decision locks every mandate found. */
 const FOUND_MAX = 16;
 
 export async function readMandate(store: Store, id: string, at: Standing): Promise<MandateView> {
@@ -42,7 +42,7 @@ export async function listMandates(
   return { items, last };
 }
 
-/** A hook cannot name a mandate. Those that expire first are used first. */
+/** Candidates for a hook call, which cannot specify a mandate. Sorted by earliest expiration. */
 export async function findMandates(
   store: Store,
   { agent, user, resource }: FindMandates,

@@ -14,7 +14,7 @@ import {
 export const MANDATE_TYPE = 'halo-mandate+jwt';
 export const MANDATE_BYTES_MAX = 8_192;
 export const USES_MAX = 10_000;
-/** Lifted kills are retained for eight days, and a mandate must not outlive them. */
+/** Lifted kills are retained for eight days, so a mandate expires before a kill is forgotten. */
 export const LIFETIME_MAX_MS = 7 * 86_400_000;
 export const LISTED_MAX = 1_000;
 /** A type and an ID of full length. */

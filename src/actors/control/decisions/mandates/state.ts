@@ -88,7 +88,7 @@ function mayApprove(user: string, policy: Policy, { state, nowMs }: Standing): b
   return mayActAs(state.grants.rolesOf(user, held, state.directory, nowMs).roles, 'approver');
 }
 
-/** Warnings and not errors, because a later policy or role can make the mandate work. */
+/** These are warnings, not errors, because a later policy or role can make the mandate usable. */
 export function warningsOf(mandate: Mandate, at: Standing): string[] {
   const { policy, state } = at;
   const { signer, agent, actions, resources } = mandate;

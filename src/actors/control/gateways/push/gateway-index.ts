@@ -1,4 +1,4 @@
-/** Indexes WebSocket connections by gateway and token, with each gateway's acknowledged version. */
+/** Indexes WebSocket connections by token digest, and summarizes acknowledgments per gateway. */
 import type { GatewayConnections } from '../contract.js';
 import type { PushConnection } from './kill-stream.js';
 

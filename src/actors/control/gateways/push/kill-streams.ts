@@ -26,7 +26,7 @@ import type { KillListFeed } from './kill-list-feed.js';
 import type { KillListMirror } from './kill-list-mirror.js';
 import type { PushConnection, StreamSocketData } from './kill-stream.js';
 
-export const HEARTBEAT_PERIOD_MS = 5_000;
+const HEARTBEAT_PERIOD_MS = 5_000;
 /** Spreads heartbeats over the period, so that they do not fall into one event-loop iteration. */
 const HEARTBEAT_SLOTS = 50;
 /** Each tick serves one heartbeat slot. */
@@ -44,12 +44,12 @@ const SNAPSHOT_STALL_MAX_MS = 15_000;
 /** Every third heartbeat includes a ping. */
 const PING_HEARTBEATS = 3;
 /** A client that misses two pings is considered dead. */
-export const PEER_SILENT_MAX_MS = 40_000;
+const PEER_SILENT_MAX_MS = 40_000;
 /**
  * Jitter for reconnects. A handshake costs about 0.1 ms, so 10,000 of them use half a thread for
  * two seconds.
  */
-export const RECONNECT_SPREAD_MS = 2_000;
+const RECONNECT_SPREAD_MS = 2_000;
 
 export class PushConnections {
   readonly gateways = new GatewayIndex();

@@ -81,7 +81,7 @@ export class PushServer {
   register(app: TemplatedApp): void {
     const { feed, streams } = this;
     const { host, ask, failures, streamsMax } = this.services;
-    const refusing = (): boolean => this.ending || feed.silentMs > SILENT_MAX_MS;
+    const isRejecting = (): boolean => this.ending || feed.silentMs > SILENT_MAX_MS;
     const asked = { gateways: ask(gateways), failures };
     const upgrade = new WebSocketUpgrade({
       host,
@@ -89,7 +89,7 @@ export class PushServer {
       streams,
       spare: this.spare,
       ...asked,
-      isRejecting: refusing,
+      isRejecting,
       streamsMax,
     });
     app.ws<StreamSocketData>(STREAM_PATH, {

@@ -1,6 +1,7 @@
 /**
- * A response whose only use is its cork, for a thread's first upgrade (see `upgrade-batch.ts`). It
- * belongs to a request that the thread sends to itself, at a loopback port that closes at once.
+ * A dummy HTTP response that provides a cork for the first upgrade on a thread without connections
+ * (see `upgrade-batch.ts`). The thread obtains it by sending itself a request on a temporary
+ * loopback port.
  */
 import { connect, type Socket } from 'node:net';
 import type {
@@ -12,7 +13,9 @@ import type {
 import type { Clock } from '../../../../runtime/time/clock.js';
 
 const LOOPBACK = '127.0.0.1';
-/** It takes about a millisecond. Without a spare, an upgrade only causes a warning. */
+/**
+ * Timeout of `open`, which normally takes a millisecond. Without a spare, the library only warns.
+ */
 const OPEN_MAX_MS = 200;
 
 export class SpareResponse {
@@ -27,7 +30,7 @@ export class SpareResponse {
     private readonly clock: Clock,
   ) {}
 
-  /** Also resolves if it fails. */
+  /** Obtains the spare response. Resolves even on failure. */
   async open(): Promise<void> {
     if (this.library.kind !== 'native' || this.isClosed || this.res !== undefined) return;
     this.app ??= this.library.App().get('/*', (res) => this.keep(res));
@@ -37,7 +40,7 @@ export class SpareResponse {
     await this.opening?.ended;
   }
 
-  /** Runs `work`, in the spare's cork if there is one. That uses it up. */
+  /** Runs `work`, inside the spare response's cork if there is one. A spare is used only once. */
   cork(work: () => void): void {
     const { res } = this;
     this.res = undefined;
@@ -48,7 +51,7 @@ export class SpareResponse {
     }
   }
 
-  /** Idempotent. The thread must not exit before this. */
+  /** Idempotent. Must be called before the thread exits. */
   close(): void {
     this.isClosed = true;
     this.opening?.end();

@@ -115,8 +115,8 @@ export class WebSocketUpgrade {
   }
 
   private checkOpen(): void {
-    const { streams, isRejecting: refusing, streamsMax = STREAMS_MAX } = this.services;
-    if (refusing()) throw refused(httpProblems.store_unavailable, 'The kill list is stale.');
+    const { streams, isRejecting, streamsMax = STREAMS_MAX } = this.services;
+    if (isRejecting()) throw refused(httpProblems.store_unavailable, 'The kill list is stale.');
     if (streams.size + this.upgrades.size >= Math.min(streamsMax, STREAMS_MAX))
       throw refused(httpProblems.overloaded, 'Too many WebSocket connections.');
   }

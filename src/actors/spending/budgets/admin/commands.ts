@@ -22,7 +22,7 @@ import {
   unitOf,
 } from './cli-output.js';
 
-/** A temporary override lasts at most a year; a longer one would be forgotten. */
+/** A duration for `--until` is at most a year. */
 const UNTIL_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
 
 interface TypedAmount {

@@ -2,7 +2,7 @@
 import type { PurgeCounters, PurgedCounters } from '../contract.js';
 import type { BudgetsDraft } from '../draft.js';
 
-/** The result names the last subject, so that a repeated request continues at the same place. */
+/** Also returns the last subject examined, so that an idempotent retry gets the same cursor. */
 export function purgeCounters(draft: BudgetsDraft, request: PurgeCounters): PurgedCounters {
   const { budget, subjects, idleDays, reason, by } = request;
   const purged = subjects.filter((subject) => draft.row(budget, subject).purge(idleDays));
