@@ -23,7 +23,7 @@ import { openTunnel } from '../fixtures/gateway/tunnel.js';
 import { ADMIN_TOKEN, eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
-/** At any time, one of these two has another date than UTC. */
+/** A time zone whose date differs from UTC's right now. */
 const ZONE = new Date().getUTCHours() >= 11 ? 'Pacific/Kiritimati' : 'Etc/GMT+12';
 const site = await GatewaySite.start(t, {
   'halos.yaml': `zone: ${ZONE}`,
@@ -45,7 +45,7 @@ const get = async (path: string) => (await site.server.admin('GET', `/api/v1${pa
 const halo = (...args: string[]) =>
   runInProcess(runHalo, [...args, '--url', site.server.url, '--token-file', tokenFile]);
 
-/** The one search that an operator makes, with the ID from the error's text. */
+/** Looks up the call by the request ID in the error message, as an operator would. */
 async function explained(t: Test, reply: Reply): Promise<any> {
   const [, id] = /\(request (req_\w+)\)/.exec(reply.text) ?? [];
   t.equal(id, reply.headers['x-halo-request-id']);
@@ -101,7 +101,7 @@ t.test('an error’s request ID leads to the policy, budget or kill that caused 
   }
 });
 
-t.test('tool calls and tunnels are recorded, and their names stay text', async (t) => {
+t.test('tool calls and tunnels are recorded, and their names are escaped in output', async (t) => {
   const { credential, user } = await site.device('eve\u202e');
   const params = { name: '=1+1', arguments: { secret: 'confidential' } };
   const body = { jsonrpc: '2.0', id: 1, method: 'tools/call', params };

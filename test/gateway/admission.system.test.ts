@@ -104,7 +104,7 @@ t.test('a kill cuts running calls before it is acknowledged, and rejects new one
   }
 });
 
-t.test('a kill of any link of a token’s chain cuts its stream and spares others', async (t) => {
+t.test('a kill of any party in a token’s chain ends its response and spares others', async (t) => {
   const parent = await site.agentToken('planner');
   const child = await exchanged(server, delegationForm(parent, await site.workloadToken('coder')));
   const token = await exchanged(server, delegationForm(child, await personalToken('halo:actor')));

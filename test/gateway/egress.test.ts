@@ -73,7 +73,7 @@ t.test('a tunnel carries bytes both ways, also after the client has finished', a
 
 t.test('a slow client receives every byte unchanged', async (t) => {
   const { socket } = await usual.open((await site.device()).credential);
-  // More than the kernel buffers, so the gateway must hold a partly written chunk.
+  // More than the kernel can buffer, so the gateway must keep a partly written chunk.
   const sent = randomBytes(48_000_000);
   socket.end(sent);
   let before: number;
@@ -84,7 +84,7 @@ t.test('a slow client receives every byte unchanged', async (t) => {
   t.ok(sent.equals(await buffer(socket)));
 });
 
-t.test('a rejected tunnel contacts nothing', async (t) => {
+t.test('a rejected tunnel opens no upstream connection', async (t) => {
   const { credential } = await site.device();
   const before = seen.connections;
   t.equal((await openTunnel(usual.url, TARGET, '')).outcome, '407 credential_missing');
@@ -114,7 +114,7 @@ t.test('only public addresses and listed networks are allowed', async (t) => {
   t.same(['10.0.0.0/33', '10/8', 'intranet'].filter(parseNetwork), []);
 });
 
-t.test('tunnels are limited per caller, and a closed one frees its place', async (t) => {
+t.test('tunnels are limited per caller, and a closed one no longer counts', async (t) => {
   const [ann, bob] = [await site.device(), await site.device()];
   const [first, second] = [await usual.open(ann.credential), await usual.open(ann.credential)];
   t.equal((await usual.open(ann.credential)).outcome, '429 too_many_tunnels');
@@ -140,7 +140,7 @@ t.test('after a kill, no byte passes and no tunnel opens', async (t) => {
   t.equal((await usual.open(credential)).outcome, '403 killed');
 });
 
-t.test('a revocation closes a tunnel, and so does silence', async (t) => {
+t.test('a revocation or the idle timeout closes a tunnel', async (t) => {
   const { id, credential } = await site.device();
   const impatient = await proxy({ privateNetworks, idle: '100ms' }, { sweepMs: 20 });
   const [idle, revoked] = [await impatient.open(credential), await usual.open(credential)];

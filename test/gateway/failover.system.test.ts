@@ -1,4 +1,4 @@
-/** Two providers of each dialect, of which the first fails in every way that lets a call move. */
+/** Failover between two providers of each dialect, for each kind of failure that triggers it. */
 import t, { type Test } from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { APIS, type Api, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
@@ -64,7 +64,7 @@ const FAULTS: Readonly<Record<string, ((call: ProviderCall) => void) | undefined
 };
 
 for (const [name, fault] of Object.entries(FAULTS)) {
-  t.test(`after ${name}, concurrent calls move and are charged once`, async (t) => {
+  t.test(`after ${name}, concurrent calls fail over and are charged once`, async (t) => {
     const closed = `http://127.0.0.1:${await freePort()}`;
     const { gateway, user, credential, skip } = await setUp(t, fault ? first.url : closed);
     if (fault) first.onCall = fault;
@@ -129,7 +129,7 @@ t.test('if all providers fail, the last error passes and later calls still try o
   t.same(await site.spent(user), { used: COST, held: 0 });
 });
 
-t.test('a client’s own error, and a failure after output, stay with their provider', async (t) => {
+t.test('a request error, or a failure after output, causes no failover', async (t) => {
   const { gateway, credential } = await setUp(t);
   const error = {
     type: 'invalid_request_error',
@@ -222,7 +222,7 @@ t.test('counting tokens neither pauses nor probes a provider, and moves no sessi
   t.same([first.calls.length, failing()], [5, 0]);
 });
 
-t.test('context that is rejected without an error code moves too', async (t) => {
+t.test('unknown context causes a failover even without an error code', async (t) => {
   const { gateway, credential } = await setUp(t);
   for (const message of [
     'The encrypted content for item rs_1 could not be verified.',
@@ -250,7 +250,7 @@ t.test('stored context goes to the provider that has it', async (t) => {
   t.equal((await follow('resp_0')).outcome, '400 previous_response_not_found');
 });
 
-t.test('a call is held at the highest price, and the console learns of a failure', async (t) => {
+t.test('a call is held at the highest price, and a failure is published', async (t) => {
   const { gateway, user, credential } = await setUp(t);
   const [, upstream] = await gateway.begin(credential, streamOf('chat'), 3);
   const input = Math.ceil(JSON.stringify(streamOf('chat').body).length / 3);

@@ -129,9 +129,9 @@ t.test('a provider error passes with its Retry-After, and its 401 becomes 502', 
   t.equal(limited.outcome, '429 theirs');
   t.match(limited.headers, { 'retry-after': '7', 'x-new': 'b' });
   t.notOk(limited.headers['set-cookie']);
-  const refused = await respond(401);
+  const unauthorized = await respond(401);
   t.same(
-    [refused.outcome, refused.headers['x-should-retry']],
+    [unauthorized.outcome, unauthorized.headers['x-should-retry']],
     ['502 provider_key_refused', 'false'],
   );
   const calls = provider.calls.length;
@@ -182,7 +182,7 @@ t.test('a client that stops reading stops the provider, and later gets everythin
   const [reply, upstream] = await gateway.begin(credential, streamOf('chat', WITH_USAGE));
   reply.message.pause();
   const chunk = chatChunk({ content: 'x'.repeat(64 * 1024) });
-  // Far more than the socket buffers on the way hold.
+  // Far more than the socket buffers in between can hold.
   const bytesMax = 128 * 1024 * 1024;
   let sent = 0;
   for (let isStalled = false; !isStalled && sent < bytesMax; sent += chunk.length) {
@@ -305,7 +305,7 @@ t.test('a failure with status 200 is logged as a provider error', async (t) => {
   t.equal(gateway.logs.at(-1)?.['outcome'], 'provider_error');
 });
 
-t.test('an empty bearer token leaves x-api-key to apply, and a BOM is named', async (t) => {
+t.test('an empty bearer token falls back to x-api-key, and a BOM is reported', async (t) => {
   const headers = { authorization: 'Bearer ', 'x-api-key': credential };
   t.equal((await gateway.call('', { headers })).outcome, '200');
   const body = `\ufeff${JSON.stringify(requestFor('chat'))}`;

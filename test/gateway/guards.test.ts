@@ -35,7 +35,10 @@ const site = await GatewaySite.start(t, {
 });
 const { server } = site;
 
-/** A tool with the argument `asks` asks for input first. `wait` and listen requests never end. */
+/**
+ * A tool called with the argument `asks` requests input first. `wait` and listen requests never
+ * end.
+ */
 const upstream = createServer(async (request, response) => {
   const { id, method, params } = (await json(request)) as any;
   const isEvents = params?.arguments?.asks === 'events';
@@ -258,7 +261,7 @@ t.test('each command of the incident response page works', async (t) => {
     const words = line
       .replace(/\b(dev|agt|mdt)_[\w-]+/, (_, kind) => ids[kind]!)
       .match(/'[^']*'|\S+/g)!;
-    // Earlier tests have stopped gateways, which can acknowledge nothing.
+    // Earlier tests stopped gateways, which cannot acknowledge a kill.
     if (words.includes('--wait')) words.push('--connected-only');
     const ran = await halo(...words.map((word) => word.replace(/^'|'$/g, '')));
     t.equal(ran.exitCode, 0, `${line}: ${ran.err}`);

@@ -38,19 +38,16 @@ function codex(turns: number, script: string, ...texts: string[]): object {
   return { input: input.flat() };
 }
 
-t.test(
-  'three new successful results are reported, with the time since before their calls',
-  async (t) => {
-    t.same(watching().converse(claude), [3_000]);
-    const run = 'await tools.exec_command({cmd: "ls"})';
-    t.same(
-      watching({ agent: 'codex' }).converse((n) => codex(n, run, 'Script completed')),
-      [3_000],
-    );
-  },
-);
+t.test('three new successful results are reported, with the time since the mark', async (t) => {
+  t.same(watching().converse(claude), [3_000]);
+  const run = 'await tools.exec_command({cmd: "ls"})';
+  t.same(
+    watching({ agent: 'codex' }).converse((n) => codex(n, run, 'Script completed')),
+    [3_000],
+  );
+});
 
-t.test('results that prove no hook call are not reported', async (t) => {
+t.test('results that do not imply a hook call are not reported', async (t) => {
   const run = 'await tools.exec_command({cmd: "ls"})';
   const cases: Record<string, (turns: number) => object> = {
     errors: (n) => claude(n, { is_error: true }),

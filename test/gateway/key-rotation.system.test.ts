@@ -15,7 +15,7 @@ import { eventually } from '../fixtures/programs/halo-server.js';
 
 const NEW_KEY = 'sk-renewed-fedcba9876543210';
 
-t.test('a new provider key is sent and masked, and outlives a missing file', async (t) => {
+t.test('a new provider key is sent and masked, and is kept if its file is removed', async (t) => {
   const site = await GatewaySite.start(t);
   const { provider } = site;
   const directory = await site.gatewayFiles();

@@ -162,7 +162,7 @@ async function overestimated(credential: string, usage?: object) {
   return upstream;
 }
 
-t.test('a stream outlives a sibling’s overdraft and its overestimated input', async (t) => {
+t.test('a stream continues through an overdraft, and borrows a sibling’s surplus', async (t) => {
   const cached = { input_tokens: 10, cache_read_input_tokens: 200_000, output_tokens: 1 };
   for (const [usage, tokens, outcome] of [
     [undefined, 4_000, '200'],

@@ -96,7 +96,7 @@ t.test('a hold covers every byte at the highest price, and the output limit', as
   t.equal(held('embeddings', { input: [long, long] }), 20_000 * 2);
 });
 
-t.test('files and unseen stored context hold the largest input', async (t) => {
+t.test('files and unknown stored context are held at the maximum input size', async (t) => {
   const image = { type: 'image', source: { type: 'url' } };
   for (const [api, body] of [
     ['chat', { messages: user({ type: 'file' }) }],
@@ -189,7 +189,7 @@ t.test('each iteration, search and region is charged at its own price', async (t
   t.equal(cost(prepared('responses', {}, searching), { usage: own, output }), 28_000);
 });
 
-t.test('unpriced tiers and audio are refused', async (t) => {
+t.test('unpriced tiers and audio are rejected', async (t) => {
   for (const body of [
     { service_tier: 'flex' },
     { speed: 'fast' },

@@ -10,7 +10,7 @@ const site = await GatewaySite.start(t);
 const UNAVAILABLE = '503 control_plane_unavailable';
 const BOTH = { credentials: '15m', budgets: 'allow' };
 
-/** A gateway behind a proxy, whose `cutOff` resolves once the gateway has noticed. */
+/** A gateway behind a proxy. `cutOff` blocks the proxy and waits until the outage is detected. */
 async function behindProxy(t: Test, config: object = {}) {
   const [proxy, url] = await site.proxy(t);
   const clock = fastClock(1);

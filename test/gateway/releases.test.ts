@@ -1,4 +1,4 @@
-/** Which unit a call under a release has, and which outcome is reported for it. */
+/** The unit that a call under a release is assigned by, and the outcome that is reported for it. */
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import t from 'tap';
@@ -45,7 +45,7 @@ function begin(headers = {}, caller = ANN, name = 'messages') {
   return { seen, call, onText, end, leave };
 }
 
-t.test('the unit is the header, the session, or something that outlives a token', async (t) => {
+t.test('the unit is the header, else the session, else a stable caller ID', async (t) => {
   const session = { 'x-claude-code-session-id': 'session' };
   t.equal(begin({ ...session, 'x-halo-unit': 'task' }).seen.unit, 'task');
   t.equal(begin(session).seen.unit, 'session');

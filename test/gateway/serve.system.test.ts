@@ -152,7 +152,7 @@ t.test('usage from an outage counts once after a crash and a restart', async (t)
   t.same(await site.spent(user), { used: 2 * COST, held: 0 });
 });
 
-t.test('sampled chat completions reach halo-shadow, and a full queue drops', async (t) => {
+t.test('sampled chat completions reach halo-shadow, and a full queue drops jobs', async (t) => {
   const installation = installShadow(t, `${provider.url}/v1`, ['candidate']);
   const worker = await installation.start(['--data-dir', join(installation.folder, 'data')]);
   const shadow = { url: worker.url, jobTokenFile: installation.jobTokenFile };

@@ -15,7 +15,7 @@ let skippedMs = 0;
 const gateway = await site.gateway(t, {
   clock: { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs },
 });
-/** Of the usual chat request: its bytes as input, and 100 output tokens. */
+/** The hold of the default chat request: its bytes as input, and 100 output tokens. */
 const INPUT_HELD = JSON.stringify(requestFor('chat')).length * 2;
 const HOLD = INPUT_HELD + 100 * 10;
 
@@ -36,8 +36,9 @@ t.test('every route is charged its reported usage, and counting tokens is free',
   t.same(await site.spent(user), expected);
 });
 
-t.test('with room for ten holds, 200 calls through three gateways run ten', async (t) => {
-  // On a busy machine, the burst outlasts the deadlines of 3 and 4 s for calls to the server.
+t.test('with capacity for ten holds, ten of 200 calls through three gateways run', async (t) => {
+  // Stretch timers: on a busy machine, the burst outlasts the 3 and 4 s timeouts of server
+  // requests.
   const clock: Clock = {
     ...systemClock,
     schedule: (callback, ms) => systemClock.schedule(callback, ms > 1_000 ? 10 * ms : ms),
@@ -64,7 +65,7 @@ t.test('with room for ten holds, 200 calls through three gateways run ten', asyn
   t.same(await site.spent(user), { used: 10 * COST, held: 0 });
 });
 
-t.test('finished calls never cause a false refusal', async (t) => {
+t.test('holds of finished calls never cause a false rejection', async (t) => {
   const { user, credential } = await site.device();
   const sent = streamOf('messages');
   const hold = JSON.stringify(sent.body).length * 4 + 1_000;
@@ -157,7 +158,7 @@ t.test('errors release the hold unless the provider may have billed the call', a
   t.same(await site.spent(user), { used: 0, held: 0 });
 });
 
-t.test('unpriced models are refused, and free ones survive a full budget', async (t) => {
+t.test('unpriced models are rejected, and free ones work despite a full budget', async (t) => {
   const { user, credential } = await site.device();
   const outcomeOf = async (model: string) =>
     (await gateway.call(credential, { body: requestFor('chat', { model }) })).outcome;

@@ -246,7 +246,7 @@ t.test('a team’s kill ends its members’ calls, also one that is being admitt
   const [running] = await gateways[1]!.begin(hal.token, streamOf('chat'));
   await slow.call(ivy.token);
   const calls = site.provider.calls.length;
-  // The response is delivered by hand, after the kill.
+  // Withhold the admission's response, and deliver it after the kill.
   const delivery = new Promise<() => void>((resolve) =>
     proxy.watchResponses((chunk, { client }) => {
       if (!chunk.includes('"hold"')) return 'pass';
@@ -289,7 +289,7 @@ t.test('requireAgent rejects a device credential', async (t) => {
   t.equal((await gateway.call(token)).outcome, '200');
 });
 
-t.test('a model call takes one request, whose 404 leads to the next server', async (t) => {
+t.test('a model call needs one server request, which fails over after a 404', async (t) => {
   const old = createServer((_, response) => {
     response.writeHead(404, { 'content-type': 'application/problem+json' });
     response.end('{"code":"route_not_found","status":404}');

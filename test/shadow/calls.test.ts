@@ -34,7 +34,7 @@ const CASES: Readonly<
       Script,
       text: string | undefined,
       failure: string | undefined,
-      cost: 'usage' | 'booked' | 'nothing',
+      cost: 'usage' | 'reserved' | 'nothing',
     ]
   >
 > = {
@@ -45,33 +45,33 @@ const CASES: Readonly<
     undefined,
     'usage',
   ],
-  'no-usage': [answering('Hé'), 'Hé', undefined, 'booked'],
-  'odd-usage': [answering('Hé', [-1, 1e300]), 'Hé', undefined, 'booked'],
+  'no-usage': [answering('Hé'), 'Hé', undefined, 'reserved'],
+  'odd-usage': [answering('Hé', [-1, 1e300]), 'Hé', undefined, 'reserved'],
   'stream-without-usage': [
     streaming([textDelta('Hé'), finished, '[DONE]']),
     'Hé',
     undefined,
-    'booked',
+    'reserved',
   ],
-  'cut-stream': [streaming([textDelta('Hé')], true), undefined, 'broken_off', 'booked'],
-  'short-stream': [streaming([textDelta('Hé')]), undefined, 'broken_off', 'booked'],
+  'cut-stream': [streaming([textDelta('Hé')], true), undefined, 'broken_off', 'reserved'],
+  'short-stream': [streaming([textDelta('Hé')]), undefined, 'broken_off', 'reserved'],
   'stream-with-error': [
     streaming([{ error: { message: 'no' } }]),
     undefined,
     'not_an_answer',
-    'booked',
+    'reserved',
   ],
-  html: [sending(200, 'text/html', '<h1>Welcome</h1>'), undefined, 'not_json', 'booked'],
+  html: [sending(200, 'text/html', '<h1>Welcome</h1>'), undefined, 'not_json', 'reserved'],
   'no-choice': [
     sending(200, 'application/json', '{"choices":[]}'),
     undefined,
     'not_an_answer',
-    'booked',
+    'reserved',
   ],
-  'zero-usage': [answering('Hé', [0, 0]), 'Hé', undefined, 'booked'],
-  'uncounted-output': [answering('Hé', [10, 0]), 'Hé', undefined, 'booked'],
-  accepted: [sending(202, 'application/json', '{}'), undefined, 'not_an_answer', 'booked'],
-  'cdn-timeout': [sending(524, 'text/html', ''), undefined, 'server_error', 'booked'],
+  'zero-usage': [answering('Hé', [0, 0]), 'Hé', undefined, 'reserved'],
+  'uncounted-output': [answering('Hé', [10, 0]), 'Hé', undefined, 'reserved'],
+  accepted: [sending(202, 'application/json', '{}'), undefined, 'not_an_answer', 'reserved'],
+  'cdn-timeout': [sending(524, 'text/html', ''), undefined, 'server_error', 'reserved'],
   'null-error': [
     streaming([
       { ...textDelta('Hé'), error: null },
@@ -98,14 +98,14 @@ const CASES: Readonly<
   'ends-in-error': [completing('H', 'error'), 'H', 'not_an_answer', 'usage'],
   'too-many': [sending(429, 'application/json', '{}'), undefined, 'refused', 'nothing'],
   broken: [sending(500, 'text/plain', 'no'), undefined, 'server_error', 'nothing'],
-  'gave-up': [sending(504, 'text/html', '<h1>no</h1>'), undefined, 'server_error', 'booked'],
+  'gave-up': [sending(504, 'text/html', '<h1>no</h1>'), undefined, 'server_error', 'reserved'],
   elsewhere: [
     (response) => void response.writeHead(307, { location: 'http://127.0.0.1:9/' }).end(),
     undefined,
     'refused',
     'nothing',
   ],
-  cut: [(response) => void response.destroy(), undefined, 'broken_off', 'booked'],
+  cut: [(response) => void response.destroy(), undefined, 'broken_off', 'reserved'],
   endless: [
     (response) => {
       response.writeHead(200, { 'content-type': 'application/json' });
@@ -115,7 +115,7 @@ const CASES: Readonly<
     },
     undefined,
     'too_long',
-    'booked',
+    'reserved',
   ],
 };
 
@@ -138,7 +138,11 @@ t.test('every provider response becomes a pair with its text or failure reason',
     const pair = pairIn(one);
     const { answer } = JSON.parse(pair.plain);
     t.same([answer.text, pair.failure], [text, failure], name);
-    t.equal(one.charged, { usage: 20, booked: call.amount, nothing: 0 }[cost], `${name}: ${cost}`);
+    t.equal(
+      one.charged,
+      { usage: 20, reserved: call.amount, nothing: 0 }[cost],
+      `${name}: ${cost}`,
+    );
     t.notMatch(JSON.stringify(one), KEY, 'no pair has the key');
   }
 });
@@ -209,7 +213,7 @@ t.test('no provider is called without a reservation', async (t) => {
   t.equal(worker.inFlight, 0);
   budget.isAway = false;
   await worker.take(jobOf('later'));
-  // A call made before the storage outage is settled after it.
+  // This call ends during a storage outage, and is settled afterward.
   budget.isAway = true;
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   budget.isAway = false;

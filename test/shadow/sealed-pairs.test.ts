@@ -23,14 +23,18 @@ t.test('a pair under another ID, or changed in any part, is rejected', async (t)
   const key = keyOf(newKey());
   const pair = seal(key, 'pair-1', TEXT, systemRandom);
   t.equal(unseal([key], 'pair-1', pair), TEXT);
-  const refused = { code: 'pair_not_authentic' };
-  t.throws(() => unseal([key], 'pair-2', pair), refused);
+  const notAuthentic = { code: 'pair_not_authentic' };
+  t.throws(() => unseal([key], 'pair-2', pair), notAuthentic);
   const parts = partsOf(pair);
   for (const [index, part] of parts.entries()) {
     const bytes = Buffer.from(part, 'base64url');
     bytes[0]! ^= 1;
     const sealed = parts.with(index, bytes.toString('base64url')).join('.');
-    t.throws(() => unseal([key], 'pair-1', { ...pair, sealed } as never), refused, `part ${index}`);
+    t.throws(
+      () => unseal([key], 'pair-1', { ...pair, sealed } as never),
+      notAuthentic,
+      `part ${index}`,
+    );
   }
 });
 
@@ -47,18 +51,15 @@ t.test('a truncated authentication tag is rejected', async (t) => {
   }
 });
 
-t.test(
-  'after a rotation new pairs have the new key, and the file opens old ones too',
-  async (t) => {
-    const [old, next] = [newKey(), newKey()];
-    const before = seal(keyOf(old), 'a', TEXT, systemRandom);
-    const both = parsePairKeys(`# the newest first\nof-march: ${next}\n${old}\n`);
-    const after = seal(both[0], 'b', TEXT, systemRandom);
-    t.not('keyId' in before && before.keyId, 'keyId' in after && after.keyId);
-    t.same([unseal(both, 'a', before), unseal(both, 'b', after)], [TEXT, TEXT]);
-    t.throws(() => unseal([keyOf(old)], 'b', after), { code: 'pair_key_missing' });
-  },
-);
+t.test('after a rotation, the new key encrypts and both keys decrypt', async (t) => {
+  const [old, next] = [newKey(), newKey()];
+  const before = seal(keyOf(old), 'a', TEXT, systemRandom);
+  const both = parsePairKeys(`# the newest first\nof-march: ${next}\n${old}\n`);
+  const after = seal(both[0], 'b', TEXT, systemRandom);
+  t.not('keyId' in before && before.keyId, 'keyId' in after && after.keyId);
+  t.same([unseal(both, 'a', before), unseal(both, 'b', after)], [TEXT, TEXT]);
+  t.throws(() => unseal([keyOf(old)], 'b', after), { code: 'pair_key_missing' });
+});
 
 t.test('a key is read however its file was saved, and mistakes are reported', async (t) => {
   const bytes = Buffer.from(systemRandom.bytes(32));

@@ -41,8 +41,8 @@ t.test('in a storage outage, no provider is called and the worker reports it', a
   writeFileSync(urlFile, proxy.urlOf(url));
   const worker = await installation.start(['--database-url-file', urlFile]);
   proxy.refuse();
-  const refused = await sendJob(worker, 'job');
-  t.equal(refused.status, 503, refused.code);
+  const rejected = await sendJob(worker, 'job');
+  t.equal(rejected.status, 503, rejected.code);
   const unready = async (): Promise<boolean> =>
     (await worker.call('GET', '/readyz')).status === 503;
   await eventually(unready, 30_000, 'unready');

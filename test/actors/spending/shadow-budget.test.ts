@@ -83,7 +83,7 @@ onEachBackend(
     t.same(again.sort(), [false, false, true]);
     t.same(await budgetState(two), [37, 30]);
     await one.pass(30 * MINUTE_MS);
-    t.same(await budgetState(two), [37, 30], 'also when it is no longer expected');
+    t.same(await budgetState(two), [37, 30], 'also after the reservation has expired');
     const pairs = await two.ask(shadowBudget).pairs({ after: '', limit: 10 });
     t.match(pairs, [{ id: 'pair-answered', summary: '1' }]);
     t.equal((await pairsOf(two.store, ['pair-answered'])).get('pair-answered')?.text, '2');
@@ -116,7 +116,7 @@ onEachBackend(
 const VISIBLE_BUDGET = 'budgets: [{name: test, unit: microusd, period: total, limit: 9}]\n';
 
 onEachBackend(
-  'a server on the same store sees the spend as a budget, and can correct it',
+  'a server on the same storage sees the spend as a budget, and can correct it',
   {
     actors: ['budgets', ...limitedTo(100).actors],
     policy: { 'budgets.yaml': VISIBLE_BUDGET },

@@ -17,7 +17,7 @@ import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
 t.teardown(() => cloud.close());
-// A system test has a process of its own. No variable of this machine may reach the libraries.
+// Keep this machine's environment variables from the libraries. This file has its own process.
 const environment = cloud.environment(mkdtempSync(join(site.directory, 'home-')));
 for (const name of Object.keys(process.env)) if (!name.startsWith('TAP')) delete process.env[name];
 Object.assign(process.env, environment);
@@ -41,7 +41,10 @@ function configOf(provider: object, model: object = {}) {
   };
 }
 
-/** What must not differ between two clients. Each has its own token, which the mock verifies. */
+/**
+ * The parts of a request that must match between two clients. Tokens differ; the mock verifies
+ * them.
+ */
 function wireOf({ url, json, headers }: ProviderCall) {
   const compared = /^(anthropic-(version|beta)|x-goog-user|content-type|(x-)?api-key)/;
   const shown = Object.entries(headers).filter(([name]) => compared.test(name));
@@ -66,7 +69,7 @@ const azureToken = getBearerTokenProvider(
 );
 
 t.test('URL, body and authentication match those of the vendors’ SDKs', async (t) => {
-  // Azure's library then keeps no token in its cache, which the whole process shares.
+  // With this short lifetime, Azure's library does not reuse tokens from its process-wide cache.
   cloud.lifetimeSeconds = 120;
   const { bedrock, vertex, azure } = PROVIDERS;
   const vendors = [
@@ -146,7 +149,7 @@ for (const [type, provider] of Object.entries(PROVIDERS)) {
     t.notMatch(JSON.stringify([rejected.text, gateway.logs]), /mock-\d/);
   });
 
-  t.test(`${type}: no token reaches the client, and no cloud setting the cloud`, async (t) => {
+  t.test(`${type}: tokens are masked, and a client’s cloud headers are dropped`, async (t) => {
     const gateway = await site.gateway(t, { config: configOf(provider) });
     cloud.onAuthorized = (call) => {
       const { authorization = '', 'x-amz-security-token': token = authorization } = call.headers;

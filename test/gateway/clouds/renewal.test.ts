@@ -1,4 +1,4 @@
-/** When a credential is obtained, renewed and given up, on an injected clock. */
+/** When a credential is obtained, renewed and discarded, with an injected clock. */
 import { setImmediate as turn } from 'node:timers/promises';
 import t from 'tap';
 import { bearer, type Credential } from '../../../src/gateway/clouds/credential.js';
@@ -82,14 +82,14 @@ t.test('a failing token service stops calls only when the token has expired', as
   t.equal(await bench.callWith('second'), 'second');
 });
 
-t.test('a token service that hangs is given up on', async (t) => {
+t.test('a token request that hangs times out', async (t) => {
   const bench = new Bench();
   const calling = bench.call();
   bench.timeOut();
   t.equal(await calling, 'HALO_CREDENTIAL: Cannot obtain a token (timeout).');
 });
 
-t.test('a rejection renews the token, but steady ones do not flood the service', async (t) => {
+t.test('a rejection renews the token, but repeated ones do not flood the service', async (t) => {
   const bench = new Bench();
   await bench.callWith('first', 401);
   t.equal(await bench.callWith('second', 403), 'second');

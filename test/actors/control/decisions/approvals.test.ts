@@ -169,7 +169,7 @@ permit (principal is User, action, resource is Tool);`;
   t.equal((await one.decisions.decide(decisionCall(input, own))).decision, 'needs_approval');
 });
 
-t.test('kill history keeps 10,000 kills and assumes a kill for anything older', (t) => {
+t.test('kill history keeps 10,000 targets and assumes a kill for anything older', (t) => {
   const kills = new KillHistory();
   const party = (id: number): Party => ({ type: 'Agent', id: `a${id}` });
   for (let id = 1; id <= 10_001; id += 1) kills.note({ kind: 'agent', id: `a${id}` }, id * 10);
@@ -251,8 +251,8 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
     ['ev_nope', /No decision has this ref/],
   ] as const) {
     for (const verb of ['approve', 'deny', 'withdraw'] as const) {
-      const refused = two.decisions[verb]({ ref, by: adminParty('ann'), reason: 'fine' });
-      await t.rejects(refused, { code: 'approval_unknown', message: why }, verb);
+      const rejected = two.decisions[verb]({ ref, by: adminParty('ann'), reason: 'fine' });
+      await t.rejects(rejected, { code: 'approval_unknown', message: why }, verb);
     }
   }
 });

@@ -108,7 +108,7 @@ t.test('the commands work against a server', async (t) => {
   t.match(await halo('check', ...SEARCH, '--attrs', '7', ...to), { code: 2, err: /JSON object/ });
 });
 
-t.test('offline commands on files are audited, and fail while a server runs', async (t) => {
+t.test('offline commands on the file backend are audited, and fail if a server runs', async (t) => {
   const installation = newInstallation();
   const dataDir = join(installation.directory, 'data');
   const policy = policyDir();
@@ -133,8 +133,8 @@ t.test('offline commands on files are audited, and fail while a server runs', as
   const own = await halo('approve', expensive.json.ref, '--reason', 'x', ...place);
   t.match(own, { code: 1, err: /may not approve or deny their own/ });
   t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
-  const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
-  t.match(await halo('check', ...SEARCH, ...refused), { code: 1, err: /x\.cedar:1:1/ });
+  const withBadPolicy = place.map((word) => (word === policy ? badPolicyDir() : word));
+  t.match(await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
   writeFileSync(join(dataDir, CHECKPOINTS_NAME), LOST_CHECKPOINT);
   t.match(await halo('check', ...SEARCH, ...place), { code: 1, err: LOST });
   rmSync(join(dataDir, CHECKPOINTS_NAME));
@@ -204,8 +204,8 @@ t.test('on PostgreSQL, a command chains its own records while servers run', asyn
     code: 1,
     json: { status: 'approved' },
   });
-  const refused = place.map((word) => (word === policy ? badPolicyDir() : word));
-  t.match(await halo('check', ...SEARCH, ...refused), { code: 1, err: /x\.cedar:1:1/ });
+  const withBadPolicy = place.map((word) => (word === policy ? badPolicyDir() : word));
+  t.match(await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
   const waiting = await database.sql('SELECT record FROM halo_evidence_outbox');
   t.same(waiting, [], 'also with no server and a rejected policy');
   t.match(await verdictOf('--database-url-file', urlFile), { status: 'verified' });

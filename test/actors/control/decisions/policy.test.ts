@@ -33,7 +33,7 @@ t.test('the last valid policy stays active whatever happens to its directory', a
   t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
   await assertStillDecides('without a directory');
   await restore();
-  await assertStillDecides('when those who decide begin anew meanwhile');
+  await assertStillDecides('after the actors restart');
   t.match(await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
   await assertStillDecides('with an empty one');
   const half = POLICIES.slice(0, POLICIES.length / 2);
@@ -42,7 +42,7 @@ t.test('the last valid policy stays active whatever happens to its directory', a
   const deep = `permit (principal is User, action, resource) 
 when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
   t.match(await spoil(policyFiles({ 'x.cedar': deep })), { issues: [{ code: 'too_deep' }] });
-  await assertStillDecides('with a text that ends the engine');
+  await assertStillDecides('with nesting that would crash the engine');
   await swap(policyFiles());
   await assertStillDecides('when it is back');
   await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
@@ -92,7 +92,7 @@ t.test('while policies are swapped, each decision names the one that made it', a
   }
 });
 
-t.test('an accepted policy is found by its digest on every replica, later too', async (t) => {
+t.test('an accepted policy is found by its digest on any replica after a change', async (t) => {
   const { one, two, swap } = await openDecidingReplicas(t);
   const first = policyFiles();
   const other = policyFiles({ 'halos.yaml': `${HALOS}  - { type: Agent, id: new }\n` });
@@ -105,7 +105,7 @@ t.test('an accepted policy is found by its digest on every replica, later too', 
   t.match(accepted?.data, { digest: policyDigest(first), replica: 'r1' });
 });
 
-t.test('the policy archive is bounded and evicts the least recently used', (t) => {
+t.test('the policy archive is bounded and evicts the least recently accepted', (t) => {
   const policy = (id: number, characters = 1): ArchivedPolicy => {
     return { digest: `d${id}`, characters, atMs: id };
   };

@@ -96,7 +96,7 @@ onEachBackend('one approval allows each round of a call once', WANTED, async (on
 });
 
 onEachBackend(
-  'a later round takes no use, and no kill precedes it',
+  'a later round consumes no mandate use, and a kill invalidates it',
   WANTED,
   async (one, two, t) => {
     const call = { arguments: {}, mandate: await register(one, { uses: 1 }) };

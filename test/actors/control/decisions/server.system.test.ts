@@ -1,4 +1,7 @@
-/** Decisions on real servers, from HTTP to the chain: on files, and on two replicas. */
+/**
+ * Decisions on real servers, from HTTP to the audit log: with the file backend, and on two
+ * replicas.
+ */
 import { mkdirSync, mkdtempSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -199,8 +202,8 @@ for (const [backend, start] of [
       t.equal((await decide(two, made.token, input())).status, 200);
       await admin(one, 'DELETE', `/api/v1/gateways/${made.id}`);
       for (const more of [{}, headers]) {
-        const refused = await decide(two, made.token, input(), more);
-        t.match(refused, { status: 401, json: { code: 'token_unknown' } });
+        const rejected = await decide(two, made.token, input(), more);
+        t.match(rejected, { status: 401, json: { code: 'token_unknown' } });
       }
       t.equal((await decide(two, gateway, input())).status, 200);
     });
@@ -274,7 +277,7 @@ for (const [backend, start] of [
           (await admin(server, 'GET', '/v1/status')).json.policy.digest;
         const before = await digest(one);
         policy.swap({ 'agents.cedar': 'permit (principal, action, resource);' });
-        await until('it is refused', async () => {
+        await until('the policy is rejected', async () => {
           const { json } = await admin(one, 'GET', '/api/v1/audit?tail=50&kind=policy.refused');
           return (
             json.items.length >= 1 && json.items[0].data.issues[0].code === 'permit_unconditional'
@@ -284,7 +287,7 @@ for (const [backend, start] of [
         const kept = await admin(two, 'GET', `/api/v1/policies/${before}`);
         t.match(kept.json, { digest: before, files: [{}, {}, {}] }, 'it is found by its digest');
         t.match((await decide(one, gateway, input())).json, { decision: 'allow' });
-        // The audit record may be the other replica's.
+        // The audit record may be from the other replica, so wait for this one too.
         await until('the policy is reported as stale', async () => {
           const metrics = await fetch(`${one.metricsUrl}/metrics`);
           return (await metrics.text()).includes('halo_policy_stale 1');
@@ -331,7 +334,7 @@ t.test('no policy denies everything, and an invalid one keeps the server unready
   const storage = ['--data-dir', join(installation.directory, 'b')];
   const server = HaloServer.spawn(installation, storage, ['--policy-dir', policy.path]);
   t.teardown(() => server.stop('SIGKILL'));
-  await until('it says why', () => /The policy was rejected/.test(server.output), 90_000);
+  await until('the cause is logged', () => /The policy was rejected/.test(server.output), 90_000);
   t.notMatch(server.output, /"Ready\./);
   policy.swap();
   await until('it is ready', () => /"Ready\."/.test(server.output), 90_000);

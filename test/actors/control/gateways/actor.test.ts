@@ -120,10 +120,10 @@ t.test('an idle replica broadcasts a remote removal within the poll period', asy
     await until(() => ended(b).includes(digestOf(token)));
     return performance.now() - sinceMs;
   };
-  // Afterward, the next round of background work is a full period away.
+  // Synchronize with the poll, so that the next one is a full period away.
   await notifiedAfterMs();
-  // Without its faster poll, the actor would need a full background period.
-  await quickEnough(t, 0.8 * BACKGROUND_PERIOD_MS, 'told by the poll', notifiedAfterMs);
+  // Without its faster poll, the actor would need the default background period.
+  await quickEnough(t, 0.8 * BACKGROUND_PERIOD_MS, 'delivered by the poll', notifiedAfterMs);
 });
 
 t.test('every start broadcasts exactly the valid tokens to the HTTP threads', async (t) => {

@@ -11,7 +11,7 @@ const MEDIAN_MAX_MS = 60;
 
 const halo = await startHaloCluster(1, {}, ['--front-threads', '1']);
 t.teardown(() => halo.stop());
-// Its gateways actor is not on the thread that listens.
+// On this replica, the gateways actor is not on the thread with the LISTEN connection.
 await halo.add(['--actor-threads', '2']);
 const [one, two] = halo.servers as [HaloServer, HaloServer];
 for (const server of [one, two]) {

@@ -182,7 +182,7 @@ t.test('a killed device or user is denied on the next request, until a lift', as
   t.equal(await second.authenticate(device.credential), 'device_revoked');
 });
 
-t.test('kills and lifts racing from two replicas end in one list, 200 seeded rounds', async (t) => {
+t.test('racing kills and lifts on two replicas converge, in 200 seeded rounds', async (t) => {
   const { a, b, close } = await open(7);
   t.teardown(close);
   const random = seededRandom(7);
@@ -203,7 +203,7 @@ t.test('kills and lifts racing from two replicas end in one list, 200 seeded rou
   }
 });
 
-t.test('the list is bounded, and a fresh replica counts the same', async (t) => {
+t.test('the list is bounded, and a lift makes room for another kill', async (t) => {
   const { clock, database, a, close } = await open();
   t.teardown(close);
   const ids = Array.from({ length: KILL_LIST_ENTRIES_MAX }, (_, index) => `agent-${index}`);

@@ -40,7 +40,7 @@ t.test('a gateway and a viewer get the list under its version as the entity tag'
   t.equal(front.gateways.last('authenticate')?.payload, digestOf(GATEWAY_TOKEN));
 });
 
-t.test('a poll that knows the version gets 304 and costs no list', async (t) => {
+t.test('a poll with the current ETag gets 304 without reading the list', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const lists = () => front.kills.asked.filter(({ kind }) => kind === 'list').length;
@@ -66,14 +66,14 @@ t.test('a poll that knows the version gets 304 and costs no list', async (t) => 
 t.test('a gateway token grants access to the list only', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const refused: readonly (readonly [string, string])[] = [
+  const rejected: readonly (readonly [string, string])[] = [
     ['GET', '/api/v1/devices'],
     ['GET', '/api/v1/gateways'],
     ['POST', '/api/v1/gateways'],
     ['PUT', `${LIST}/agent/a`],
     ['DELETE', `${LIST}/agent/a`],
   ];
-  for (const [method, path] of refused) {
+  for (const [method, path] of rejected) {
     t.match(
       await call(front.url, method, path, gateway),
       { json: { code: 'token_unknown' } },
@@ -159,9 +159,9 @@ t.test('a kill carries its caller and accepts an expiry in any UTC offset', asyn
     'tomorrow',
     4_073_544_000_000,
   ]) {
-    const refused = await kill('/agent/a', { reason: 'r', expiresAt });
+    const rejected = await kill('/agent/a', { reason: 'r', expiresAt });
     t.match(
-      refused,
+      rejected,
       { status: 422, json: { errors: [{ pointer: '/expiresAt' }] } },
       `${expiresAt}`,
     );
@@ -195,8 +195,8 @@ t.test('a kind is a lower-case word', async (t) => {
     t.equal((await kill(kind)).status, 200, kind);
   }
   for (const kind of ['Agent', '1a', '-a', 'a_b', 'a%2Fb', 'a%0A', `a${'b'.repeat(64)}`]) {
-    const refused = await kill(kind);
-    t.match(refused, { status: 422, json: { errors: [{ in: 'path', pointer: '/kind' }] } }, kind);
+    const rejected = await kill(kind);
+    t.match(rejected, { status: 422, json: { errors: [{ in: 'path', pointer: '/kind' }] } }, kind);
   }
 });
 
@@ -298,7 +298,7 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   const push = await PushFront.start();
   t.teardown(() => push.close());
   push.kill(...Array.from({ length: 9_000 }, (_, id) => `a${id}`));
-  // On a machine that takes a second for twenty such lists, the view is stale: poll again.
+  // On a slow machine, sending twenty such lists can cause a `stale` error, so retry.
   const poll = async (): ReturnType<typeof call> => {
     const response = await call(push.front.url, 'GET', LIST, { bearer: PUSH_TOKEN });
     return response.json.code === 'stale' ? poll() : response;

@@ -1,6 +1,6 @@
 /**
- * The kill list as gateways and operators see it, on real servers: one process on files, and two
- * replicas on one PostgreSQL, with the client library and the command line against them.
+ * The kill list on real servers, through the client library and the CLI: one process with the file
+ * backend, and two replicas on one PostgreSQL.
  */
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ function halo(url: string, tokenFile: string, ...args: string[]) {
     output.err += chunk.toString();
   });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  return { said: output, ended, stop: () => child.kill('SIGKILL') };
+  return { output, ended, stop: () => child.kill('SIGKILL') };
 }
 
 function follow(t: Test, server: HaloServer, token: string) {
@@ -159,10 +159,10 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
   const tokenFile = installation.tokenFile;
   const kill = ['kill', 'agent', 'evil', '--reason', 'r', '--wait', '--connected-only'];
   const killing = halo(a.url, tokenFile, ...kill);
-  t.equal(await killing.ended, 0, killing.said.err);
+  t.equal(await killing.ended, 0, killing.output.err);
   t.ok(near.list.find('agent', 'evil'));
   t.ok(far.list.find('agent', 'evil'), 'the gateway has the kill');
-  const { version } = JSON.parse(killing.said.out);
+  const { version } = JSON.parse(killing.output.out);
   const isAcknowledged = async (): Promise<boolean> => {
     const { items } = (await b.admin('GET', GATEWAYS)).json;
     const seen = items.find(({ id }: { id: string }) => id === gateway.id);
@@ -181,7 +181,7 @@ async function waitForAll(t: Test, { a, b, installation }: Site): Promise<void> 
   const again = ['kill', 'agent', 'worse', '--reason', 'r', '--wait', '--timeout', '1s'];
   const failing = halo(a.url, tokenFile, ...again);
   t.equal(await failing.ended, 1);
-  t.match(JSON.parse(failing.said.out).laggards, [{ gateway: silent.id, name: 'silent' }]);
+  t.match(JSON.parse(failing.output.out).laggards, [{ gateway: silent.id, name: 'silent' }]);
 }
 
 async function watchFromElsewhere(t: Test, { a, b, installation }: Site): Promise<void> {
@@ -191,12 +191,12 @@ async function watchFromElsewhere(t: Test, { a, b, installation }: Site): Promis
   writeFileSync(tokenFile, gateway.token);
   const watching = halo(b.url, tokenFile, 'gateway', 'watch');
   t.teardown(() => watching.stop());
-  await eventually(() => watching.said.out.includes('"list"'), 30_000, 'the first list');
+  await eventually(() => watching.output.out.includes('"list"'), 30_000, 'the first list');
   const soon = new Date(Date.now() + 3_000).toISOString();
   await a.admin('PUT', `${LIST}/agent/brief`, { reason: 'r', expiresAt: soon });
-  await eventually(() => watching.said.out.includes('"brief"'), 20_000, 'the kill');
-  await eventually(() => /"lift":\[{"kind":"agent","id":"brief"/.test(watching.said.out), 20_000);
-  const changes = watching.said.out
+  await eventually(() => watching.output.out.includes('"brief"'), 20_000, 'the kill');
+  await eventually(() => /"lift":\[{"kind":"agent","id":"brief"/.test(watching.output.out), 20_000);
+  const changes = watching.output.out
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line))
@@ -208,10 +208,10 @@ async function watchFromElsewhere(t: Test, { a, b, installation }: Site): Promis
 }
 
 for (const [where, open] of [
-  ['on files', onFiles],
-  ['on two replicas', onPostgres],
+  ['file backend', onFiles],
+  ['two replicas', onPostgres],
 ] as const) {
-  t.test(`${where}: kills, lifts, tokens, acknowledgements and watchers`, async (t) => {
+  t.test(`${where}: kills, lifts, tokens, acknowledgments and watchers`, async (t) => {
     const site = await open(t);
     await t.test(`${where}: kill, poll and lift`, (t) => operate(t, site));
     await t.test(`${where}: a token is rotated and removed`, (t) => rotateAndRemove(t, site));

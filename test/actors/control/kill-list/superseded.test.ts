@@ -68,7 +68,7 @@ t.test('deleting all superseded records, or only the first batch, keeps the list
   t.comment(`SEED=${seed}`);
   const random = seededRandom(seed);
   const nowMs = 1_800_000_000_000;
-  let taken = 0;
+  let deleted = 0;
   for (let round = 0; round < 300; round += 1) {
     const records = live(history(random, nowMs, 1 + Math.floor(random.fraction() * 60), 0.6));
     const superseded = new SupersededKills();
@@ -83,13 +83,13 @@ t.test('deleting all superseded records, or only the first batch, keeps the list
       t.same(shown(without(ids)), wanted, `round ${round}`);
       return t.end();
     }
-    taken += first.length + second.length;
+    deleted += first.length + second.length;
   }
-  t.ok(taken > 3_000, `${taken} records were deleted`);
+  t.ok(deleted > 3_000, `${deleted} records were deleted`);
   t.end();
 });
 
-t.test('PostgreSQL deletes superseded records while replicas run', async (t) => {
+t.test('PostgreSQL deletes superseded records without changing what readers see', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const { ownerUrl: url, sql } = await cluster.database();
@@ -106,13 +106,13 @@ t.test('PostgreSQL deletes superseded records while replicas run', async (t) => 
       return { stream: 'kill-list', id: Number(id), key: null, batch: 'b', body: String(body) };
     });
   };
-  const taking = compactStream({ url }, new SupersededKills(), 1_000);
+  const deleting = compactStream({ url }, new SupersededKills(), 1_000);
   await eventually(async () => (await stored()).length < 400, 20_000);
   t.same(shown(await stored()), shown(records), 'readers see the same list');
-  const taken = await taking;
+  const deleted = await deleting;
   const left = await stored();
-  t.equal(left.length, 400 - taken);
-  t.ok(taken > 300);
+  t.equal(left.length, 400 - deleted);
+  t.ok(deleted > 300);
   t.same(shown(left), shown(records));
   t.equal(
     await compactStream({ url }, new SupersededKills(), 60_000),

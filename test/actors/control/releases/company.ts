@@ -1,6 +1,6 @@
 /**
- * A seeded company of unevenly used laptops, whose calls pass through the real assignment,
- * observations, verdict and life cycle. Only the network and storage are left out.
+ * A seeded simulation of a company whose laptops are used unevenly. Their calls pass through the
+ * real assignment, observation, verdict and life cycle code, without network or storage.
  */
 import { newRelease, Transition } from '../../../../src/actors/control/releases/lifecycle.js';
 import { merged, NOTHING_OBSERVED } from '../../../../src/actors/control/releases/observed.js';
@@ -88,7 +88,7 @@ class Run {
 class Company {
   readonly random;
   readonly salt: string;
-  /** Laptop numbers, each repeated by its use, which is log-normal. */
+  /** Laptop numbers, each repeated in proportion to its usage, which is log-normal. */
   private readonly byUse: number[] = [];
   private sessions = 0;
 
@@ -141,12 +141,12 @@ class Company {
   }
 }
 
-/** Whether a rollout completes unattended. Each step lasts until `isOver`. */
+/** Whether a rollout completes unattended. Each step lasts until `hasEnded` returns true. */
 function completes(
   company: Company,
   steps: number,
   rate: ErrorRate,
-  isOver: (run: Run) => boolean,
+  hasEnded: (run: Run) => boolean,
 ) {
   const step = { share: company.setting.share, forMs: 1, isManual: false };
   for (let number = 0; number < steps; number += 1) {
@@ -156,7 +156,7 @@ function completes(
     const run = new Run(company, rate, `run-${number}`);
     const rollout = new Transition(start.release, 1, () => 'run');
     const state = () => rollout.release.rollout?.state;
-    while (!isOver(run)) {
+    while (!hasEnded(run)) {
       run.call();
       if (run.calls % 500 === 0 && run.verdict().action === 'rollback') return false;
     }
@@ -184,7 +184,9 @@ function isRolledBack(run: Run, calls: number): boolean {
 /** Enough for every rule to apply: 1,500 expected candidate calls, and at least 20,000 in all. */
 const longRun = ({ share }: Setting): number => Math.max(20_000, 1_500 / share);
 
-/** Each returns whether the event in its name happened, or undefined if it cannot arise. */
+/**
+ * Each returns whether the event in its name happened, or undefined if it cannot with this setting.
+ */
 export const SITUATIONS = {
   failingIsStopped(setting: Setting) {
     const company = new Company(setting);
@@ -198,8 +200,8 @@ export const SITUATIONS = {
   worseCompletes(setting: Setting) {
     const company = new Company(setting);
     if (!company.reachesThree) return undefined;
-    const isOver = (run: Run) => run.candidateCalls >= 100 && run.candidateSessions.size >= 30;
-    return completes(company, 1, (isCandidate) => (isCandidate ? 0.3 : 0.02), isOver);
+    const hasEnded = (run: Run) => run.candidateCalls >= 100 && run.candidateSessions.size >= 30;
+    return completes(company, 1, (isCandidate) => (isCandidate ? 0.3 : 0.02), hasEnded);
   },
   equalIsRolledBack: (setting: Setting) =>
     isRolledBack(new Run(new Company(setting), () => 0.02), longRun(setting)),

@@ -80,7 +80,7 @@ onEachBackend('report rows are limited, and expire after a week', WANTED, async 
   await put(trial.run, 'extra');
   const storedAfter = async (ms: number): Promise<number> => {
     await one.pass(ms);
-    // A commit tells the actor the new storage time.
+    // A commit makes the actor read the new storage time.
     await one.ask(releases).command({ ...restart, command: 'pause' });
     await tick(0);
     await tick(0);

@@ -1,4 +1,4 @@
-/** Gateways' observations on a real server and PostgreSQL, with the last release beside it. */
+/** Gateways' observations on a real server with PostgreSQL, also alongside the last release. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -67,22 +67,27 @@ t.test('a model that fails for three users is rolled back, whatever the metrics'
     return current + candidate === 100;
   }, SOON_MS);
   t.equal((await get('try-b')).state, 'running');
-  // Two of three users share a hash in 0.3% of runs.
+  // Add two users, because in 0.3% of runs two of three users share a hash and count as one.
   for (const user of ['cy', 'di']) await work(user);
   await eventually(async () => (await get('try-b')).state === 'rolled_back', SOON_MS);
   t.match((await get('try-b')).reason, /failed every call for \d of its \d users/);
 });
 
-testWithRelease(t, LAST_RELEASE, 'a released server takes the outcomes', async (t, program) => {
-  const old = await HaloServer.start(halo.installation, halo.storage(), options, program);
-  t.teardown(() => old.stop());
-  t.match(await get('try-b', old), { state: 'rolled_back', reason: /failed every call/ });
-  const client = await connect(old);
-  for (let unit = 0; unit < 40; unit += 1)
-    client.record(client.variant('ranker', `${unit}`), { errors: 0, quality: 1 }, 'ann');
-  t.ok(await client.close(), 'although it lacks the route for observations');
-  await eventually(async () => {
-    const { current, candidate } = (await get('try-c', old)).verdict.requests;
-    return current + candidate === 40;
-  }, SOON_MS);
-});
+testWithRelease(
+  t,
+  LAST_RELEASE,
+  'the last release accepts reported outcomes',
+  async (t, program) => {
+    const old = await HaloServer.start(halo.installation, halo.storage(), options, program);
+    t.teardown(() => old.stop());
+    t.match(await get('try-b', old), { state: 'rolled_back', reason: /failed every call/ });
+    const client = await connect(old);
+    for (let unit = 0; unit < 40; unit += 1)
+      client.record(client.variant('ranker', `${unit}`), { errors: 0, quality: 1 }, 'ann');
+    t.ok(await client.close(), 'although it lacks the route for observations');
+    await eventually(async () => {
+      const { current, candidate } = (await get('try-c', old)).verdict.requests;
+      return current + candidate === 40;
+    }, SOON_MS);
+  },
+);

@@ -1,4 +1,4 @@
-/** When a failure is obvious, and what a verdict explains. */
+/** The rule for obvious failures, and the explanations of verdicts. */
 import t from 'tap';
 import {
   gapTexts,
@@ -13,8 +13,8 @@ const METRICS = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];
 const EMPTY = { worked: [], failed: [], gaps: [] };
 
 /**
- * `a` is user a's failed candidate call, `A` a success. `+` and `-` are the current value's, and
- * `|` is a report.
+ * `calls` has one character per event: `a` is a failed candidate call of user a, and `A` a
+ * successful one; `+` and `-` are a success and a failure of the current value; `|` sends a report.
  */
 function failureAfter(calls: string): string | undefined {
   const observer = new RunObserver('run');
@@ -28,7 +28,7 @@ function failureAfter(calls: string): string | undefined {
   return obviousFailure(observed);
 }
 
-t.test('a failure is obvious if three users, and most, fail every call', async (t) => {
+t.test('a failure is obvious if most users, and at least three, fail every call', async (t) => {
   const failing = 'abc+'.repeat(7);
   t.match(failureAfter(`${failing}DE`), /3 of its 5 users/);
   t.notOk(failureAfter(`${failing}DEF`), 'only half of the users');
@@ -37,7 +37,7 @@ t.test('a failure is obvious if three users, and most, fail every call', async (
   t.notOk(failureAfter('ab+'.repeat(500)), 'two users with bad requests');
 });
 
-t.test('so is that of a candidate that worked at first', async (t) => {
+t.test('a failure is also obvious if the candidate worked at first', async (t) => {
   const failing = 'abc+|'.repeat(7);
   t.match(failureAfter(`ABCDE|${failing}`), /every recent call for 3 of its 5 users/);
   t.notOk(failureAfter(`ABCDEF|${failing}`), 'only half of the users');
@@ -63,7 +63,7 @@ t.test('a gap is listed until its gateway has reported without it for a while', 
   t.strictSame(after('edge', 600_000), []);
 });
 
-t.test('a few devices that are probably worse get an explanation', async (t) => {
+t.test('a probably worse candidate on a few devices is held, with an explanation', async (t) => {
   const devices = (count: number, calls: number) =>
     Array.from({ length: count }, () => ({
       current: { count: 100, sums: [2] },

@@ -1,4 +1,4 @@
-/** The targets of the table in the guide, and a test of each for some company sizes and shares. */
+/** The target rates from the experiments guide, and a test for each. */
 import t from 'tap';
 import { type SITUATIONS, simulate } from './company.js';
 
@@ -11,7 +11,7 @@ const TARGETS: Readonly<Record<keyof typeof SITUATIONS, (rate: number) => boolea
   equalCompletes: (rate) => rate >= 0.8,
 };
 
-/** Each size is checked alone, over all shares, with and without session IDs. */
+/** Checks each company size separately, over all shares, with and without session IDs. */
 export function testTargets(
   sizes: readonly number[],
   shares: readonly number[],

@@ -43,9 +43,9 @@ onEachBackend(
 onEachBackend('a hold reserves all of its items or none', WANTED, async (one, two, t) => {
   await one.ask(budgets).hold(holdOf('full', item('calls', 10)));
   const both = holdOf('both', item('spend', 5), item('calls', 1));
-  const [refused, again] = [await one.ask(budgets).hold(both), await two.ask(budgets).hold(both)];
-  t.match(refused, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
-  t.same(again, refused);
+  const [rejected, again] = [await one.ask(budgets).hold(both), await two.ask(budgets).hold(both)];
+  t.match(rejected, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
+  t.same(again, rejected);
   t.same(await useOf(two, 'spend'), [0, 0]);
   t.ok(await releaseTestHold(two, 'full'));
   t.notOk(await releaseTestHold(one, 'full'), 'idempotent');
@@ -148,13 +148,13 @@ onEachBackend('a batch of usage counts once, wherever it is sent', WANTED, async
     Array.from({ length: 40 }, (_, i) => [one, two][i % 2]!.ask(budgets).addUsage(batch(i >> 2))),
   );
   t.equal(added.filter(({ applied }) => applied).length, 10);
-  const refused = [
+  const rejected = [
     { index: 1, code: 'record_invalid' },
     { index: 2, code: 'budget_unknown' },
     { index: 4, code: 'time_out_of_range' },
     { index: 5, code: 'time_out_of_range' },
   ];
-  for (const answer of added) t.same(answer.refused, refused, 'a retry gets the same errors');
+  for (const answer of added) t.same(answer.refused, rejected, 'a retry gets the same errors');
   t.same(await useOf(one, 'spend'), [50, 0]);
   t.same(await useOf(one, 'team/a', 'ANN'), [10, 0]);
   t.same(await useOf(one, 'team', 'a/ann'), [20, 0], 'names do not collide');

@@ -21,7 +21,7 @@ const ZONES = [
 ];
 const zone = fc.constantFrom(...ZONES);
 const weekStart = fc.constantFrom(...WEEKDAYS);
-/** Times that overlap adjacent days, so that clock changes are hit more often than by chance. */
+/** Any minute of two years. The hours around midnight are drawn twice as often. */
 const atMs = fc
   .tuple(fc.integer({ min: 0, max: 366 * 2 }), fc.integer({ min: -2 * 60, max: 26 * 60 }))
   .map(([day, minute]) => Date.UTC(2026, 0, 1 + day) + minute * 60_000);

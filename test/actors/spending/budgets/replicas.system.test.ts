@@ -37,7 +37,7 @@ function post(replica: number, path: string, body: unknown): Promise<HaloRespons
 let hasOutage = false;
 
 /** During the outage, retries a 503 on the next replica, as a gateway does. */
-async function answered(replica: number, path: string, body: unknown) {
+async function postOk(replica: number, path: string, body: unknown) {
   const endMs = Date.now() + WITHIN_MS;
   for (let at = replica; ; at += 1) {
     const { status, json, text } = await post(at, path, body);
@@ -49,11 +49,11 @@ async function answered(replica: number, path: string, body: unknown) {
 
 function hold(number: number, subject: string, ...budgets: string[]) {
   const items = budgets.map((budget) => ({ budget, subject, amount: 1 }));
-  return answered(number, 'holds', { id: `${subject}-${number}`, items });
+  return postOk(number, 'holds', { id: `${subject}-${number}`, items });
 }
 
 async function usedOf(budget: string, subject: string): Promise<number> {
-  return (await answered(1, `budgets/${budget}/check`, { subject })).used;
+  return (await postOk(1, `budgets/${budget}/check`, { subject })).used;
 }
 
 /** Waits until `count` transactions that write documents are blocked on this wait event. */
@@ -89,9 +89,7 @@ t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', asyn
 
 t.test('a batch sent to two replicas concurrently counts once', async (t) => {
   const records = [{ budget: 'spend', subject: 'twice', amount: 7, at: new Date().toISOString() }];
-  const answers = await concurrently(2, (at) =>
-    answered(at, 'usage', { batchId: 'twice', records }),
-  );
+  const answers = await concurrently(2, (at) => postOk(at, 'usage', { batchId: 'twice', records }));
   t.strictSame(answers.map(({ applied }) => applied).sort(), [false, true]);
   t.equal(await usedOf('spend', 'twice'), 7);
 });
@@ -124,7 +122,7 @@ t.test('a limit lowered under load applies on every replica immediately', async 
   isLowered = true;
   await Promise.all(load);
   t.match(json, { limit: 20, used: allowed }, 'nothing is allowed after its commit');
-  const checked = await answered(2, 'budgets/spend/check', { subject: 'busy' });
+  const checked = await postOk(2, 'budgets/spend/check', { subject: 'busy' });
   t.match(checked, { allowed: false, limit: 20, used: allowed, remaining: 0, resetAt: /Z$/ });
 });
 
@@ -142,7 +140,7 @@ t.test('a gateway killed with an open hold stays charged', async (t) => {
   const released = await first.call('DELETE', `/api/v1/holds/${id}`, { token: other.token });
   t.strictSame(released.json, { released: false }, 'another gateway cannot release it');
   const records = [{ budget: 'ten', subject, amount: 4, at: expiresAt, hold: id }];
-  t.strictSame(await answered(2, 'usage', { batchId: id, records }), { applied: true, late: [id] });
+  t.strictSame(await postOk(2, 'usage', { batchId: id, records }), { applied: true, late: [id] });
   t.equal(await usedOf('ten', subject), 4);
 });
 
@@ -155,10 +153,10 @@ t.test('usage stays exact across a database crash, and outages grant nothing', a
     return { batchId: `b${number}`, records: [record, other] };
   };
   const report = (from: number, length: number) =>
-    Promise.all(Array.from({ length }, (_, i) => answered(i, 'usage', batch(from + i))));
+    Promise.all(Array.from({ length }, (_, i) => postOk(i, 'usage', batch(from + i))));
   await report(0, 100);
   hasOutage = true;
-  // The worst moment: a commit waiting for a standby is on disk but unacknowledged.
+  // The worst moment to crash: a commit that waits for a standby is on disk but unacknowledged.
   await database.sql("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
   await database.sql('SELECT pg_reload_conf()');
   // The checkpointer publishes that setting to the backends before it runs a checkpoint.

@@ -20,7 +20,7 @@ const ITEM = { budget: 'b', subject: 'ann', amount: 1 };
 const CALLS = 32;
 const TWO_HOURS_LATER = { HALO_TEST_CLOCK: 'true', HALO_CLOCK_OFFSET_MS: '7200000' };
 
-t.test('batches count once after their rows are gone, and again only if lost', async (t) => {
+t.test('a batch is deduplicated after its row expires, unless a restore lost it', async (t) => {
   const installation = newInstallation();
   const policy = ['--policy-dir', t.testdir({ 'budgets.yaml': BUDGETS })];
   const folder = (name: string): string => join(installation.directory, name);

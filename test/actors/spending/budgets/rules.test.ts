@@ -117,7 +117,7 @@ onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one
   t.match(await budgetState(), { used: 1 });
 });
 
-onEachBackend('ids are kept for a day or 8, and counters for 95', WANTED, async (one, two, t) => {
+onEachBackend('IDs are kept for 1 or 8 days, and counters for 95', WANTED, async (one, two, t) => {
   const atMs = await passTo(one, 12 * HOUR_MS);
   const ids = ['settled', 'released', 'open'];
   for (const id of ids) await one.ask(budgets).hold(holdOf(id, item('hourly', 1)));

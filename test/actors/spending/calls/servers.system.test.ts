@@ -26,7 +26,7 @@ const body = { batchId: 'first', records: [record('eve', 5), record('bob', 70), 
 const send = async (to: HaloServer) =>
   (await to.call('POST', '/api/v1/calls', { token, body })).json;
 
-t.test('an invalid record does not cost the others of its batch', async (t) => {
+t.test('invalid records are skipped, and the rest of their batch is stored', async (t) => {
   t.same(await send(server), { applied: true, refused: 5 });
 });
 

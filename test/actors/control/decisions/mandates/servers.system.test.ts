@@ -1,6 +1,6 @@
 /**
- * One installation's mandates through real programs: on files, then imported into PostgreSQL with
- * three replicas and earlier releases. The tests run in order and share that state.
+ * One installation's mandates through real programs: with the file backend, then imported into
+ * PostgreSQL with three replicas and earlier releases. The tests run in order and share state.
  */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -107,7 +107,7 @@ t.test('keygen never overwrites, and sign names the mistake in its files', async
   t.match(await sign(TERMS, tokenFile), { exitCode: 2, err: /not an unencrypted Ed25519/ });
 });
 
-t.test('on files, with and without a server', async (t) => {
+t.test('the file backend handles mandates with and without a server', async (t) => {
   const server = await start(['--data-dir', dataDir]);
   gatewayToken = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json.token;
   imported = (await json(...SIGN, ...at(server))).id;
@@ -135,7 +135,7 @@ t.test('on files, with and without a server', async (t) => {
   t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
 });
 
-t.test('an import preserves counters, and signing alone empties the outbox', async (t) => {
+t.test('an import preserves counters, and an offline sign drains the outbox', async (t) => {
   const ran = await importAndRetire(dataDir, file('owner', database.ownerUrl), keyFile);
   t.equal(ran.exitCode, 0, ran.err);
   const offline = [...onDatabase, '--signing-key-file', keyFile, ...policy];
@@ -156,13 +156,14 @@ t.test('a crash and retries never exceed the uses or the budget', async (t) => {
   const redeem = async (n: number): Promise<any> => {
     const fields = { mandate: n % 2 ? counted : capped, context: { cost: 30 } };
     for (let server = [three, one, two][n % 3]!; ; server = one) {
-      const respond = await decide(server, fields, { 'idempotency-key': `key-${n}` }).catch(
+      const response = await decide(server, fields, { 'idempotency-key': `key-${n}` }).catch(
         () => undefined,
       );
-      // The first response of any replica interrupts the third one's requests.
+      // Kill the third replica on the first response, which interrupts its requests.
       if (!three.exited) three.signal('SIGKILL');
-      if (respond?.status === 200) return respond.json;
-      if (respond && respond.status < 500 && respond.status !== 409) throw new Error(respond.text);
+      if (response?.status === 200) return response.json;
+      if (response && response.status < 500 && response.status !== 409)
+        throw new Error(response.text);
     }
   };
   const responses = await Promise.all(Array.from({ length: 200 }, (_, n) => redeem(n)));
@@ -203,7 +204,7 @@ t.test('SCIM groups give the role, and devices act only for their user', async (
   t.equal((await decide(two, { mandate, approval: registered.json.ref })).status, 422);
 });
 
-t.test('arguments: limits, the inbox and the repeated call', async (t) => {
+t.test('arguments are limited, listed for approval, and redeemed by repeating them', async (t) => {
   const [one, two] = replicas as [HaloServer, HaloServer];
   const codeOf = async (all: unknown) => (await decide(one, { arguments: all })).json.code;
   const nested = (depth: number): object => (depth === 1 ? {} : { a: nested(depth - 1) });

@@ -35,7 +35,9 @@ async function start(clock?: Clock): Promise<PushFront> {
   return push;
 }
 
-/** Confirms the list as the actor does, until it is stopped. */
+/**
+ * Confirms the list every 50 ms, as the actor's broadcasts do. Returns a function that stops it.
+ */
 function confirming(push: PushFront): () => void {
   const timer = setInterval(() => push.confirm(), 50);
   t.teardown(() => clearInterval(timer));
@@ -104,8 +106,8 @@ t.test('after 10 s without updates, a replica closes and rejects connections', a
   stop();
   await until(() => client.closed !== undefined, WITHIN_MS);
   t.equal(client.closed?.code, 1013);
-  const refused = await push.open().catch((error: unknown) => error);
-  t.match(refused, { status: 503, code: 'store_unavailable' });
+  const rejected = await push.open().catch((error: unknown) => error);
+  t.match(rejected, { status: 503, code: 'store_unavailable' });
   push.confirm();
   const again = await push.open();
   await until(() => again.frames.length > 0);

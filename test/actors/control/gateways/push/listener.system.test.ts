@@ -56,7 +56,7 @@ t.test('a silent listener is replaced while polling delivers changes', async (t)
   t.same(client.list.faults, []);
 });
 
-t.test('without a direct connection, a replica polls and reports that', async (t) => {
+t.test('without a direct database connection, a replica polls and reports it', async (t) => {
   const cluster = await startHaloCluster(1);
   t.teardown(() => cluster.stop());
   const [near] = cluster.servers as [HaloServer];
@@ -68,7 +68,7 @@ t.test('without a direct connection, a replica polls and reports that', async (t
   let kills = 0;
   for (let round = 0; round < 5; round += 1) {
     // Each kill follows a poll: the next one is a whole period away.
-    await quickEnough(t, 600, 'told by the poll', async () => {
+    await quickEnough(t, 600, 'delivered by the poll', async () => {
       kills += 1;
       const version = await kill(near, `poll-${kills}`);
       return eventually(() => client.list.version >= version, 20_000);

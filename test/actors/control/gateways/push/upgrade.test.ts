@@ -125,7 +125,7 @@ t.test('the per-token limit holds for hundreds of simultaneous upgrades', async 
   );
   const opened = Promise.allSettled(opening);
   await until(() => calls.length === opening.length);
-  // Like the channel, deliver all responses of one message in one event-loop iteration.
+  // Deliver all responses in one event-loop iteration, as a batched message from the actor does.
   for (const { sink } of calls) sink.answered('gw_1', systemClock.monotonicMs());
   const clients: StreamClient[] = [];
   const codes: string[] = [];
