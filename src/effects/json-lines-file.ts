@@ -39,9 +39,7 @@ export class JsonLinesFile {
     private readonly keyOf: (text: string) => string | undefined,
   ) {}
 
-  /**
-   * Resolves once all lines are durable. Skips lines in `keys`, so a retried batch is written once.
-   */
+  /** Resolves once all lines are durable. Skips lines in `keys`, so a retry writes none twice. */
   async append(lines: readonly JsonLine[]): Promise<void> {
     try {
       const file = await this.current();

@@ -1,7 +1,4 @@
-/**
- * The gateway's Prometheus metrics. Label values are bounded: they come from the configuration,
- * apart from up to `SERVED_MAX` model names that patterns have served.
- */
+/** The gateway's metrics. Labels come from the configuration, except for `served` models. */
 import type { CallCounts, UsageCounts } from '../client/gateway.js';
 import type { Labels, MetricFamily } from '../http/metrics/families.js';
 import { Histogram } from '../runtime/histogram.js';

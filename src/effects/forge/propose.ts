@@ -26,9 +26,7 @@ export interface PullRequestText {
   readonly body: string;
 }
 
-/**
- * Few are needed: only another attempt for the same intent, or a reviewer, writes to the branch.
- */
+/** Few suffice: only another attempt for the same intent, or a reviewer, writes to the branch. */
 const WRITE_ATTEMPTS = 3;
 
 export function branchOf(key: string): string {

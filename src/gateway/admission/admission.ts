@@ -184,9 +184,7 @@ export class Admission {
     this.outage.close();
   }
 
-  /**
-   * The SDK acknowledges a version only after this returns, so killed passes have ended by then.
-   */
+  /** The SDK acknowledges a version after this returns, so killed passes have ended by then. */
   private onKillList(event: KillListEvent): void {
     const { log } = this.options;
     if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {

@@ -45,10 +45,7 @@ export interface RecorderOptions {
 }
 
 export class CallRecorder {
-  /**
-   * The last identity of each credential. The server does not identify a credential that it
-   * rejects, so this supplies the caller after a kill.
-   */
+  /** Each credential's last identity, because the server does not identify a killed caller. */
   private readonly callers = new BoundedCache<string, Identified>(CALLERS_MAX);
 
   constructor(private readonly options: RecorderOptions) {}

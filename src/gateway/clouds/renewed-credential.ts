@@ -11,15 +11,9 @@ import {
 } from './credential.js';
 import type { TokenClient } from './token-client.js';
 
-/**
- * Renewal starts this long before expiry, or at half the lifetime if that is later. AWS rotates
- * credentials five minutes ahead.
- */
+/** Renew this long before expiry, but not before half the lifetime. AWS rotates 5 min ahead. */
 const AHEAD_MS = 4 * 60_000;
-/**
- * A credential is not used for its last ten seconds, or its last tenth if that is shorter, so that
- * it does not expire in transit.
- */
+/** Stop using a credential this long before expiry, so that it cannot expire in transit. */
 const MARGIN_MS = 10_000;
 /** A credential without an expiry is read again this often, in case its file has changed. */
 const REREAD_MS = 5 * 60_000;
@@ -27,10 +21,7 @@ const REREAD_MS = 5 * 60_000;
 const OBTAIN_MS = 10_000;
 /** The pause after a failed renewal, and between renewals that 401 or 403 responses trigger. */
 const PAUSE_MS = 2_000;
-/**
- * AWS reports a bad credential with 403. These errors become 401, so that they are not mistaken for
- * a missing permission.
- */
+/** AWS's 403 errors for a bad credential. They become 401, since no permission is missing. */
 const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
 
 type Handlers = Dispatcher.DispatchHandlers;

@@ -9,10 +9,7 @@ import type { Model, Provider } from './model.js';
 
 type PriceCatalog = typeof import('../../pricing/published-prices.js');
 
-/**
- * One provider of a model. `model` is the provider's name for it; `*` in it stands for the
- * requested name.
- */
+/** One provider of a model. `model` is its name there; `*` stands for the requested name. */
 interface Server {
   readonly provider: Provider;
   readonly model?: string | undefined;

@@ -6,10 +6,7 @@ import { cloudSettings } from '../clouds/cloud.js';
 import { isSettable } from '../http/headers.js';
 
 const ROUTE_AT_END = /\/(chat\/completions|responses|embeddings|messages)\/*$/;
-/**
- * Fields that `dropFields` must not remove: the call would run or be metered differently than it
- * was admitted.
- */
+/** `dropFields` cannot remove these: the call would not run or be metered as it was admitted. */
 const NEEDED_FIELD = /^(model|stream|stream_options(\..*)?|max_\w*tokens)$/;
 const SCOPE_CHARACTERS_MAX = 2_000;
 

@@ -1,6 +1,4 @@
-/**
- * Turns the entries of `providers` and `mcp` into settings whose secrets reload with their files.
- */
+/** Turns `providers` and `mcp` entries into settings whose secrets reload with their files. */
 import { resolve } from 'node:path';
 import { isLoopback } from '../../command-line/option-values.js';
 import { cloudUrl } from '../clouds/cloud.js';

@@ -56,10 +56,7 @@ export function runTunnel(
   });
 }
 
-/**
- * A TCP reset also discards what the kernel has not sent yet. It fails once the socket's write side
- * is shutting down, so such a socket is only destroyed.
- */
+/** A TCP reset also discards unsent data, but fails once the write side is shutting down. */
 function cut(socket: Socket): void {
   if (socket.destroyed) return;
   if (socket.writableEnded) socket.destroy();

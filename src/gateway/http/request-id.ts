@@ -29,10 +29,7 @@ export function requestIdOf(response: ServerResponse): string {
   return (response as IdentifiedResponse).requestId;
 }
 
-/**
- * Appends the ID to the message, because clients show that but not the headers. Returns a copy,
- * because one rejection can end many calls.
- */
+/** Adds the ID to the message, which clients show. A copy, as one rejection can end many calls. */
 export function withRequestId({ code, message, headers }: Rejection, id: string): Rejection {
   return new Rejection(code, `${message} (request ${id})`, headers);
 }

@@ -273,10 +273,7 @@ export class McpRoutes {
   }
 }
 
-/**
- * Whether the response only delivers notifications, and so never finishes. If it ends without an
- * error, the client opens a new one.
- */
+/** A notification response never finishes. If it ends without an error, the client reopens it. */
 function isListening({ request, message }: Call): boolean {
   return request.method === 'GET' || message?.method === 'subscriptions/listen';
 }

@@ -52,10 +52,7 @@ export function estimatedCharge(
   return priced(request, { ...counts, output }, true);
 }
 
-/**
- * The reported usage, or else an estimate. Unless the hold is metered, the estimate is capped at
- * the maximum charge.
- */
+/** The reported usage, or else an estimate, capped at the maximum charge unless metered. */
 export function finalCharge(
   request: ModelRequest,
   progress: Progress,
@@ -77,10 +74,7 @@ export function meteredOutput(request: ModelRequest, progress: Progress): number
   return withinLimit(request, Math.ceil(Math.max(bySize, assumed, progress.usage?.output ?? 0)));
 }
 
-/**
- * Caps `output` only if the provider enforces a limit: real output can exceed a `maxOutputTokens`
- * that is set too low, and must still be metered.
- */
+/** Caps `output` only if the provider enforces a limit, as `maxOutputTokens` may be too low. */
 export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: number): number {
   return isOutputLimited ? Math.min(output, bounds.outputTokens) : output;
 }

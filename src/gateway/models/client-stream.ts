@@ -8,10 +8,7 @@ import type { Endpoint } from './endpoints.js';
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
-/**
- * Events are withheld at most this long: Codex gives up after five minutes without an event, and
- * ignores comments.
- */
+/** The longest that events are withheld: Codex gives up after five minutes with only comments. */
 const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
 /** The keep-alive for Anthropic's clients. Other clients get an SSE comment. */

@@ -58,10 +58,7 @@ export class Failover {
     return providerTargets(this.request.model, this.request.providerTools);
   }
 
-  /**
-   * Starts the first attempt. Chooses the provider again, because kills and pauses may have changed
-   * during admission.
-   */
+  /** Starts the first attempt. Chooses again, as kills and pauses may change during admission. */
   first(): void {
     if (!this.next()) this.begin(this.request.model);
   }
@@ -99,10 +96,7 @@ export class Failover {
     state.sessionProviders.set(this.session, sticky);
   }
 
-  /**
-   * Undefined for token counting, which has its own quota and permission, and so does not indicate
-   * whether generation works.
-   */
+  /** Undefined for token counting: it has its own quota and permission, unlike generation. */
   private get health(): ProviderHealth | undefined {
     return this.request.endpoint.isFree ? undefined : this.host.state.health;
   }

@@ -45,9 +45,7 @@ export interface ModelRequest {
   readonly providerTools: ReadonlySet<string>;
   /** Fees that the response does not report. */
   readonly impliedTools: Usage['tools'];
-  /**
-   * Other models that the provider will run. `otherPrices` has those that report usage: advisors.
-   */
+  /** Other models that the provider will run. `otherPrices` has the prices of advisors. */
   readonly otherModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
 }

@@ -172,9 +172,7 @@ export class ModelRoutes {
     return new Meter(this.options, { pass, grant, held, isMetered, cachedShare });
   }
 
-  /**
-   * Caches the session's cache hit ratio and stored context sizes, to estimate later calls' input.
-   */
+  /** Keeps the session's cached share and stored context sizes, to estimate later calls' input. */
   private learn(call: Call, request: ModelRequest, reader: ResponseReader): void {
     const { inputTokens, cachedTokens, outputTokens, isEstimated } = call.charge;
     if (isEstimated || inputTokens === 0) return;

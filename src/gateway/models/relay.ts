@@ -251,10 +251,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     return this.client.pass(events, shown, isDecided);
   }
 
-  /**
-   * Reports the provider's first output or error to the `Failover`. Returns whether that finished
-   * the relay.
-   */
+  /** Reports the first output or error to the `Failover`. Returns whether the relay finished. */
   private moves(error: ProviderError | undefined): boolean {
     if (this.isReported) return false;
     const failure = error && failureOf(this.status, error, this.headers, this.host.clock.wallMs());

@@ -8,16 +8,10 @@ import type { ModelRequest } from './model-request.js';
 
 /** The longest call, plus time to deliver its usage. */
 export const HOLD_TTL_SECONDS = LIMITS.callMs / 1000 + 300;
-/**
- * The output that one metered hold covers. Fixed, because larger steps would let runaway responses
- * overspend more.
- */
+/** Output tokens per metered hold. Fixed, as growing steps would let runaway calls overspend. */
 export const STEP_TOKENS = 4_096;
 
-/**
- * The charge that the first hold covers. A metered hold covers one step of output if the response
- * is streamed, and otherwise all of it, because only a streamed one can be stopped.
- */
+/** The first hold's charge. Only a streamed response can be stopped, so only it holds one step. */
 function heldCharge(request: ModelRequest, isMetered: boolean): Charge {
   if (!isMetered) return maximumCharge(request);
   const { outputTokens } = request.bounds;

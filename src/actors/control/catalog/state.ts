@@ -18,10 +18,7 @@ export function publish(unit: OpenUnitOfWork, { gateway, publication }: Publish)
   return null;
 }
 
-/**
- * Adds the used models of `other` if it has the same revision, because each gateway process reports
- * only the models that it has served itself.
- */
+/** Adds `other`'s used models, because each gateway process reports only those it served. */
 export function merged(one: Publish['publication'], other: Stored | undefined): Stored['models'] {
   const used = other?.revision === one.revision ? other.models.filter(({ used }) => used) : [];
   const byName = new Map([...one.models, ...used].map((model) => [model.name, model]));

@@ -34,10 +34,7 @@ function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactReq
   return { arguments: all, context: others, resourceAttributes };
 }
 
-/**
- * `recordsArguments`: whether to record all arguments, as for a call that opens an approval or
- * redeems a mandate. Oversized arguments are replaced by their size and HMAC.
- */
+/** Arguments that are too large to record are replaced by their size and HMAC. */
 export function recordedData(
   input: NormalizedDecide,
   recordsArguments: boolean,

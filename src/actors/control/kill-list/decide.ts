@@ -161,10 +161,7 @@ function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
   return { ...draft.at(), lifted: entry !== undefined };
 }
 
-/**
- * Finds a kill stored under another spelling: older releases did not trim IDs, and hosts are stored
- * normalized.
- */
+/** Finds a kill stored with an untrimmed ID (by an older release) or as a normalized host. */
 function inOtherSpelling(
   { entries }: KillListDraft,
   { kind, id }: KillTarget,

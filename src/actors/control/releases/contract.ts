@@ -35,10 +35,7 @@ export interface Trial
   /** The runs of earlier steps, which a rollback also kills. */
   readonly earlierRuns: readonly string[];
   readonly hasWaited?: boolean;
-  /**
-   * The verdict was `probably_worse` after the step's duration, so only an approval or a `promote`
-   * verdict can advance it.
-   */
+  /** The step ended as `probably_worse`: only an approval or a `promote` verdict advances it. */
   readonly isSuspect?: boolean;
   readonly hasProposal?: boolean;
 }
@@ -68,9 +65,7 @@ export type CommandName = 'approve' | 'pause' | 'resume' | 'restart' | 'rollback
 
 /** Codes: `trial_unknown`, `not_waiting`, `trial_inactive`. */
 export interface Command extends TrialName, ByAdmin {
-  /**
-   * The trial's release ID. Callers look it up with `get`, because it determines the rows to lock.
-   */
+  /** The release ID, from `get`. The caller supplies it, because it selects the rows to lock. */
   readonly release: string;
   readonly command: CommandName;
   readonly reason?: string | undefined;

@@ -7,15 +7,9 @@ const USERS_MIN = 3;
 const FAILURES_MIN = 20;
 /** A user for whom the candidate once worked is failing after this many failures in a row. */
 const RELAPSE_MIN = 5;
-/**
- * Report IDs kept for deduplication. A gateway process retries one interval later, so this is
- * enough for 256 processes.
- */
+/** Report IDs kept for deduplication: one per gateway process, as a retry comes next interval. */
 const IDS_KEPT = 256;
-/**
- * A gap is a value or metric that a gateway lacks. It is kept this long after it was last reported,
- * because processes that share a gateway token may not all have it.
- */
+/** How long a missing value or metric stays listed: one gateway's processes may differ. */
 const GAP_KEPT_MS = 5 * 60_000;
 
 export interface Observed {

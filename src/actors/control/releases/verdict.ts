@@ -32,14 +32,9 @@ const EXPECTED_MIN = 1_000;
 /** Without intervals, a step needs this much in each arm to show that it does no harm. */
 const STEP_REQUESTS_MIN = 100;
 const STEP_REPORTERS_MIN = 3;
-/**
- * A metric is suspect if its increase exceeds the allowed one by this many standard errors. A few
- * percent of harmless steps are held by chance.
- */
+/** Standard errors above the allowed increase that make a metric suspect (a few % by chance). */
 const SUSPECT_DEVIATIONS = 1.8;
-/**
- * An error rate from this value to 1 counts as an outage, during which similar arms prove nothing.
- */
+/** An error rate from this value to 1 is an outage, during which similar arms prove nothing. */
 const OUTAGE_RATE = 0.9;
 /** A verdict that needs more than this many times the traffic so far is out of reach. */
 const GROWTH_MAX = 10_000;

@@ -9,10 +9,7 @@ import type { Totals } from '../releases/verdict.js';
 /** Together, about 250 running processes for each reporter. */
 const DOCUMENTS = 32;
 const ROWS_KEPT = 8;
-/**
- * Evicted process names per document. A process is still recognized after about 2,000 others have
- * started.
- */
+/** Evicted process names per document: enough to recognize one after about 2,000 other starts. */
 const EVICTED_KEPT = 64;
 
 export type Row = Totals & { readonly sequence: number };

@@ -59,10 +59,7 @@ export interface CreateHold extends HoldKey {
   readonly ttlMs: number;
   /** Lets the hold overdraw its budgets, within the bounds of `BudgetUsage.admits`. */
   readonly metered?: Metering | null | undefined;
-  /**
-   * Set if the caller waits and retries when only other holds block it. Such a denial is not
-   * audited.
-   */
+  /** Set if the caller retries while only other holds block it. Such a denial is not audited. */
   readonly waits?: boolean;
 }
 

@@ -54,9 +54,7 @@ interface Count {
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
   readonly told: { [What in AlertKind]?: SentAlert };
-  /**
-   * The amount of `ALLOWANCE` that continued holds have used since usage was last below the limit.
-   */
+  /** How much of `ALLOWANCE` continued holds have used since usage was last below the limit. */
   lent?: number | undefined;
 }
 

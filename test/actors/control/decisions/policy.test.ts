@@ -33,7 +33,7 @@ t.test('the last valid policy stays active whatever happens to its directory', a
   t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
   await assertStillDecides('without a directory');
   await restore();
-  await assertStillDecides('after the actors restart');
+  await assertStillDecides('after a restore from backup');
   t.match(await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
   await assertStillDecides('with an empty one');
   const half = POLICIES.slice(0, POLICIES.length / 2);
