@@ -24,7 +24,7 @@ export interface RunContext {
  */
 const RUN_OVERHEAD_MAX_MS = 600_000;
 /** The time limit allows for this many targets, each measured for the full `--duration`. */
-const TARGETS_MAX = 4;
+const TARGETS_MAX = 16;
 
 /**
  * Runs `profile` and cleans up after it. If the run exceeds its time limit, the process exits and

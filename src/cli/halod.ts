@@ -52,8 +52,9 @@ async function start(load: Load): Promise<void> {
 
 function cacheFileOf(args: readonly string[]): string | undefined {
   const { HALO_STATE_DIR, HOME } = process.env;
-  const at = args.indexOf('--state-dir');
-  const directory = at < 0 ? HALO_STATE_DIR || (HOME && `${HOME}/.halod`) : args[at + 1];
+  const words = args.flatMap((word) => word.split(/(?<=^--state-dir)=/));
+  const at = words.indexOf('--state-dir');
+  const directory = at < 0 ? HALO_STATE_DIR || (HOME && `${HOME}/.halod`) : words[at + 1];
   return directory ? `${directory}/hook-code` : undefined;
 }
 

@@ -94,7 +94,7 @@ const standingRoute = defineRoute({
       status: 200,
       description: 'The budget.',
       body: fields({
-        scope: name('The candidate name.'),
+        scope: name('The worker’s `--budget-scope`.'),
         limit: count('The limit in this worker’s configuration.'),
         used: count('The total amount charged.'),
         held: count('The part that is not yet settled.'),

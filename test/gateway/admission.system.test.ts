@@ -150,6 +150,17 @@ t.test('a call that awaits its hold during a kill is never forwarded', async (t)
   t.same([provider.calls.length, await site.spent(user)], [calls, { used: 0, held: 0 }]);
 });
 
+t.test('a model that only a pattern serves can be retrieved, until it is killed', async (t) => {
+  const models = [{ name: 'next-*', provider: 'anthropic' }];
+  const patterned = await site.gateway(t, { config: { budgets, models } });
+  const get = (name: string) =>
+    patterned.call(owner.credential, { method: 'GET', path: `/v1/models/${name}` });
+  t.match((await get('next-9-20301231')).json, { id: 'next-9-20301231', display_name: 'next-9' });
+  t.equal((await get('other-9')).outcome, '404 model_not_found');
+  await site.kill(t, 'model', 'next-9');
+  await eventually(async () => (await get('next-9-20301231')).status === 404, WITHIN_MS);
+});
+
 t.test('the model list omits killed models and needs a credential', async (t) => {
   const list = (key: string) => gateway.call(key, { method: 'GET', path: '/v1/models?limit=9' });
   await site.kill(t, 'model', 'mini');

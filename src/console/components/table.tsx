@@ -7,6 +7,9 @@ import { type Resource, useResource } from '../api/resource.js';
 import { changedUrl } from './filters.js';
 import { View } from './view.js';
 
+/** `changedUrl` recognizes cursors by this ending. */
+type CursorName = `${string}cursor`;
+
 export const PAGE_ROWS = 50;
 
 export interface Listed<Row> {
@@ -29,8 +32,8 @@ interface RowsProps<Row> {
 interface TableProps<Row> extends RowsProps<Row> {
   readonly of: Resource<Listed<Row>>;
   readonly empty: ComponentChildren;
-  /** The query parameter of this table's cursor, if a screen has several. Must end in `cursor`. */
-  readonly cursor?: string;
+  /** The query parameter of this table's cursor, if a screen has several. */
+  readonly cursor?: CursorName;
   readonly nextLabel?: string;
   readonly isFixed?: boolean;
 }
@@ -39,7 +42,7 @@ interface TableProps<Row> extends RowsProps<Row> {
 export function usePage<Row, Rest = unknown>(
   url: string | undefined,
   filters: Query = {},
-  cursor = 'cursor',
+  cursor: CursorName = 'cursor',
 ): Resource<Listed<Row> & Rest> {
   const { query } = useLocation();
   return useResource(

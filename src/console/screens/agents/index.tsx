@@ -84,13 +84,13 @@ const REVOCATION_COLUMNS: Column<TokenRevocation>[] = [
 ];
 
 function Revocations(): VNode {
-  const page = usePage<TokenRevocation>('/revocations', {}, 'revocations');
+  const page = usePage<TokenRevocation>('/revocations', {}, 'revocations-cursor');
   return (
     <Card title="Revoked tokens" note="Listed for 48 hours; by then they have expired.">
       <Table
         of={page}
         label="Revoked tokens"
-        cursor="revocations"
+        cursor="revocations-cursor"
         columns={REVOCATION_COLUMNS}
         keyOf={({ jti }) => jti}
         empty={<Empty icon="key" title="No token was revoked recently" />}

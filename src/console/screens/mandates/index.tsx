@@ -74,9 +74,9 @@ function MandateCard({ status }: { readonly status: 'active' | 'inactive' }): VN
   return (
     <Card title={title}>
       <Table
-        of={usePage<Mandate>('/mandates', { status }, status)}
+        of={usePage<Mandate>('/mandates', { status }, `${status}-cursor`)}
         label={title}
-        cursor={status}
+        cursor={`${status}-cursor`}
         columns={COLUMNS}
         keyOf={({ id }) => id}
         empty={
