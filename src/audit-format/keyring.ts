@@ -13,6 +13,7 @@ import {
 } from 'node:crypto';
 import { CodedError } from '../runtime/failure.js';
 import { withoutComments } from '../runtime/text/secret-lines.js';
+import { KEY_ID_CHARACTERS } from './format.js';
 
 export interface SigningKey {
   /** A prefix of the public key's hash, which identifies the key in records and MACs. */
@@ -41,8 +42,6 @@ export interface Keyring {
   derive(label: string): { readonly keyId: string; readonly secret: Uint8Array };
 }
 
-/** 128 bits: enough to rule out collisions, and short enough for every record. */
-const KEY_ID_DIGITS = 32;
 const DERIVED_BYTES = 32;
 /** A rotation needs two keys. Many more is a mistake, and a verification may try them all. */
 export const KEYS_MAX = 8;
@@ -102,7 +101,7 @@ function readKey(block: string, position: number): SigningKey {
   const publicObject = createPublicKey(privateKey);
   const secret = Buffer.from(seed, 'base64url');
   return {
-    id: hash('sha256', publicKey, 'hex').slice(0, KEY_ID_DIGITS),
+    id: hash('sha256', publicKey, 'hex').slice(0, KEY_ID_CHARACTERS),
     publicKey,
     sign: (message) => sign(null, message, privateKey),
     verify: (message, signature) => verify(null, message, publicObject, signature),

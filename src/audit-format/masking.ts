@@ -119,7 +119,7 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
     profile: profile.name,
     mask: (value, name) => {
       const walk = new Walk(fields, maskText, replacement);
-      const masked = walk.maskValue(value, new Place(undefined, name));
+      const masked = walk.maskValue(value, new ValuePath(undefined, name));
       return { value: masked, pointers: [...walk.pointers] };
     },
   };
@@ -213,28 +213,31 @@ function plainName(name: string): string {
   return name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
 }
 
-/** `password2` is a password too. */
+/** Also strips a trailing number, so that `password2` matches `password`. */
 function unnumbered(name: string): string {
   return plainName(name).replace(/\d+$/, '');
 }
 
-/** Ordinary keys, as in `tokens: { prompt: 12 }`. Any other key could itself be a secret. */
-const NAME_OF_VALUE = /^[a-z][A-Za-z_]{0,31}$/;
+/**
+ * The keys allowed in an exempt object, as in `tokens: { prompt: 12 }`. Any other key could itself
+ * be a secret.
+ */
+const PLAIN_KEY = /^[a-z][A-Za-z_]{0,31}$/;
 
 /** Whether the value, or everything in it, has a type that the rule exempts. */
 function isExempt({ stays = [] }: FieldRule, value: unknown): boolean {
-  const isOf = (one: unknown): boolean => {
+  const hasExemptType = (one: unknown): boolean => {
     if (typeof one !== 'object' || one === null) return (stays as string[]).includes(typeof one);
-    if (Array.isArray(one)) return one.every(isOf);
-    return Object.entries(one).every(([name, each]) => NAME_OF_VALUE.test(name) && isOf(each));
+    if (Array.isArray(one)) return one.every(hasExemptType);
+    return Object.entries(one).every(([name, each]) => PLAIN_KEY.test(name) && hasExemptType(each));
   };
-  return stays.length > 0 && isOf(value);
+  return stays.length > 0 && hasExemptType(value);
 }
 
 /** A value's location. The pointer is built only if the value is masked. */
-class Place {
+class ValuePath {
   constructor(
-    readonly parent: Place | undefined,
+    readonly parent: ValuePath | undefined,
     readonly name: string,
     /** The name that rules match: the original name, or one from `optionAt` or `nameInPair`. */
     readonly matchName = name,
@@ -247,7 +250,7 @@ class Place {
 
   /** Whether this location matches `path`, which is relative to `data`. */
   fits(path: readonly string[]): boolean {
-    let place: Place = this;
+    let place: ValuePath = this;
     for (let index = path.length - 1; index >= 0; index -= 1) {
       if (place.parent === undefined) return false;
       if (path[index] !== '*' && path[index] !== plainName(place.matchName)) return false;
@@ -266,7 +269,7 @@ class Walk {
     private readonly replacement: (treatment: MaskingMode, text: string) => string,
   ) {}
 
-  maskValue(value: unknown, place: Place, depth = 0): Json {
+  maskValue(value: unknown, place: ValuePath, depth = 0): Json {
     if (depth > DEPTH_MAX) throw tooDeep();
     const treatment = this.treatmentOf(place, value);
     if (treatment !== undefined) {
@@ -277,30 +280,34 @@ class Walk {
     if (typeof value !== 'object' || value === null) return value as Json;
     if (Array.isArray(value)) {
       return Array.from(value, (item: unknown, index) =>
-        this.maskValue(item, new Place(place, String(index), optionAt(value, index)), depth + 1),
+        this.maskValue(
+          item,
+          new ValuePath(place, String(index), optionAt(value, index)),
+          depth + 1,
+        ),
       );
     }
     return this.maskObject(value, place, depth);
   }
 
-  private maskString(text: string, place: Place): string {
+  private maskString(text: string, place: ValuePath): string {
     const masked = this.maskText(text);
     if (masked !== text) this.pointers.add(place.pointer());
     return masked;
   }
 
   /** Copies the object only if something in it is masked. */
-  private maskObject(value: object, place: Place, depth: number): JsonObject {
+  private maskObject(value: object, place: ValuePath, depth: number): JsonObject {
     if (Object.getPrototypeOf(value) !== Object.prototype) checkPlain(value);
     const members = value as JsonObject;
     const names = Object.keys(members);
     if (!names.every((name) => this.maskText(name) === name))
       return this.maskNames(members, place, depth);
-    const called = nameInPair(members);
+    const pairName = nameInPair(members);
     let copy: Record<string, Json> | undefined;
     for (const name of names) {
       const member = members[name];
-      const own = new Place(place, name, name === 'value' ? called : name);
+      const own = new ValuePath(place, name, name === 'value' ? pairName : name);
       const masked = this.maskValue(member, own, depth + 1);
       if (masked === member) continue;
       copy ??= { ...members };
@@ -309,12 +316,12 @@ class Walk {
     return copy ?? members;
   }
 
-  private maskNames(value: JsonObject, place: Place, depth: number): JsonObject {
+  private maskNames(value: JsonObject, place: ValuePath, depth: number): JsonObject {
     const members = new Map<string, Json>();
     for (const [name, member] of Object.entries(value)) {
       const shown = this.freeName(this.maskText(name), members);
-      if (shown !== name) this.pointers.add(new Place(place, shown).pointer());
-      members.set(shown, this.maskValue(member, new Place(place, shown, name), depth + 1));
+      if (shown !== name) this.pointers.add(new ValuePath(place, shown).pointer());
+      members.set(shown, this.maskValue(member, new ValuePath(place, shown, name), depth + 1));
     }
     // Unlike assignment, `fromEntries` keeps `__proto__` as an ordinary member.
     return Object.fromEntries(members);
@@ -327,7 +334,7 @@ class Walk {
     return free;
   }
 
-  private treatmentOf(place: Place, value: unknown): MaskingMode | undefined {
+  private treatmentOf(place: ValuePath, value: unknown): MaskingMode | undefined {
     if (place.parent === undefined || value === null) return undefined;
     const { paths } = this.fields;
     const rule = this.ruleOfName(place.matchName) ?? paths.find(([path]) => place.fits(path))?.[1];

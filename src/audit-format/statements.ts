@@ -25,13 +25,13 @@ export interface Statement {
   readonly masking: Masking;
 }
 
-/** Record 0. The chain's id is its hash. */
+/** Record 0. Its hash is the ID of the audit log. */
 export function genesisEvent(statement: Statement, key: SigningKey): string {
   const data = { ...GENESIS_ALGORITHMS, public_key: hexOf(key.publicKey) };
   return encode(statement, KIND_GENESIS, data);
 }
 
-/** A checkpoint of all records up to the head. One of size n becomes record n. */
+/** A checkpoint of all records up to the head. Its `size` equals its own sequence number. */
 export function checkpointEvent(statement: Statement, chainId: string, head: ChainHead): string {
   const data = { chain: chainId, head_hash: head.hash, size: head.seq + 1 };
   return encode(statement, KIND_CHECKPOINT, data);

@@ -23,8 +23,8 @@ const LASTING = '+';
 const ONCE = '-';
 
 /** Packs a result and its cacheability into one string, the cheapest value to send to a thread. */
-export function packAuthentication(answer: string, holds: 'once' | 'lasting'): string {
-  return (holds === 'lasting' ? LASTING : ONCE) + answer;
+export function packAuthentication(result: string, validity: 'once' | 'lasting'): string {
+  return (validity === 'lasting' ? LASTING : ONCE) + result;
 }
 
 export function isCacheable(text: string): boolean {

@@ -224,9 +224,9 @@ export class ChainVerifier {
     if (last !== undefined && read.seq !== last.seq + 1) {
       return faultOf('seq', last.seq + 1, read.seq);
     }
-    const isBeginning = last !== undefined || read.seq === 0;
+    const isPreviousKnown = last !== undefined || read.seq === 0;
     const previous = last?.hash ?? GENESIS_PREV_HASH;
-    if (isBeginning && read.prevHash !== previous) {
+    if (isPreviousKnown && read.prevHash !== previous) {
       return faultOf('prev_hash', previous, read.prevHash);
     }
     if (read.hash !== read.computedHash) return faultOf('hash', read.computedHash, read.hash);

@@ -2,10 +2,7 @@ import { DEPTH_MAX } from '../audit-format/format.js';
 import { canonicalForm, type JsonValue } from './canonical-form.js';
 import type { UnmetCheckpoint } from './pinned-checkpoint.js';
 
-/**
- * The checks that a finding can name, in the order in which they run on a record. They are
- * described in `docs/reference/audit-format.md`.
- */
+/** The checks that a finding can name. `docs/reference/audit-format.md` describes them. */
 export const CHECKS = [
   'line',
   'version',

@@ -37,7 +37,7 @@ export class CheckpointWitness {
     if (isLost && pin.seq >= Number(from)) this.restoreSeq = seq;
   }
 
-  /** `areKeysKnown`: the log was read from its first key on. */
+  /** `areKeysKnown` is true if the log was read from record 0, so that every key was seen. */
   diagnose(areKeysKnown: boolean): UnmetCheckpoint {
     const { restoreSeq } = this;
     const isSigned = this.publicKey === undefined ? undefined : this.isSignedBy(this.publicKey);

@@ -4,7 +4,9 @@
  */
 import { PUBLIC_KEY_PATTERN } from '../audit-format/format.js';
 
-/** The field of edwards25519 (RFC 8032 §5.1). An encoding is a smaller y, then the sign of x. */
+/**
+ * The field order of edwards25519 (RFC 8032 §5.1). A key encodes y, below it, and the sign of x.
+ */
 const FIELD_ORDER = 2n ** 255n - 19n;
 const SIGN_BIT = 0x80;
 /** The d in the curve equation −x² + y² = 1 + d·x²·y². */

@@ -164,9 +164,9 @@ class AuditChainer implements ActorHandlers {
     const results: unknown[] = [];
     const checkpoints = new SameRequests();
     for (const { kind, payload } of batch) {
-      const state = (): Promise<unknown> =>
-        this.state(kind as StatementName, payload as AuditStatement);
-      const work = kind === 'noteTokens' ? () => this.note(payload) : state;
+      const appendStatement = (): Promise<unknown> =>
+        this.appendStatement(kind as StatementName, payload as AuditStatement);
+      const work = kind === 'noteTokens' ? () => this.note(payload) : appendStatement;
       const result = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
       results.push(
         await result.catch((error: unknown) => {
@@ -293,7 +293,7 @@ class AuditChainer implements ActorHandlers {
       isCheckpointDue({ head, lastCheckpoint }, nowMs);
     if (this.lastCheckpoint !== undefined && !isDue(this.lastCheckpoint)) return;
     this.lastCheckpoint = await this.newestCheckpoint(head);
-    if (isDue(this.lastCheckpoint)) await this.state('checkpoint', { by: SERVER });
+    if (isDue(this.lastCheckpoint)) await this.appendStatement('checkpoint', { by: SERVER });
   }
 
   /**
@@ -312,7 +312,10 @@ class AuditChainer implements ActorHandlers {
     return oldest === undefined ? { seq: 0, atMs: 0 } : seqAndTime(oldest);
   }
 
-  private async state(kind: StatementName, input: AuditStatement): Promise<ChainedRecord> {
+  private async appendStatement(
+    kind: StatementName,
+    input: AuditStatement,
+  ): Promise<ChainedRecord> {
     const { published } = this.environment.chaining;
     if (kind === 'acceptRestore') return this.acceptRestore(input);
     await this.requirePublished();

@@ -36,9 +36,7 @@ import { statementRecord } from './schemas.js';
 import { type AuditSource, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
 
-/**
- * Opens the audit log directly, without a server. Injected by the program, like `WithDecisions`.
- */
+/** Opens the audit log without a server. Injected, so that this module does not load storage. */
 export type WithChain = (
   where: DataLocation,
   key: AuditKey | undefined,
@@ -244,7 +242,7 @@ async function requestStatement(
   return { value, text: factsText(facts) };
 }
 
-/** A checkpoint's fields arrive in canonical order, so this reproduces the stored text. */
+/** Saves a checkpoint. Its fields arrive in canonical order, so the file has the stored text. */
 async function keepRecord(path: string, record: unknown): Promise<void> {
   const sink = await fileSink(path);
   try {

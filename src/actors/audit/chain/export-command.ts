@@ -6,9 +6,8 @@ import { ApiError } from '../../../command-line/api.js';
 import type { CommandOutput, Output } from '../../../command-line/command.js';
 import { factsText } from '../../../command-line/console.js';
 import { numberText, ProgressLine } from '../../../command-line/progress-line.js';
-import { isRecord } from '../../../runtime/is-record.js';
 import { type AtomicFile, replaceFile } from '../../../storage/file/directory/atomic-file.js';
-import type { AuditSource } from './source.js';
+import { type AuditSource, parseFields } from './source.js';
 
 /** Paths that mean standard output. */
 const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
@@ -85,8 +84,10 @@ class ExportedLines {
    * been archived.
    */
   checkWhole(headSeq: number | undefined): void {
-    const { seq: firstSeq } = parsed(this.first.subarray(0, this.first.indexOf(LINE_END)));
-    const { kind, seq, hash } = parsed(this.last);
+    const { seq: firstSeq } = parseFields(
+      this.first.toString('utf8', 0, this.first.indexOf(LINE_END)),
+    );
+    const { kind, seq, hash } = parseFields(this.last.toString('utf8'));
     this.endsInCheckpoint = kind === KIND_CHECKPOINT;
     const isEnd = headSeq === undefined ? this.endsInCheckpoint : seq === headSeq;
     const isWhole = isEnd && this.last.at(-1) === LINE_END && typeof firstSeq === 'number';
@@ -102,15 +103,6 @@ class ExportedLines {
 function lastLine(bytes: Buffer): Buffer {
   const before = bytes.lastIndexOf(LINE_END, bytes.length - 2);
   return Buffer.from(bytes.subarray(before + 1)).subarray(-RECORD_BYTES_MAX - 1);
-}
-
-function parsed(line: Buffer): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(line.toString('utf8'));
-    return isRecord(value) ? value : {};
-  } catch {
-    return {};
-  }
 }
 
 const WHY_UNWRITABLE: Readonly<Record<string, string>> = {

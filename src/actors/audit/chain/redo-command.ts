@@ -5,10 +5,9 @@ import type { CommandOutput, CommandSpec, Output } from '../../../command-line/c
 import { printable } from '../../../command-line/console.js';
 import { parsePath } from '../../../command-line/option-values.js';
 import { textLines } from '../../../command-line/text-lines.js';
-import { isRecord } from '../../../runtime/is-record.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { isRedoable, type Redo, type RedoCall, redosOf } from './redo.js';
-import type { Fields } from './source.js';
+import { type Fields, parseFields } from './source.js';
 
 export const REDO: CommandSpec = {
   usage: 'redo <FILE>',
@@ -32,24 +31,15 @@ async function readEvents(path: string): Promise<readonly Fields[]> {
   for await (const line of textLines(path)) {
     number += 1;
     if (line.trim() === '') continue;
-    const record = parsed(line);
-    if (textOf(record?.['ref']) === undefined) {
+    const record = parseFields(line);
+    if (textOf(record['ref']) === undefined) {
       throw new ApiError(
         `line ${number} of ${path} is not an audit record: is the file an audit log export?`,
       );
     }
-    if (record !== undefined && isRedoable(record)) events.push(record);
+    if (isRedoable(record)) events.push(record);
   }
   return events;
-}
-
-function parsed(text: string): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isRecord(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Binary search: the log has every event up to the restore point and none after it. */

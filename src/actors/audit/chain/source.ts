@@ -5,10 +5,21 @@
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import type { Api } from '../../../command-line/api.js';
 import { readAs } from '../../../command-line/read-response.js';
+import { isRecord } from '../../../runtime/is-record.js';
 import { auditPage } from './schemas.js';
 
 /** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns no fields unless the line is a JSON object. */
+export function parseFields(line: string): Fields {
+  try {
+    const value: unknown = JSON.parse(line);
+    return isRecord(value) ? value : {};
+  } catch {
+    return {};
+  }
+}
 
 /**
  * Matching records after a sequence number, oldest first; or the `tail` newest ones, newest first,
@@ -42,7 +53,7 @@ export interface AuditSource {
 /** The server's maximum page size. */
 export const PAGE_LIMIT = 500;
 
-/** Rejects with `ApiError`. */
+/** Its methods reject with `ApiError`. */
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);

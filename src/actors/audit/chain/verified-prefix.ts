@@ -126,8 +126,8 @@ export class VerifiedPrefix {
   }
 
   /**
-   * The genesis record names the first key. If it was archived, a key from the local keyring can
-   * still verify the remaining records.
+   * The key to start verifying with. Normally the genesis record names it, but that may have been
+   * archived, so the key of the first available record is looked up in the local keyring.
    */
   private pinsFor(firstLine: string): Pins {
     const read = readRecordLine(firstLine);

@@ -4,7 +4,7 @@
  * but probes less and less often if larger batches keep failing.
  */
 
-/** The largest batch, except for a single record, which may have 257 KiB. */
+/** The size limit of a batch. It exceeds the size of the largest record. */
 const BYTES_MAX = 1_048_576;
 const PATIENCE_FACTOR = 16;
 const PATIENCE_MAX = 4_096;

@@ -81,7 +81,7 @@ export class Forwarder {
       try {
         const step = await this.step(loaded ?? (await this.load()), term);
         this.attempts = 0;
-        ({ place: loaded } = step);
+        ({ loaded } = step);
         if (step.isLast) pauseMs = POLL_MS;
       } catch (error) {
         if (isFenced(error)) throw error;
@@ -97,7 +97,7 @@ export class Forwarder {
   private async step(
     loaded: LoadedCursor,
     term: ActiveTerm,
-  ): Promise<{ readonly place: LoadedCursor; readonly isLast: boolean }> {
+  ): Promise<{ readonly loaded: LoadedCursor; readonly isLast: boolean }> {
     const { store, log } = this.environment;
     const { cursor, position } = loaded;
     const { epoch } = position;
@@ -112,18 +112,18 @@ export class Forwarder {
         'The audit log was restored; resending the records after this sequence number to the ' +
           'sink.',
       );
-      const back = (atMs: number): SinkCursor => rewoundCursor(cursor, mark, { epoch, atMs });
-      return { place: await this.save(loaded, term, back), isLast: false };
+      const rewind = (atMs: number): SinkCursor => rewoundCursor(cursor, mark, { epoch, atMs });
+      return { loaded: await this.save(loaded, term, rewind), isLast: false };
     }
     const records = this.size.fit(next.records);
     const last = records.at(-1);
-    if (last === undefined) return { place: loaded, isLast: true };
+    if (last === undefined) return { loaded, isLast: true };
     await this.deliver(records, epoch, term);
     this.size.succeeded();
     this.delivered += records.length;
-    const on = (atMs: number): SinkCursor => advanced(cursor, last, { epoch, atMs });
+    const advance = (atMs: number): SinkCursor => advanced(cursor, last, { epoch, atMs });
     const isLast = records.length === next.records.length && records.length < limit;
-    return { place: await this.save(loaded, term, on), isLast };
+    return { loaded: await this.save(loaded, term, advance), isLast };
   }
 
   private async load(): Promise<LoadedCursor> {

@@ -1,21 +1,22 @@
 /**
- * Turns the audit records that need a person into a message for a Slack incoming webhook. Text from
- * a record appears only as `plain_text`, so it can neither mention a channel nor become a link.
+ * Turns the audit records that need human attention into a message for a Slack incoming webhook.
+ * Text from a record appears only as `plain_text`, so it can neither mention a channel nor become a
+ * link.
  */
 import { visibleJson } from '../../../runtime/text/invisible.js';
 
-/** A new sink starts at the first record, and a channel has no use for old news. */
+/** Older records are skipped, because a new sink starts at the beginning of the audit log. */
 const AGE_MS_MAX = 86_400_000;
 /** Slack accepts 50 blocks in a message, and each notice takes two. */
 const NOTICES_MAX = 20;
-/** Escaping can make it five times as long, and Slack accepts 3,000 characters in a block. */
+/** Escaping can make a detail five times as long, and Slack accepts 3,000 characters in a block. */
 const DETAIL_LENGTH_MAX = 500;
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 interface Notice {
-  /** Fixed text. */
+  /** A constant, so it needs no escaping. */
   readonly title: string;
-  /** Below `/console`, already encoded. */
+  /** The console page, relative to `/console` and already URL-encoded. */
   readonly path: string;
   readonly detail: string;
 }
@@ -51,7 +52,7 @@ const NOTICES = new Map<string, (data: Data, nowMs: number) => Notice | undefine
   ],
 ]);
 
-/** The JSON body; undefined if none of the records needs a person. */
+/** The JSON body; undefined if none of the records needs human attention. */
 export function slackMessage(
   records: readonly { readonly text: string }[],
   publicUrl: string,
@@ -67,7 +68,7 @@ export function slackMessage(
   const lines = shown.map(({ path, title }) => link(path, title));
   const blocks = shown.flatMap(({ detail }, at) => [
     section({ type: 'mrkdwn', text: `*${lines[at]}*`, verbatim: true }),
-    section({ type: 'plain_text', text: inert(detail), emoji: false }),
+    section({ type: 'plain_text', text: sanitized(detail), emoji: false }),
   ]);
   if (notices.length > shown.length) {
     const text = link('', `${notices.length - shown.length} more`);
@@ -111,8 +112,11 @@ function pathOf(...segments: readonly unknown[]): string {
   return encoded.replace(/[*~]/g, (one) => `%${one.charCodeAt(0).toString(16)}`);
 }
 
-/** Escaped and broken up as well, for compatible receivers that format plain text. */
-function inert(detail: string): string {
+/**
+ * Truncates the text, escapes it, and breaks up mentions and links with a zero-width space, because
+ * some Slack-compatible receivers format `plain_text` too.
+ */
+function sanitized(detail: string): string {
   const line = visibleJson(detail)
     .slice(1, -1)
     .replace(/\\(["\\])/g, '$1');

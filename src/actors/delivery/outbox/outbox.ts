@@ -50,7 +50,7 @@ export interface Destination<Queued extends Job = Job> {
   deliver(job: Queued, term: ActiveTerm): Promise<readonly DocumentChange[]>;
   /** Runs after each periodic round. The changes it returns are committed. */
   maintain?(term: ActiveTerm): Promise<readonly DocumentChange[]>;
-  /** Changes that show a failed attempt to users. */
+  /** Returns the document changes that show a failed attempt to users. */
   failed?(job: Queued, message: string): Promise<readonly DocumentChange[]>;
 }
 

@@ -22,7 +22,7 @@ export interface ForgeEnvironment extends OutboxEnvironment {
 
 /** Together these stay far below GitHub's limit of 5,000 requests an hour. */
 const REFRESH_EVERY_MS = 60_000;
-const REFRESHED_AT_ONCE = 20;
+const REFRESH_BATCH_MAX = 20;
 
 export function forgeDestination<Change>(
   environment: ForgeEnvironment,
@@ -111,7 +111,7 @@ class PullRequests<Change> {
     const open = page
       .map(({ id, body }) => ({ id, status: JSON.parse(body) as PullRequestView }))
       .filter(({ status }) => status.state === 'open');
-    const due = open.slice(0, REFRESHED_AT_ONCE);
+    const due = open.slice(0, REFRESH_BATCH_MAX);
     const last = open.length > due.length ? due.at(-1) : page[999];
     this.refreshedUpTo = last?.id ?? '';
     const changes: DocumentChange[] = [];

@@ -82,7 +82,7 @@ export function isFor({ aud }: Pick<Claims, 'aud'>, audience: string): boolean {
   return audience !== ACTOR_AUDIENCE && aud.includes(audience);
 }
 
-/** The caller of a token, as far as the token itself shows. */
+/** The caller that the claims describe. Teams are not in the token. */
 export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
   const { root, chain } = claims.halo;
   const user = userOf(claims);

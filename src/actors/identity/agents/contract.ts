@@ -71,7 +71,7 @@ export interface Revoke extends ByAdmin, Pick<Revocation, 'jti' | 'reason'> {}
 /** The claims that decide whether a token is still valid. */
 export type Standing = Pick<Claims, 'exp' | 'halo'>;
 
-/** A device that is already authenticated, or an agent with its `token`. */
+/** The caller to identify: an authenticated device, an agent (`token`) or an API key (`key`). */
 export interface Identify {
   readonly caller: Omit<Caller, 'teams'>;
   readonly token?: Standing;
@@ -88,9 +88,14 @@ export const agents = actor(
   'agents',
   { place: 0, broadcast: broadcast<ForgetCredentials>() },
   {
-    /** Returns an empty `packAuthentication` for a valid agent token, or fails with the reason. */
+    /**
+     * For a valid token, returns `packAuthentication` with no payload; else fails with the reason.
+     */
     check: read<Standing, string>(),
-    /** Like `check`, but also fails if an owner or a team is killed. */
+    /**
+     * Returns the caller's teams and kill targets. Fails like `check`, and also if an agent's owner
+     * is killed or deprovisioned, or if a team is killed.
+     */
     identify: read<Identify, CallerStanding>(),
     /** The scope of the agent's `personal` entry; null unless it covers the device's user. */
     personalScope: read<Record<'agent' | 'user' | 'device', string>, readonly string[] | null>(),

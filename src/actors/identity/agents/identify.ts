@@ -1,4 +1,4 @@
-/** Completes a caller with its teams, and lists everything whose kill stops it. */
+/** Returns the caller's teams, and every target whose kill would block the caller. */
 import type { Caller } from '../../../client/admission-types.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';

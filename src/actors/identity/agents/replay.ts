@@ -70,8 +70,8 @@ export function checkReplay(
 }
 
 /**
- * Replicas of one workload can get tokens with equal claims. The first uses the row of the claims,
- * which older releases check too, and each other one a row of its own.
+ * Replicas of one workload can get tokens with equal claims. The first such token uses the row for
+ * `replayId`, which older releases check too. Each further one uses the row for its `issuanceId`.
  */
 function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToken) {
   const read = (id: string): { row: RowKey; used: Used | undefined } => {

@@ -80,7 +80,7 @@ const READS: Reads<typeof apiKeys, ApiKeysState> = {
       .map(({ id, name, user }) => ({ kind: 'api-key', id, name, user })),
 };
 
-/** Otherwise the key can never work again, and its slot is free. */
+/** A key that is not listed can never work again, and its slot may be reused. */
 function isListed({ directory }: ApiKeysState, key: StoredKey, nowMs: number): boolean {
   const isEnded = key.isRevoked || key.generation < userIn(directory, key.user).generation;
   return !isEnded && nowMs < key.expiresAtMs + EXPIRED_KEPT_MS;

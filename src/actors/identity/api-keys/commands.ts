@@ -1,4 +1,3 @@
-/** `halo key`. */
 import type { CommandSpec } from '../../../command-line/command.js';
 import { type Column, printable, tableText, timeColumn } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';

@@ -1,4 +1,3 @@
-/** The calls of the API keys actor. */
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -20,7 +19,7 @@ export interface RevokeKey extends ByAdmin {
   readonly ofUser?: string | undefined;
 }
 
-/** With the user's generation when the key was created. */
+/** `generation` is the user's generation when the key was created. */
 export type KnownKey = ApiKey & { readonly generation: number };
 
 /** On the thread of the devices actor, whose view of the user directory it shares. */
@@ -28,7 +27,10 @@ export const apiKeys = actor(
   'api-keys',
   { place: 0 },
   {
-    /** Checks only the key itself. The agents actor checks its user and teams. */
+    /**
+     * Checks only the key itself; the agents actor checks its user and teams. `allowsExpired` is
+     * for rechecks of a call that is already running.
+     */
     authenticate: read<{ readonly digest: string; readonly allowsExpired: boolean }, KnownKey>(),
     /** Sorted by ID. Omits revoked keys, and those that a deprovisioning ended. */
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),

@@ -1,4 +1,3 @@
-/** Errors of API keys. */
 import { problems } from '../../../runtime/problem.js';
 
 export const apiKeyProblems = problems({

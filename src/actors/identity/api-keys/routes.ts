@@ -75,7 +75,7 @@ const createKey = defineRoute({
   },
 });
 
-/** A key outlasts a temporary admin role, so that role adds nothing here. */
+/** A temporary admin role does not count, because the key would outlast the role. */
 async function requireMayCreate(
   caller: RouteCaller,
   user: string,

@@ -33,7 +33,7 @@ const FIELDS = [
 
 export class ApiKeysState {
   readonly bySlot = new Map<number, StoredKey>();
-  /** This and the next map omit revoked keys. */
+  /** `byId` and `byDigest` omit revoked keys. */
   readonly byId = new Map<string, StoredKey>();
   readonly byDigest = new Map<string, StoredKey>();
   readonly directory: DirectoryState;

@@ -10,7 +10,7 @@ export function distinct(...bindings: readonly (Binding | undefined)[]): readonl
   return [...new Set(bindings)].filter((binding) => binding !== undefined);
 }
 
-/** The names that merging would give one identity. */
+/** All names that the identity would have after a merge of `parts` and `name`. */
 export function mergedNames(parts: readonly Binding[], name: string): readonly string[] {
   return [...new Set([...parts.flatMap(({ names }) => names), name])];
 }
@@ -39,7 +39,7 @@ export class BindingsDraft extends BindingIndex<
     this.unit.append(record);
   }
 
-  /** Makes one binding of `parts` and `name`. With no parts it creates one. */
+  /** Merges `parts` and `name` into one binding, or creates one if `parts` is empty. */
   merge(parts: readonly Binding[], name: string, change: Partial<Binding>): void {
     const [first, ...others] = parts;
     const oidc = parts.find(isClosed) ?? parts.find(({ isOpen }) => isOpen) ?? UNBOUND;

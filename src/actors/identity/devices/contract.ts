@@ -39,7 +39,7 @@ export interface VoidTokens extends ByAdmin {
   readonly user: string;
 }
 
-/** The user's enrollment tokens that were issued before the void at this time are invalid. */
+/** Enrollment tokens that were issued for the user up to this time are invalid. */
 export interface VoidedTokens {
   readonly voidedUpToMs: number;
 }
@@ -151,8 +151,12 @@ export type DeviceView = View<typeof device>;
 /** The length of `dev_` plus a UUID. In a `packAllowed` result, the user name follows the ID. */
 const DEVICE_ID_LENGTH = 40;
 
-export function packAllowed(id: string, user: string, holds: 'once' | 'lasting' = 'once'): string {
-  return packAuthentication(id + user, holds);
+export function packAllowed(
+  id: string,
+  user: string,
+  validity: 'once' | 'lasting' = 'once',
+): string {
+  return packAuthentication(id + user, validity);
 }
 
 export function allowedId(packed: string): string {

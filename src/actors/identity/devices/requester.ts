@@ -8,7 +8,7 @@ export type Requester =
   | { readonly type: 'admin' | 'user'; readonly id: string }
   | { readonly type: 'device'; readonly id: string; readonly user: string };
 
-/** Asks the devices actor to authenticate a device caller, whose credential is not yet verified. */
+/** A device's credential is not verified yet, so this has the devices actor authenticate it. */
 export async function requesterOf(caller: RouteCaller, ask: Ask): Promise<Requester> {
   switch (caller.kind) {
     case 'admin':

@@ -42,7 +42,7 @@ export const enrollmentToken = fields({
   expiresAt: time('When the token expires.'),
 });
 
-/** A revoked device is never `killed`. */
+/** A device that is both revoked and killed has the status `revoked`. */
 export const DEVICE_STATUSES = ['active', 'revoked', 'killed'] as const;
 
 /** Whether a user can enroll a device without an administrator. */

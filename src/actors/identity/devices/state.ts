@@ -73,7 +73,7 @@ export interface TokenVoid {
 
 /** A void caused by a deprovisioning. Older releases treat it like any other. */
 export interface EndedTokens extends TokenVoid {
-  /** The user's new generation. All of its enrollment tokens were issued after this void. */
+  /** The user's new generation. All enrollment tokens of that generation postdate this void. */
   readonly generation: number;
   /** Devices from this ordinal on were enrolled after the void. */
   readonly fromOrdinal: number;

@@ -1,9 +1,9 @@
 /**
  * The user directory actor.
  *
- * Owns two streams, which one commit can change together: `directory` (user status and generations)
- * and `scim` (users and groups from SCIM clients). It revokes nothing itself: the actors that issue
- * credentials follow these streams. Calls: `contract.ts`. Logic: `decide.ts`.
+ * Owns two streams, which one commit can change together with `bindings`: `directory` (user status
+ * and generations) and `scim` (users and groups from SCIM clients). It revokes nothing itself: the
+ * actors that issue credentials follow these streams. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed. Bounds: the runtime's queues and batches.
  */

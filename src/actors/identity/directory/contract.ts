@@ -33,7 +33,7 @@ export interface DirectoryUser {
   /** The canonical name. */
   readonly user: string;
   readonly active: boolean;
-  /** Increases with each deprovisioning, which permanently revokes everything issued before. */
+  /** Increases with each deprovisioning or relink, which revokes everything issued before. */
   readonly generation: number;
   /** Increases each time all of the user's sessions are ended. */
   readonly signedOut: number;

@@ -14,8 +14,8 @@ import { isByAdministrator } from './draft.js';
 import { type DirectoryState, userIn } from './state.js';
 
 /**
- * The names whose deprovisioning keeps the whole identity out. A SCIM rename also deprovisions the
- * old name; that does not count while the SCIM client has the user active under another.
+ * The deprovisioned names that block the whole identity. A SCIM rename also deprovisions the old
+ * name, but that does not count while the user is active in SCIM under another name.
  */
 export function blockingNames(
   users: Pick<DirectoryState, 'get'>,
@@ -34,7 +34,8 @@ export function deprovisionAll(
   const deprovisioned = users.deprovision(user, by, reason);
   for (const name of bindings.namesOf(user).slice(1)) {
     const { active, isProvisioned } = users.get(name);
-    // The SCIM client reports on each of its own users separately.
+    // A SCIM client deactivates each of its users separately, so only an administrator's
+    // deprovisioning extends to another provisioned name.
     const isAffected = isProvisioned ? isAdministrator(by) : active;
     if (isAffected) users.deprovision(name, by, reason);
   }

@@ -10,7 +10,7 @@ import type { Relink, RelinkAll, RelinkedPage, StatusChange } from './contract.j
 import { seedPerson } from './scim/identity-binding.js';
 
 /** Identities per commit. */
-const RELINKED_AT_ONCE_MAX = 250;
+const RELINK_BATCH_MAX = 250;
 
 /** Throws `relink_own` or `identity_conflict`. */
 export function relink(draft: CombinedDraft, input: Relink): StatusChange {
@@ -31,11 +31,11 @@ export function relink(draft: CombinedDraft, input: Relink): StatusChange {
   return { by, reason: evidence.mask('reason', input.reason), atMs: nowMs, ref };
 }
 
-/** One page of all bindings. A signed-in caller keeps their own. */
+/** Relinks one page of all bindings, except the names of a signed-in caller. */
 export function relinkAll(draft: CombinedDraft, input: RelinkAll): RelinkedPage {
   const { bindings } = draft;
   const { by, reason, page: { from, end } = { from: 0, end: bindings.nextOrdinal } } = input;
-  const upTo = Math.min(end, from + RELINKED_AT_ONCE_MAX);
+  const upTo = Math.min(end, from + RELINK_BATCH_MAX);
   let relinked = 0;
   for (let ordinal = from; ordinal < upTo; ordinal += 1) {
     for (const user of bindings.byOrdinal.get(ordinal)?.names ?? []) {
@@ -51,7 +51,10 @@ function isOwnName({ bindings }: CombinedDraft, by: Party, user: string): boolea
   return by.type === 'user' && bindings.namesOf(by.id).includes(user);
 }
 
-/** As with approvals, an admin token named after a user counts as that user. */
+/**
+ * The OIDC identity of the administrator, which may not take over the name. As with approvals, an
+ * admin token named after a user counts as that user.
+ */
 function barredBy({ bindings }: CombinedDraft, by: Party, user: string): string {
   const own = bindings.ofName(canonicalUser(by.id));
   return own === undefined || own.names.includes(user) ? '' : oidcKey(own);

@@ -3,7 +3,7 @@ import type { StoredRecord } from '../../../storage/store.js';
 import type { DirectoryUser } from './contract.js';
 import { applyDirectory, DIRECTORY_STREAM, DirectoryState } from './state.js';
 
-/** Which users are active. A change is a user's new state, or undefined if it affects everyone. */
+/** User status. Listeners get the changed user, or undefined if a change affects all users. */
 export const directoryView: SharedStreams<DirectoryState, DirectoryUser | undefined, StoredRecord> =
   {
     streams: [DIRECTORY_STREAM],

@@ -1,4 +1,4 @@
-/** The teams of a caller, from `teams.yaml` and the current SCIM groups. */
+/** The views that determine a user's teams: SCIM groups and linked names. */
 import { type Teams, teamsWith } from '../../../policy/files/teams-file.js';
 import type { UserGroups } from './scim/user-groups.js';
 
@@ -8,8 +8,8 @@ export interface TeamViews {
 }
 
 /**
- * A team's `agents` count only for a caller that acts for no user. The first agent's teams come
- * first, so that delegating cannot move spend to another team.
+ * A caller's teams. A team's `agents` count only for a caller that acts for no user. The first
+ * agent's teams come first, so that delegating cannot move spend to another team.
  */
 export function teamsOf(
   teams: Teams,

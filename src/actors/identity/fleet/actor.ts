@@ -174,7 +174,10 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     return { state, settings: this.environment.settings.of(postureFile), nowMs: view.storeTimeMs };
   }
 
-  /** `no_policy` would be wrong after a restart, and would make gateways end running calls. */
+  /**
+   * Fails until the policy is loaded after a restart. Reporting `no_policy` instead would make
+   * gateways end running calls.
+   */
   private policyAwaited(): Failure | undefined {
     return this.environment.settings.isAwaited ? refusal(httpProblems.stale) : undefined;
   }
@@ -196,7 +199,8 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
       about: `${device.id} of ${device.user}: ${codes}`,
     };
     if (!device.unconfirmed) return rejection;
-    // Tell the devices actor too: a credential's first use ends the retries of its enrollment.
+    // Authenticate with the devices actor too, which records the credential's first use. After
+    // that, the enrollment cannot be retried.
     return this.environment
       .ask(devices)
       .authenticate(digest)

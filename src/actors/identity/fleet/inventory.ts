@@ -18,7 +18,7 @@ import { factOf } from './rules.js';
 import { MAX_AGE_DEFAULT_MS } from './settings.js';
 
 /** Devices scanned per event-loop iteration, which takes a fraction of a millisecond. */
-const DEVICES_PER_TURN = 500;
+const DEVICES_PER_ITERATION = 500;
 /** Devices choose their platform and version, so the number of distinct ones needs a bound. */
 const TALLY_MAX = 50;
 const VERSION_FACT = 'halodVersion';
@@ -35,7 +35,7 @@ async function scan(
   const some = user === undefined ? undefined : devices.ordinalsOf(user).filter((n) => n > after);
   const length = some?.length ?? devices.nextOrdinal - after - 1;
   for (let at = 0; at < length; at += 1) {
-    if (at > 0 && at % DEVICES_PER_TURN === 0) {
+    if (at > 0 && at % DEVICES_PER_ITERATION === 0) {
       await new Promise<void>((resolve) => clock.afterTurn(resolve));
     }
     const device = devices.byOrdinal[some?.[at] ?? after + 1 + at];
@@ -113,7 +113,7 @@ export async function listDevices(
   let last = page.after;
   let hasMore = false;
   await scan(at, clock, page, (device) => {
-    const item = isNamed(device, page) ? itemOf(at, device) : undefined;
+    const item = matchesDevice(device, page) ? itemOf(at, device) : undefined;
     if (item === undefined || !matches(item, page)) return true;
     hasMore = items.length === page.limit;
     if (hasMore) return false;
@@ -143,7 +143,7 @@ function itemOf(at: Snapshot, device: Device): FleetDevice {
   return Object.assign(item, { reportedAtMs: report.receivedAtMs }, version && { version });
 }
 
-function isNamed(device: Device, { platform, prefix }: ListFleetDevices): boolean {
+function matchesDevice(device: Device, { platform, prefix }: ListFleetDevices): boolean {
   if (platform !== undefined && device.platform.toLowerCase() !== platform.toLowerCase())
     return false;
   if (prefix === undefined || device.user.startsWith(prefix)) return true;

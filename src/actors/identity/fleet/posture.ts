@@ -15,7 +15,7 @@ export interface Snapshot {
   readonly nowMs: number;
 }
 
-/** What a report says about the release, and until when that holds. */
+/** The release state that a report implies, and when that result expires. */
 interface ReleaseCheck {
   readonly release: DevicePosture['release'];
   readonly reason?: Reason;

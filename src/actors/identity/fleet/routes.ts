@@ -44,7 +44,7 @@ const UNAVAILABLE: Reason = {
 };
 
 /** The posture, or `unknown` if the current state cannot be read. */
-async function postureAnswer(query: Promise<unknown>, { clock }: RouteContext): Promise<Answer> {
+async function postureResponse(query: Promise<unknown>, { clock }: RouteContext): Promise<Answer> {
   try {
     return { status: 200, view: await query };
   } catch (error) {
@@ -152,7 +152,7 @@ const getDevicePosture = defineRoute({
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });
-    return await postureAnswer(query, context);
+    return await postureResponse(query, context);
   },
 });
 
@@ -171,7 +171,8 @@ const getUserPosture = defineRoute({
       body: userPosture,
     },
   ],
-  handle: ({ path }, context) => postureAnswer(context.ask(fleet).userPosture(path.user), context),
+  handle: ({ path }, context) =>
+    postureResponse(context.ask(fleet).userPosture(path.user), context),
 });
 
 export const fleetRoutes: readonly Route[] = [

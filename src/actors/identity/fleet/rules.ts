@@ -12,13 +12,13 @@ export interface Rule {
   readonly op: (typeof OPERATORS)[number];
   readonly value: Scalar | readonly Scalar[];
   readonly hint?: string | undefined;
-  /** As `platformOf` names them. Absent: every platform. */
+  /** Normalized by `platformOf`. If absent, the rule applies to every platform. */
   readonly platforms?: readonly string[] | undefined;
 }
 
 /** A suffix, as in the kernel version `6.8.0-45-generic`, is ignored. */
 const VERSION = /^v?(\d{1,15}(?:\.\d{1,15}){0,15})(?:$|[-+_~ ])/;
-/** What the masking profile leaves in place of a secret. */
+/** Matches the placeholders that masking substitutes for a secret. */
 const MASKED = /\[masked\]|\[hmac-sha256:/;
 
 const EXPECTED: Readonly<Record<Rule['op'], string>> = {

@@ -90,7 +90,7 @@ function applyReport(state: FleetState, report: Report): void {
   const id = report.kind === DEVICE_KIND ? deviceOf(report) : undefined;
   if (id === undefined) return;
   state.deviceReports.set(id, report);
-  // Most reports repeat the previous facts, so the cached result stays valid.
+  // Most reports repeat the previous facts. The cached authentication then stays valid.
   if (before === undefined || hasSameFacts(before, report)) return;
   const device = state.devices.byId.get(id);
   if (device !== undefined) state.devices.outdated.add(device.digest);

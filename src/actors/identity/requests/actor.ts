@@ -42,7 +42,7 @@ export interface RequestsEnvironment
     DeliveryEnvironment,
     ForgeEnvironment {}
 
-const END_OVER: WriteAsk = { kind: 'endOver', payload: undefined };
+const RECORD_ENDS: WriteAsk = { kind: 'endOver', payload: undefined };
 
 /** `rolesFile` validates proposed changes to that file. */
 export function requestsActor(
@@ -90,7 +90,8 @@ export function requestsActor(
     draft: (state: RequestsState, unit, current: RequestSettings | undefined) =>
       new RequestsDraft(state, unit, current, random, forge !== undefined),
     writes: decideRequests,
-    due: (state, storeTimeMs) => (unrecordedEnds(state, storeTimeMs).length > 0 ? [END_OVER] : []),
+    due: (state, storeTimeMs) =>
+      unrecordedEnds(state, storeTimeMs).length > 0 ? [RECORD_ENDS] : [],
     close: async () => void (await Promise.all(outboxes.map((outbox) => outbox.end()))),
     background: async () =>
       void (await Promise.all(outboxes.map((outbox) => outbox.refreshStatus()))),

@@ -35,8 +35,8 @@ function longestSeconds(
 ): number {
   if (settings === undefined) throw refused(requestProblems.requests_awaited);
   const { offers } = settings;
-  const requireRequest = offers.find((offer) => offer.kind === kind && offer.item === item);
-  if (requireRequest !== undefined) return requireRequest.seconds;
+  const listed = offers.find((offer) => offer.kind === kind && offer.item === item);
+  if (listed !== undefined) return listed.seconds;
   const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
   const more = offers.length > named.length ? ', …' : '';
   throw refused(
@@ -54,8 +54,8 @@ function requireTime(seconds: number, longest: number): void {
 
 /** A retry gets the stored response, unless the first call created nothing. */
 function create(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
-  const isMade = (before: CreatedRequest): boolean => before.isNew;
-  return draft.unit.once(input.idempotency, () => createOne(draft, input), isMade);
+  const wasCreated = (before: CreatedRequest): boolean => before.isNew;
+  return draft.unit.once(input.idempotency, () => createOne(draft, input), wasCreated);
 }
 
 function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
@@ -100,7 +100,7 @@ function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): 
   const interested = [user];
   if (isAdministrator({ type, id })) interested.push(canonicalUser(id));
   const names = draft.namesOf(canonicalUser(by.id));
-  if (interested.some((asker) => names.includes(asker))) throw refused(requestProblems.request_own);
+  if (interested.some((party) => names.includes(party))) throw refused(requestProblems.request_own);
 }
 
 function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
@@ -246,15 +246,15 @@ const END_BATCH_MAX = 500;
  * for this record.
  */
 function endOver(draft: RequestsDraft): number {
-  const over = draft.over().slice(0, END_BATCH_MAX);
-  for (const request of over) {
+  const ended = draft.over().slice(0, END_BATCH_MAX);
+  for (const request of ended) {
     const { overAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
     const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
     const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
     const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;
     endByServer(draft, request, endedEarly ? early : 'The grant expired.', endedAtMs);
   }
-  return over.length;
+  return ended.length;
 }
 
 function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest {

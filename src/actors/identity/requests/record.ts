@@ -47,9 +47,9 @@ export interface AccessRequest {
   readonly endedBy: string | undefined;
   readonly endReason: string | undefined;
   readonly endedAtMs: number | undefined;
-  /** Ids of the approver's own temporary grants that the approval relied on. It ends with them. */
+  /** IDs of the approver's own temporary grants that the approval relied on. It ends with them. */
   readonly backedBy?: readonly string[] | undefined;
-  /** The holders of those grants and of the ones behind them, each with their generation. */
+  /** The holders of the `backedBy` grants and of their own backing grants, with generations. */
   readonly backers?: readonly Holder[] | undefined;
 }
 
@@ -71,7 +71,7 @@ export interface RequestState {
   readonly overAtMs: number | undefined;
 }
 
-/** Deprovisioning ends a user's requests, regardless of the decision. */
+/** Deprovisioning the user, or one of the `backers`, ends a pending or approved request. */
 export function requestStateOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,

@@ -81,7 +81,7 @@ export function insertionIndex(ids: readonly string[], id: string): number {
  * for lack of SCIM provisioning keeps their grants.
  */
 export function unrecordedEnds(state: RequestsState, nowMs: number): readonly AccessRequest[] {
-  // An earlier release ends a grant without ending those that depend on it.
+  // An older release ends a grant without ending its dependent grants, so check for those too.
   const hasEnded = (id: string): boolean => state.byId.get(id)?.endedAtMs !== undefined;
   return [...state.given].filter(
     (request) =>

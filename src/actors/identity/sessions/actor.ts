@@ -8,8 +8,8 @@
  *
  * After a crash the view is replayed; only the last few seconds of last-use times are lost.
  *
- * Bounds: the runtime's queues and batches, `OF_ONE_USER_MAX` sessions per user, and the slots for
- * all sessions.
+ * Bounds: the runtime's queues and batches, `USER_SESSIONS_MAX` sessions per user, and the slots
+ * for all sessions.
  */
 
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
@@ -201,7 +201,8 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     isUse: boolean,
   ): string | Failure {
     if (isUse) this.lastUse.note(session, nowMs);
-    // An empty list of roles would be a wrong 403, here and in applications behind a proxy.
+    // Until `roles.yaml` is loaded, the roles would be empty and cause a wrong 403, here and in
+    // applications behind a proxy.
     if (this.environment.settings.isAwaited) return ROLES_AWAITED;
     const { id, user } = session;
     const groups = groupsOf(state, session);

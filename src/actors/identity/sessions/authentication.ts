@@ -47,7 +47,7 @@ export interface SessionCheck {
 const LISTED_LENGTH_MAX = 24_000;
 
 const MISSING = problemResponse(sessionProblems.session_missing);
-const OVER = problemResponse(sessionProblems.session_over);
+const ENDED = problemResponse(sessionProblems.session_over);
 const KILLED = problemResponse(sessionProblems.user_killed);
 const QUERY_INVALID = problemResponse(sessionProblems.auth_query_invalid);
 const NOT_IN_GROUP = problemResponse(sessionProblems.group_missing);
@@ -87,7 +87,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     const hasCookie = this.cookies.some(
       (cookie) => cookieValues(currentHeaders.cookie, cookie).length > 0,
     );
-    return hasCookie ? OVER : MISSING;
+    return hasCookie ? ENDED : MISSING;
   }
 
   allowed(packed: string): AllowedPerson {
@@ -102,22 +102,22 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 
   /** Any valid cookie is enough, so returns the next digest to try. Other errors are final. */
-  afterDenial(asked: SessionCheck, refusal: ProblemResponse): ProblemResponse | string {
-    const { problem } = refusal;
-    if (problem === sessionProblems.user_killed) asked.isKilled = true;
-    else if (problem !== sessionProblems.session_over) return refusal;
+  afterDenial(check: SessionCheck, denial: ProblemResponse): ProblemResponse | string {
+    const { problem } = denial;
+    if (problem === sessionProblems.user_killed) check.isKilled = true;
+    else if (problem !== sessionProblems.session_over) return denial;
     for (const cookie of this.cookies) {
-      const digests = secretsOf(asked.cookie, cookie).map(digestOf);
-      const next = digests.find((digest) => !asked.tried.includes(digest));
+      const digests = secretsOf(check.cookie, cookie).map(digestOf);
+      const next = digests.find((digest) => !check.tried.includes(digest));
       if (next === undefined) continue;
-      asked.tried.push(next);
+      check.tried.push(next);
       return next;
     }
-    return asked.isKilled ? KILLED : OVER;
+    return check.isKilled ? KILLED : ENDED;
   }
 
-  authorize({ groups }: AllowedPerson, asked?: SessionCheck): ProblemResponse | undefined {
-    const wanted = asked?.wanted ?? this.wanted;
+  authorize({ groups }: AllowedPerson, check?: SessionCheck): ProblemResponse | undefined {
+    const wanted = check?.wanted ?? this.wanted;
     if (wanted.groups.length === 0) return undefined;
     const isIn = wanted.groups.every((list) => list.some((group) => groups.includes(group)));
     return isIn ? undefined : NOT_IN_GROUP;

@@ -6,7 +6,7 @@ import {
 } from '../../../credentials/auth-cache.js';
 import type { Role, TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
-import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
+import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
 import type { PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { session } from './schemas.js';
@@ -49,7 +49,7 @@ export interface SignedIn {
   /** Valid for every route on this host. */
   readonly secret: string;
   /** For sibling hosts. Valid only for forward auth. */
-  readonly neighbourSecret?: string;
+  readonly siblingSecret?: string;
 }
 
 /**
@@ -114,8 +114,8 @@ export interface SignedInPerson {
   readonly temporary?: TemporaryRoles;
 }
 
-export function packPerson(person: SignedInPerson, holds: 'once' | 'lasting' = 'once'): string {
-  return packAuthentication(JSON.stringify(person), holds);
+export function packPerson(person: SignedInPerson, validity: 'once' | 'lasting' = 'once'): string {
+  return packAuthentication(JSON.stringify(person), validity);
 }
 
 export function unpackPerson(text: string): SignedInPerson {
@@ -175,5 +175,3 @@ export const sessions = actor(
     seedBindings: write<void, boolean>(),
   },
 );
-
-export type SessionsClient = Client<typeof sessions>;

@@ -25,7 +25,7 @@ import { sessionProblems } from './problems.js';
 import { providerSessionKey, providerUserKey, type Session } from './state.js';
 
 /** Active sessions per user, far more than a user has browsers. Beyond it, the oldest ends. */
-const OF_ONE_USER_MAX = 100;
+const USER_SESSIONS_MAX = 100;
 /** Retention of the rows for sign-in attempts and provider logouts. Exceeds the longest sign-in. */
 const ATTEMPT_KEPT_MS = 24 * 3600 * 1000;
 
@@ -63,7 +63,7 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   if (!active) throw refused(directoryProblems.user_inactive);
   if (provider !== undefined) bindIdentity(draft, user, provider);
   const secret = mintSecret('session', random);
-  const neighbourSecret = input.withNeighbors ? mintSecret('access', random) : undefined;
+  const siblingSecret = input.withNeighbors ? mintSecret('access', random) : undefined;
   const session: Session = {
     slot: draft.takeSlot(),
     id: `ses_${uuidV7(random, nowMs)}`,
@@ -72,7 +72,7 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
     signedOut,
     groups,
     digest: digestOf(secret),
-    neighbourDigest: neighbourSecret === undefined ? undefined : digestOf(neighbourSecret),
+    neighbourDigest: siblingSecret === undefined ? undefined : digestOf(siblingSecret),
     signedInAtMs: nowMs,
     idleMs,
     expiresAtMs: nowMs + input.maxMs,
@@ -96,7 +96,7 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   return {
     session: { id, user, groups, roles: [], ...times },
     secret,
-    ...(neighbourSecret === undefined ? {} : { neighbourSecret }),
+    ...(siblingSecret === undefined ? {} : { siblingSecret }),
   };
 }
 
@@ -113,7 +113,7 @@ function isEndedAtProvider(
 function endOldest(draft: SessionsDraft, user: string): void {
   const all = sessionsOf(draft, user);
   const oldest = [...all].sort((one, other) => one.signedInAtMs - other.signedInAtMs);
-  for (const session of oldest.slice(0, Math.max(0, all.length - OF_ONE_USER_MAX + 1))) {
+  for (const session of oldest.slice(0, Math.max(0, all.length - USER_SESSIONS_MAX + 1))) {
     end(draft, session, SERVER, 'too-many');
   }
 }

@@ -19,7 +19,7 @@ import { sessionProblems } from './problems.js';
 import { isUserKilled, providerUserKey, type SessionsState } from './state.js';
 
 /** Names per commit; the rest follow in the next background round. */
-const SEEDED_AT_ONCE_MAX = 1_000;
+const SEED_BATCH_MAX = 1_000;
 
 /**
  * Binds the name to the identity, or links it to the identity's other names. Throws
@@ -34,7 +34,8 @@ export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcI
   const own = bindings.ofOidc(identity);
   const named = bindings.ofName(user);
   const isRename = own !== undefined && own !== named;
-  // A relink released the identity from its old name, unless that name is revoked (see below).
+  // After a relink, the identity is no longer tied to its old name. A deprovisioning or a kill of
+  // that name still blocks it, through the checks on `names` below.
   const isReleased = isRename && own.isOpen;
   const parts = distinct(isReleased ? undefined : own, named);
   const isTaken = named !== own && (isClosed(named) || named?.barred === oidcKey(identity));
@@ -97,7 +98,7 @@ export function hasUnseeded({ unseeded, bindings }: SessionsState): boolean {
 /** Binds a batch of names that have no binding. Returns whether more remain. */
 export function seedBindings(draft: SessionsDraft): boolean {
   for (const user of draft.state.unseeded) {
-    if (draft.seeded.size === SEEDED_AT_ONCE_MAX) return true;
+    if (draft.seeded.size === SEED_BATCH_MAX) return true;
     seedName(draft, user);
     draft.seeded.add(user);
   }

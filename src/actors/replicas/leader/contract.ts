@@ -29,7 +29,7 @@ export const leader = actor(
     terms: read<string, readonly TermFacts[]>(),
     /** Returns once the request is stored. The holder steps down asynchronously. */
     stepDown: write<StepDown, StepDownRequested>(),
-    /** The unexpired status documents of all replicas, by ID. */
+    /** The unexpired status documents of all replicas, sorted by ID. */
     replicas: read<void, readonly ReplicaStatus[]>(),
     /** Stores this replica's status; a lifetime of 0 removes it. */
     publishStatus: write<PublishStatus, null>(),

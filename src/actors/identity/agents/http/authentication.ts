@@ -27,7 +27,7 @@ export interface AllowedAgent extends Allowed, Pick<Claims, 'aud'> {
   readonly scope: readonly string[];
 }
 
-/** The audiences and scopes that the token must all have. Adding a parameter can only restrict. */
+/** The audiences and scopes that the proxy's query requires. The token must have all of them. */
 export interface Required {
   readonly audiences: readonly string[];
   readonly scope: readonly string[];
@@ -36,11 +36,11 @@ export interface Required {
 /** A JWT's header begins with `{"`, which is `eyJ` in base64url. */
 const PREFIX = 'Bearer eyJ';
 const NOTHING: Required = { audiences: [], scope: [] };
-const MISSING = refusalOf(httpProblems.credential_missing);
-const INVALID = refusalOf(agentProblems.agent_token_invalid);
-const QUERY_INVALID = refusalOf(agentProblems.agent_query_invalid);
-const WRONG_AUDIENCE = refusalOf(agentProblems.audience_mismatch);
-const SCOPE_MISSING = refusalOf(agentProblems.scope_missing);
+const MISSING = problemResponse(httpProblems.credential_missing);
+const INVALID = problemResponse(agentProblems.agent_token_invalid);
+const QUERY_INVALID = problemResponse(agentProblems.agent_query_invalid);
+const WRONG_AUDIENCE = problemResponse(agentProblems.audience_mismatch);
+const SCOPE_MISSING = problemResponse(agentProblems.scope_missing);
 
 /** Verifies the signature, then has the actor check the chain. */
 export function agentAuthenticatingActor(
@@ -110,8 +110,8 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
     return { ...allowedAnswer(headers, body), aud, scope };
   }
 
-  afterDenial(_required: Required, refused: ProblemResponse): ProblemResponse {
-    return refused;
+  afterDenial(_required: Required, denial: ProblemResponse): ProblemResponse {
+    return denial;
   }
 
   authorize(allowed: AllowedAgent, required = this.required): ProblemResponse | undefined {
@@ -121,7 +121,10 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   }
 }
 
-/** Parsing stops at `path=`, where Envoy appends the client's URL. Invalid: no audiences. */
+/**
+ * Parsing stops at `path=`, where Envoy appends the client's URL. An invalid query yields no
+ * audiences, so the request is rejected.
+ */
 function requiredBy(query: string): Required {
   const audiences: string[] = [];
   const scope: string[] = [];
@@ -134,6 +137,6 @@ function requiredBy(query: string): Required {
   return { audiences, scope };
 }
 
-function refusalOf(problem: Problem): ProblemResponse {
+function problemResponse(problem: Problem): ProblemResponse {
   return { problem, extras: problem.detail === undefined ? {} : { detail: problem.detail } };
 }

@@ -67,7 +67,7 @@ export class SigningKeys {
     return this.signAs(TYP, claims);
   }
 
-  /** `verify` accepts no other type than that of access tokens. */
+  /** Signs with the given `typ` header. `verify` accepts only the `typ` of access tokens. */
   async signAs(typ: string, claims: object): Promise<string> {
     const { kid, privateKey } = this.keys[0] as Key;
     const token = await new CompactSign(Buffer.from(JSON.stringify(claims)))

@@ -128,7 +128,10 @@ function claimAt(payload: Members, name: string): unknown {
   }, payload);
 }
 
-/** `audiences`: what the proof may name as its `aud`. Throws as `WorkloadVerifier.verify` does. */
+/**
+ * `audiences` are the accepted values of the proof's `aud`. Throws `exchange_rejected` or
+ * `workload_signature_invalid`.
+ */
 export async function verifyHolder(
   sent: { readonly key: string; readonly proof: string; readonly token: string },
   audiences: readonly string[],

@@ -68,7 +68,7 @@ export function changeGroup(
   return viewOfGroup(scim, after, withMembers);
 }
 
-/** Also ends the memberships that earlier sign-ins claimed. */
+/** Also ends the memberships that came from the group claims of earlier sign-ins. */
 export function deleteGroup(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, unit } = draft;
   const group = requireGroup(scim.groups.get(id));
@@ -90,8 +90,8 @@ interface KnownEdit {
 }
 
 /**
- * An unknown id, such as a deleted user or a nested group, is rejected only in a request that
- * removes no one. Skipping it loses nothing: ids are assigned here, so it never becomes a user's.
+ * An unknown ID, such as a deleted user or a nested group, is rejected only in a request that
+ * removes no one. Skipping it is safe: Halos assigns the IDs, so no later user can have it.
  */
 function resolveMembers(
   { scim }: CombinedDraft,

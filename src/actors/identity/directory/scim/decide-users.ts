@@ -69,7 +69,7 @@ export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePer
   return { ...put(draft, { ...after, changedAtMs: unit.nowMs }, change.active, by), ...bound };
 }
 
-/** Binds the name, or throws `user_name_taken`. Returns what that changes in the response. */
+/** Binds the name, or throws `user_name_taken`. Returns overrides for the response's fields. */
 function bind(draft: CombinedDraft, claim: Claim): Partial<PersonView> {
   seedPerson(draft, claim.before);
   const isNewcomer = mayBeNewUser(draft, claim);

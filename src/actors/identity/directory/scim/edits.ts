@@ -1,4 +1,4 @@
-/** Applies a PATCH to a user's stored attributes, once all earlier changes are known. */
+/** Applies a PATCH to a user's stored attributes. Runs in the actor, which has the latest ones. */
 import { refused } from '../../../../runtime/problem.js';
 import { ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import { requireShortList } from './http/values.js';

@@ -26,7 +26,7 @@ const EMAIL_PARTS = attributeOf(PERSON_ATTRIBUTES, 'emails')?.parts ?? [];
 /** Caps the members in a page of groups at a few megabytes, regardless of `count`. */
 const MEMBERS_OF_PAGE_MAX = 50_000;
 
-function ofAll<One extends Resource>(all: Resources<One>, name: string): Searches<One> {
+function resourceSearches<One extends Resource>(all: Resources<One>, name: string): Searches<One> {
   const indexed =
     (stored: (one: One) => string | null, lookUp: (key: string) => Iterable<One | undefined>) =>
     ({ equals, where }: Condition): Matcher<One> | undefined => {
@@ -101,7 +101,7 @@ export function findPeople(view: DirectoryView, query: FindEntries): Found<Perso
   const isActive = ({ name }: KnownPerson): boolean => userIn(view.users, name).active;
   const emails = (condition: Condition) => byEmail(view, condition);
   const searches: Searches<KnownPerson> = {
-    ...ofAll(scim.people, 'username'),
+    ...resourceSearches(scim.people, 'username'),
     emails,
     'emails.value': emails,
     'emails.type': emails,
@@ -118,11 +118,15 @@ export function findPeople(view: DirectoryView, query: FindEntries): Found<Perso
   return { total, items: page.map((one) => viewOfPerson(scim, one, isActive(one))) };
 }
 
-/** As `findPeople`; a page with very many members has fewer groups. */
+/** Like `findPeople`. The page ends early once its groups exceed `MEMBERS_OF_PAGE_MAX` members. */
 export function findGroups(view: DirectoryView, query: FindGroups): Found<GroupView> {
   const { scim } = view;
   const members = (condition: Condition) => byMember(view, condition);
-  const searches = { ...ofAll(scim.groups, 'displayname'), members, 'members.value': members };
+  const searches = {
+    ...resourceSearches(scim.groups, 'displayname'),
+    members,
+    'members.value': members,
+  };
   const { total, page } = pageOf(scim.groups, searches, query);
   const items: GroupView[] = [];
   let listed = 0;
@@ -163,6 +167,6 @@ function pageOf<One extends Resource>(
 }
 
 function inOrder<One extends Resource>(found: Iterable<One | undefined>): readonly One[] {
-  const there = [...new Set(found)].filter((one) => one !== undefined);
-  return there.sort((one, other) => one.ordinal - other.ordinal);
+  const present = [...new Set(found)].filter((one) => one !== undefined);
+  return present.sort((one, other) => one.ordinal - other.ordinal);
 }

@@ -11,16 +11,16 @@ import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 
 /** Users per commit; the rest follow in the next background round. */
-const SEEDED_AT_ONCE_MAX = 1_000;
+const SEED_BATCH_MAX = 1_000;
 
 /** A SCIM write, as it affects the binding. */
 export interface Claim {
   /** The stored record that the write changes or revives. */
   readonly before: KnownPerson | undefined;
   readonly after: KnownPerson;
-  /** Whether the SCIM client has the user as active afterwards. */
+  /** Whether the user is active in SCIM after the write. */
   readonly isActive: boolean;
-  /** A POST carries no `id`, so only `externalId` can show who it is about. */
+  /** A POST has no `id`, so only `externalId` identifies the user. */
   readonly isCreation: boolean;
   readonly by: Party;
 }
@@ -32,7 +32,10 @@ function taken(): Error {
   return refused(scimProblems.user_name_taken, detail);
 }
 
-/** Throws `user_name_taken`, having at most created the missing bindings of stored users. */
+/**
+ * Binds the claimed name. Throws `user_name_taken`, in which case the only change is that missing
+ * bindings of stored users were created.
+ */
 export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   const { bindings, scim, users, unit } = draft;
   const { before, after, isActive, by } = claim;
@@ -75,8 +78,8 @@ function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation 
 }
 
 /**
- * Throws unless `person` may take a name of `named`. Returns whether the name has to be detached
- * first, because its SCIM user still exists under another name.
+ * Throws unless `person` may take a name that is bound to `named`. Returns whether the name has to
+ * be detached first, because that binding's SCIM user still exists under another name.
  */
 function validateNameClaim(
   { scim }: CombinedDraft,
@@ -92,8 +95,9 @@ function validateNameClaim(
 }
 
 /**
- * The binding that a re-created user with this `externalId` continues. An active, unkilled user's
- * binding is never taken: Entra's default ID, `mailNickname`, is not unique across domains.
+ * The binding that a re-created user with this `externalId` inherits. The binding of an active user
+ * who is not killed is never reassigned, because Entra's default ID, `mailNickname`, is not unique
+ * across domains.
  */
 function previousBinding(draft: CombinedDraft, externalId: string | null): Binding | undefined {
   const { bindings, scim, users, view, unit } = draft;
@@ -149,7 +153,7 @@ export function seedPeople(draft: CombinedDraft): boolean {
   for (const id of draft.scim.state.unseeded) {
     const person = draft.scim.people.get(id);
     if (person === undefined || draft.bindings.ofName(person.name)?.scimId) continue;
-    if (seeded === SEEDED_AT_ONCE_MAX) return true;
+    if (seeded === SEED_BATCH_MAX) return true;
     seedPerson(draft, person);
     seeded += 1;
   }

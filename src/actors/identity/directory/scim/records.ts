@@ -32,7 +32,7 @@ export interface Resource {
 export interface KnownPerson extends Resource {
   /** The other stored attributes, as JSON; see `attributes.ts`. */
   readonly attributes: string;
-  /** When the SCIM client last deactivated the user. Null while it has them as active. */
+  /** When the SCIM client last deactivated the user. Null while the user is active in SCIM. */
   readonly removedAtMs: number | null;
 }
 
@@ -53,7 +53,7 @@ export interface Deletion {
 }
 
 export interface PersonDeletion extends Deletion {
-  /** Whether the SCIM client had the user as active until then. */
+  /** Whether the user was active in SCIM until the deletion. */
   readonly wasActive: boolean;
 }
 

@@ -13,12 +13,12 @@ export class ScimState {
   readonly memberships = new Memberships();
   /** Users by lowercase email address. */
   private addresses: MultiMap<KnownPerson> | undefined;
-  /** The number of users that the SCIM client has as active. */
+  /** The number of users that are active in SCIM. */
   activeCount = 0;
   /** The times of recent removals, oldest first. */
   readonly removals: number[] = [];
   lastMassRemoval: MassRemoval | undefined;
-  /** Ids of users that may have no binding yet. */
+  /** IDs of users that may have no binding yet. */
   readonly unseeded = new Set<string>();
 
   /** Built at the first lookup: most SCIM clients never filter by address. */

@@ -1,9 +1,9 @@
 /**
  * Group membership for the actors that depend on it. They follow the `scim` stream and keep only
- * this much of it.
+ * the names and memberships.
  *
- * For a group that SCIM manages, SCIM membership applies. Any other group follows the sign-in's
- * claims, unless SCIM managed it after that sign-in; otherwise removed members would regain it.
+ * For a group that SCIM manages, SCIM membership applies. For any other group, the sign-in's claims
+ * apply, unless SCIM managed the group after that sign-in: removed members must not regain it.
  */
 
 import { MultiMap } from '../../../../runtime/collections/multi-map.js';
@@ -68,7 +68,10 @@ export class UserGroups {
     );
   }
 
-  /** Renaming a group must not make it match a rule for another group's id. */
+  /**
+   * The names under which rules match the group. A display name that is or was a group's
+   * `externalId` is left out, so that a rename cannot capture another group's rules.
+   */
   private matchedBy(group: KnownGroup | undefined): readonly string[] {
     if (group === undefined) return [];
     const isId = (name: string): boolean =>
@@ -136,14 +139,14 @@ export class UserGroups {
 }
 
 /**
- * The forms of providers' group ids: a UUID (Entra, Keycloak, authentik), an Okta id, a Windows
- * SID, and a long hexadecimal or decimal number. A rule may name such a group although SCIM never
- * sent it.
+ * The formats of providers' group IDs: a UUID (Entra, Keycloak, authentik), an Okta ID, a Windows
+ * SID, and a long hexadecimal or decimal number. A display name in such a format is ignored,
+ * because a rule may use that ID for a group that SCIM never sent.
  */
 const ID_FORM =
   /^(?:\{?[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\}?|00g[\da-z]{17}|s-1(?:-\d+)+|[\da-f]{16,})$/i;
 
-/** The names that claims may use for a group: its display name, or its ID as with Entra. */
+/** The names that rules and claims may use for a group: its display name and its `externalId`. */
 export function namesOf({ writtenName, externalId }: KnownGroup): readonly string[] {
   const isName = writtenName !== externalId && !ID_FORM.test(writtenName);
   return [...(isName ? [writtenName] : []), ...(externalId === null ? [] : [externalId])];

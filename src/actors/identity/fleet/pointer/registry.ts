@@ -1,4 +1,4 @@
-/** Downloads the release pointer, under the address rules of webhooks. */
+/** Downloads the release pointer, with the same address restrictions as webhooks. */
 import type { HostLookup } from '../../../../effects/host-lookup.js';
 import { sendPinned } from '../../../../effects/pinned-request.js';
 import { CodedError } from '../../../../runtime/failure.js';
@@ -43,7 +43,7 @@ export async function fetchPointer(
   try {
     return decodeText(await Promise.race([stopped, download(registry, hosts, stop.signal)])).trim();
   } catch (error) {
-    throw explained(error);
+    throw toCodedError(error);
   } finally {
     timer.cancel();
     signal.removeEventListener('abort', abort);
@@ -76,7 +76,7 @@ async function download(registry: Registry, hosts: HostLookup, signal: AbortSign
 }
 
 /** Messages omit the URL, whose query may hold a secret. */
-function explained(error: unknown): CodedError {
+function toCodedError(error: unknown): CodedError {
   if (error instanceof TextError) return new CodedError('malformed', 'The pointer is not text.');
   const { code } = error as { code?: unknown };
   if (code === 'webhook_unreachable') return unreachable('has a host name that was not found');

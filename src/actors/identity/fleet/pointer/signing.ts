@@ -1,4 +1,4 @@
-/** The work of `halo fleet sign-pointer`. It is loaded only by that command. */
+/** Implements `halo fleet sign-pointer`. Only that command loads this file. */
 import type { CommandOutput, Output } from '../../../../command-line/command.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import { othersCanRead } from '../../../../command-line/private-file.js';

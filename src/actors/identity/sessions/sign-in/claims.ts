@@ -36,8 +36,8 @@ export function namesUser(claims: Claims, names: ClaimNames): boolean {
 }
 
 /**
- * The ID token's claims, with what it lacks taken from userinfo. The user claim and
- * `email_verified` always come from the same source: a flag vouches only for the address beside it.
+ * The ID token's claims, with missing ones taken from userinfo. The user claim and `email_verified`
+ * always come from the same source, because the flag applies only to that source's address.
  */
 export function withUserInfo(token: Claims, info: Claims, names: ClaimNames): Claims {
   const { userClaim, groupsClaim } = names;

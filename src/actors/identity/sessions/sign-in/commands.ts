@@ -13,8 +13,8 @@ export const LOGIN_LINK_COMMAND: CommandSpec = {
     ({ words: [user = ''], given }) =>
     async (api: Api) => {
       const groups = given.text('group')?.split('\n');
-      const asked = groups === undefined ? { user } : { user, groups };
-      const value = await api.post('/api/v1/login-links', asked);
+      const body = groups === undefined ? { user } : { user, groups };
+      const value = await api.post('/api/v1/login-links', body);
       const { url } = readAs(loginLink, value);
       return { value, text: `${url}\n` };
     },

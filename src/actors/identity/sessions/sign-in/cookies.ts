@@ -36,14 +36,14 @@ export function hostCookie(
 
 /** `Set-Cookie` values for the session and, with a cookie domain, for its sibling-host secret. */
 export function signedInCookies(
-  { secret, neighbourSecret }: { readonly secret: string; readonly neighbourSecret?: string },
+  { secret, siblingSecret }: { readonly secret: string; readonly siblingSecret?: string },
   scope: CookieScope,
 ): string[] {
   const own = hostCookie(sessionCookie(scope), secret, scope);
-  if (neighbourSecret === undefined || scope.domain === null) return [own];
+  if (siblingSecret === undefined || scope.domain === null) return [own];
   return [
     own,
-    `${COOKIE_NAMES.ofDomain}=${neighbourSecret}; Domain=${scope.domain}; ${attributes(true)}`,
+    `${COOKIE_NAMES.ofDomain}=${siblingSecret}; Domain=${scope.domain}; ${attributes(true)}`,
   ];
 }
 

@@ -16,7 +16,7 @@ const CLOCK_SKEW_MS = 60_000;
 const PURPOSE = 'login-state';
 /** 256 bits, as RFC 7636 §7.1 recommends for the verifier. */
 const VERIFIER_BYTES = 32;
-const MARK_BYTES = 16;
+const NONCE_BYTES = 16;
 /** The browser cookie's lifetime, which exceeds that of any state. */
 const BROWSER_SECONDS = 900;
 /** Enough to distinguish tabs that are opened concurrently. */
@@ -51,7 +51,7 @@ export class LoginStates {
   ): { readonly state: LoginState; readonly sealed: string; readonly cookie: string } {
     const { name, value } = this.findBrowserCookie(cookies) ?? this.newBrowserCookie(isNavigation);
     const state = {
-      nonce: this.text(MARK_BYTES),
+      nonce: this.text(NONCE_BYTES),
       verifier: this.text(VERIFIER_BYTES),
       returnTo,
       browser: digestOf(value),
@@ -96,7 +96,7 @@ export class LoginStates {
    */
   private newBrowserCookie(isNavigation: boolean): { name: string; value: string } {
     const tab = isNavigation ? `_${this.text(TAB_BYTES)}` : '';
-    return { name: `${browserCookie(this.scope)}${tab}`, value: this.text(MARK_BYTES) };
+    return { name: `${browserCookie(this.scope)}${tab}`, value: this.text(NONCE_BYTES) };
   }
 
   private text(bytes: number): string {

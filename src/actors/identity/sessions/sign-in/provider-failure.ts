@@ -41,7 +41,7 @@ export function failedAtProvider(error: unknown, log: Log): Error {
   return unavailable();
 }
 
-/** The error for a 4xx from the provider, which is up and needs no retry; else undefined. */
+/** Logs and returns `identity_provider_rejected` if the provider returned a 4xx; else undefined. */
 export function rejectionBy(error: unknown, log: Log): Error | undefined {
   const status = httpStatusOf(error);
   if (status === undefined || status < 400 || status >= 500) return undefined;

@@ -76,8 +76,8 @@ const login = defineRoute({
       return { status: 302, headers: { location } };
     }
     const isNavigation = (call.header('sec-fetch-mode') ?? 'navigate') === 'navigate';
-    const asksWho = query.account === OTHER_ACCOUNT;
-    const how = { isNavigation, asksWho };
+    const forcePrompt = query.account === OTHER_ACCOUNT;
+    const how = { isNavigation, forcePrompt };
     const { location, cookie } = await signIn.begin(query.return, call.cookies(), how);
     return { status: 302, headers: { location, 'set-cookie': cookie } };
   },

@@ -16,7 +16,7 @@ import {
   type SignedIn,
   type SignedInPerson,
   sessions,
-  unpackPerson as signedInPerson,
+  unpackPerson,
 } from '../contract.js';
 import { sessionProblems } from '../problems.js';
 import { personIn } from './claims.js';
@@ -82,16 +82,19 @@ export class SignIn {
     this.provider = provider === null ? undefined : new Provider(provider, origin, clock, log);
   }
 
-  /** Rejects with `identity_provider_missing` or `identity_provider_unavailable`. */
+  /** Rejects with an `identity_provider_*` problem. */
   async begin(
     requestedReturn: string | undefined,
     cookies: Cookies,
-    { isNavigation, asksWho }: { readonly isNavigation: boolean; readonly asksWho: boolean },
+    {
+      isNavigation,
+      forcePrompt,
+    }: { readonly isNavigation: boolean; readonly forcePrompt: boolean },
   ): Promise<{ readonly location: string; readonly cookie: string }> {
     const provider = this.requireProvider();
     const returnTo = returnAddress(requestedReturn, this.settings.cookieDomain);
     const { state, sealed, cookie } = this.states.begin(returnTo, cookies, isNavigation);
-    return { location: await provider.signInUrl(state, sealed, asksWho), cookie };
+    return { location: await provider.signInUrl(state, sealed, forcePrompt), cookie };
   }
 
   /** The URL that restarts a failed sign-in, optionally with another account. */
@@ -133,7 +136,7 @@ export class SignIn {
     const secret = cookies.get(sessionCookie(this.scope));
     if (secret === undefined || secret === '') return undefined;
     try {
-      return signedInPerson(await ask(sessions).authenticate(digestOf(secret)));
+      return unpackPerson(await ask(sessions).authenticate(digestOf(secret)));
     } catch (error) {
       const { session_over, user_killed } = sessionProblems;
       const code = codeOf(error);
@@ -153,7 +156,7 @@ export class SignIn {
     return (await this.provider?.signOutUrl(hint)) ?? '/';
   }
 
-  /** The origin that signing out may redirect to; undefined without a provider that has one. */
+  /** The origin of the provider's logout URL; undefined if there is none or it is unreachable. */
   async signOutOrigin(): Promise<string | undefined> {
     const url = await this.provider?.signOutUrl(undefined);
     return url === undefined ? undefined : new URL(url).origin;
@@ -203,11 +206,11 @@ export class SignIn {
 
   private async provenSession(
     provider: Provider,
-    answer: ProviderResponse,
+    response: ProviderResponse,
     state: LoginState,
     { attempt, ask }: { readonly attempt: string; readonly ask: Ask },
   ): Promise<SignedIn> {
-    const proven = await provider.exchangeCode(answer, state);
+    const proven = await provider.exchangeCode(response, state);
     const { issuer, subject, session, issuedAtMs, idToken, claims } = proven;
     const { user, groups, lacksGroups } = personIn(claims, provider.options);
     if (lacksGroups) {

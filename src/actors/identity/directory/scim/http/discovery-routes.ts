@@ -8,12 +8,12 @@ import { resourceTypes, schemas, serviceProviderConfig } from './discovery.js';
 
 type Entries = ReturnType<typeof schemas>;
 
-const LOOK = { method: 'GET', callers: ['scim'], ignoresUnknown: true, query: fields({}) } as const;
+const READ = { method: 'GET', callers: ['scim'], ignoresUnknown: true, query: fields({}) } as const;
 
 function entries(name: string, entriesOf: (base: Base) => Entries): readonly Route[] {
   const path = `${SCIM_PATH}/${name}`;
   const all = defineRoute({
-    ...LOOK,
+    ...READ,
     operationId: `list${name}`,
     summary: `List SCIM ${name}`,
     path,
@@ -24,7 +24,7 @@ function entries(name: string, entriesOf: (base: Base) => Entries): readonly Rou
     },
   });
   const one = defineRoute({
-    ...LOOK,
+    ...READ,
     operationId: `get${name}`,
     summary: `Get one of the SCIM ${name}`,
     path: `${path}/{id}`,
@@ -41,7 +41,7 @@ function entries(name: string, entriesOf: (base: Base) => Entries): readonly Rou
 }
 
 const config = defineRoute({
-  ...LOOK,
+  ...READ,
   operationId: 'getServiceProviderConfig',
   summary: 'Get the SCIM features that this server supports',
   path: `${SCIM_PATH}/ServiceProviderConfig`,

@@ -21,7 +21,7 @@ const PATH = `${SCIM_PATH}/Groups`;
 
 const EXAMPLE = { schemas: [CORE_GROUP], displayName: 'Operations', members: [] };
 
-const WRITTEN = [scimProblems.group_name_taken, scimProblems.directory_value_invalid];
+const WRITE_PROBLEMS = [scimProblems.group_name_taken, scimProblems.directory_value_invalid];
 
 const listGroups = defineRoute({
   operationId: 'listDirectoryGroups',
@@ -78,7 +78,7 @@ const createGroup = defineRoute({
     bytesMax: GROUP_BYTES_MAX,
   },
   answers: [{ status: 201, description: 'The group.' }],
-  problems: WRITTEN,
+  problems: WRITE_PROBLEMS,
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const created = await context.ask(directory).createGroup({
@@ -106,7 +106,7 @@ const replaceGroup = defineRoute({
     bytesMax: GROUP_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'The updated group.' }],
-  problems: [scimProblems.directory_entry_not_found, ...WRITTEN],
+  problems: [scimProblems.directory_entry_not_found, ...WRITE_PROBLEMS],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const by = scimClient(call.caller);
@@ -135,7 +135,7 @@ const changeGroup = defineRoute({
     example: { Operations: [{ op: 'replace', path: 'displayName', value: 'Operations' }] },
     bytesMax: GROUP_BYTES_MAX,
   },
-  // No body by default: removing one member could otherwise return 20,000.
+  // No body by default, because a group can have 20,000 members.
   answers: [
     { status: 204, description: 'The group was changed.' },
     { status: 200, description: 'With `attributes`: those attributes of the changed group.' },
@@ -146,7 +146,7 @@ const changeGroup = defineRoute({
     scimProblems.directory_path_invalid,
     scimProblems.directory_target_missing,
     scimProblems.directory_attribute_fixed,
-    ...WRITTEN,
+    ...WRITE_PROBLEMS,
   ],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);

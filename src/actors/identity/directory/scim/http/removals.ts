@@ -1,7 +1,7 @@
 /**
- * The one exception to "all or nothing": a rejected PUT or PATCH still deactivates its user or
- * removes its group members. A SCIM client repeats a flawed request unchanged, so the access would
- * otherwise remain for as long as the flaw does.
+ * The one exception to atomic SCIM requests: a rejected PUT or PATCH still deactivates its user or
+ * removes its group members. A SCIM client retries an invalid request unchanged, so the user would
+ * otherwise keep access until the client is fixed.
  */
 
 import { CodedError } from '../../../../../runtime/failure.js';
@@ -21,7 +21,7 @@ const CONTENT_ERRORS: ReadonlySet<string> = new Set(
   Object.keys(scimProblems).filter((code) => code !== scimProblems.directory_entry_not_found.code),
 );
 /** The most invalid operations to skip. Each costs an exception, and a body can hold millions. */
-const FLAWS_MAX = 1_000;
+const INVALID_MAX = 1_000;
 
 /** Applies the whole change. If its content is rejected, applies its removals and then throws. */
 export async function applyOrRemove<Change, Result>(
@@ -74,7 +74,7 @@ export function groupRemovalsIn(method: Method, body: Received): GroupChange | u
   return { members };
 }
 
-/** Skips malformed entries. A list with nothing readable in it is not taken for an empty one. */
+/** Skips malformed members. A list with no valid member is ignored, not treated as empty. */
 function readableMembers(operation: Operation): MembersEdit | undefined {
   const { value, path } = operation;
   if (value === undefined && path.where === undefined && operation.op !== 'remove')
@@ -92,7 +92,7 @@ function readable<Found>(
 ): readonly Found[] {
   const sent = method === 'PUT' ? [{ op: 'replace', value: body }] : memberOf(body, 'Operations');
   const found: Found[] = [];
-  let flaws = 0;
+  let invalid = 0;
   for (const one of Array.isArray(sent) ? sent.flatMap(perAttribute) : []) {
     try {
       for (const operation of operationsIn(one)) {
@@ -101,8 +101,8 @@ function readable<Found>(
       }
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      flaws += 1;
-      if (flaws > FLAWS_MAX) return [];
+      invalid += 1;
+      if (invalid > INVALID_MAX) return [];
     }
   }
   return found;

@@ -37,7 +37,10 @@ const WRITTEN = {
 
 const EXAMPLE = { schemas: [CORE_USER], userName: 'ann@example.com', active: true };
 
-/** The response waits for it, so that a killed user is never allowed under a new name. */
+/**
+ * Copies the identity's kills to its new name. Await it before responding, so that a killed user is
+ * not allowed under that name.
+ */
 async function copyKills({ hasOtherNames }: PersonView, ask: Ask): Promise<void> {
   if (hasOtherNames) await ask(killList).followRenames();
 }

@@ -52,8 +52,7 @@ function keptParts({ name, parts = [] }: Attribute, value: Received): unknown {
 }
 
 export function onlyOne(value: unknown): unknown {
-  const one: unknown = Array.isArray(value) && value.length === 1 ? value[0] : value;
-  return one;
+  return Array.isArray(value) && value.length === 1 ? value[0] : value;
 }
 
 /** Also accepts strings, because Entra sends `"True"`. */
