@@ -77,7 +77,7 @@ t.test('keys are sorted by code units, not by code points or as numbers', async 
 t.test('values that JSON cannot represent are rejected, never omitted', async (t) => {
   const holed: unknown[] = [1, 2];
   delete holed[0];
-  const refused: ReadonlyArray<readonly [name: string, value: unknown]> = [
+  const invalid: ReadonlyArray<readonly [name: string, value: unknown]> = [
     ['undefined', { a: undefined }],
     ['a hole', holed],
     ['NaN', [Number.NaN]],
@@ -91,7 +91,7 @@ t.test('values that JSON cannot represent are rejected, never omitted', async (t
     ['a lone surrogate', { a: '\ud800' }],
     ['a lone surrogate in a name', { '\udc00': 1 }],
   ];
-  for (const [name, value] of refused) {
+  for (const [name, value] of invalid) {
     t.throws(() => canonicalJson(value as any), { code: 'evidence_invalid' }, name);
   }
 });

@@ -48,7 +48,7 @@ t.test('the size limit applies after masking', async (t) => {
 
 t.test('a malformed event is rejected without echoing its values', async (t) => {
   const secret = 'hunter2-hunter2';
-  const refused: ReadonlyArray<readonly [string, Partial<EventDraft>]> = [
+  const malformed: ReadonlyArray<readonly [string, Partial<EventDraft>]> = [
     ['a ref of digits', { ref: '17' }],
     ['a ref in capitals', { ref: refOf(1).toUpperCase() }],
     ['a kind in capitals', { kind: 'Device.Revoked' }],
@@ -57,12 +57,12 @@ t.test('a malformed event is rejected without echoing its values', async (t) => 
     ['a time without milliseconds', { at: '2026-10-21T14:03:05Z' }],
     ['a time elsewhere', { at: '2026-10-21T14:03:05.123+02:00' }],
     ['nobody', { by: { type: 'admin', id: '' } }],
-    ['data that is none', { data: [secret] as any }],
+    ['invalid data', { data: [secret] as any }],
     ['a bigint', { data: { [secret]: 1n } as any }],
     ['a date', { data: { at: new Date(0) } as any }],
     ['too deep', { data: JSON.parse(`{"a":${'['.repeat(40)}${']'.repeat(40)}}`) }],
   ];
-  for (const [name, change] of refused) {
+  for (const [name, change] of malformed) {
     const encode = () => encodeEvent(draftOf(change), TEST_MASKING);
     t.throws(encode, { code: 'evidence_invalid' }, name);
     try {
@@ -117,13 +117,13 @@ t.test('a malformed stored event is reported as unreadable, never skipped', asyn
     ['another field', changed('extra', 1)],
     ['no version', edit(text, (fields) => delete fields['v'])],
     ['version 0', changed('v', 0)],
-    ['a version that is none', changed('v', '2')],
-    ['a ref that is none', changed('ref', 'x')],
-    ['a kind that is none', changed('kind', 'X')],
-    ['a time that is none', changed('at', 'now')],
+    ['an invalid version', changed('v', '2')],
+    ['an invalid ref', changed('ref', 'x')],
+    ['an invalid kind', changed('kind', 'X')],
+    ['an invalid time', changed('at', 'now')],
     ['nobody', changed('by', { id: 'x' })],
-    ['data that is none', changed('data', [])],
-    ['a mask that is none', changed('masked', [1])],
+    ['invalid data', changed('data', [])],
+    ['an invalid mask', changed('masked', [1])],
     ['too long', text.replace('dev_1', 'x'.repeat(EVENT_BYTES_MAX))],
     ['too deep', text.replace('"dev_1"', `${'['.repeat(40)}${']'.repeat(40)}`)],
     ['a lone surrogate', text.replace('dev_1', '\\ud800')],

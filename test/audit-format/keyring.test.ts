@@ -79,7 +79,7 @@ t.test('an invalid key file is reported by block, without revealing its contents
     cipher: 'aes-256-cbc',
     passphrase: 'x',
   });
-  const refused: ReadonlyArray<readonly [string, string, RegExp]> = [
+  const invalid: ReadonlyArray<readonly [string, string, RegExp]> = [
     ['empty', '', /no PEM block/],
     ['not PEM', body, /no PEM block/],
     ['cut short', pem.slice(0, -10), /no PEM block/],
@@ -99,7 +99,7 @@ t.test('an invalid key file is reported by block, without revealing its contents
     ['the same twice', pem + pem, /a duplicate key/],
     ['too many', Array.from({ length: KEYS_MAX + 1 }, newPem).join(''), /more than/],
   ];
-  for (const [name, text, message] of refused) {
+  for (const [name, text, message] of invalid) {
     t.throws(() => parseKeyring(text), { code: 'signing_key_invalid', message }, name);
     try {
       parseKeyring(text);

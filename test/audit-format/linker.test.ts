@@ -96,15 +96,15 @@ t.test('an external signer produces the same records, with one request per batch
   const here = optionsOf(one, 7);
   const events = queued(one, eventsOf(optionsOf(one, 3), 5));
   const wanted = directLinker(here).link(EMPTY, events);
-  const asked: (readonly [string, number])[] = [];
+  const requests: (readonly [string, number])[] = [];
   const linker = pooledLinker(optionsOf(one, 7), async (keyId, hashes) => {
-    asked.push([keyId, hashes.length]);
+    requests.push([keyId, hashes.length]);
     return hashes.map((hash) => one.select(keyId).current.sign(Buffer.from(hash, 'hex')));
   });
   t.same(await linker.link(EMPTY, events), wanted);
-  t.same(asked, [[one.current.id, 6]]);
+  t.same(requests, [[one.current.id, 6]]);
   t.same(await linker.link(tailOf(wanted), []), [], 'an empty batch signs nothing');
-  t.equal(asked.length, 1);
+  t.equal(requests.length, 1);
   const failing = pooledLinker(here, () => Promise.reject(new Error('the pool is closed')));
   await t.rejects(async () => failing.link(EMPTY, events), { message: 'the pool is closed' });
   const short = pooledLinker(here, async (_, hashes) =>
@@ -148,7 +148,7 @@ t.test('each outbox entry is chained once, in order and unchanged', async (t) =>
   const good = queued(one, events, 4);
   t.equal(linker.link(EMPTY, good).length, 4);
   const [first, second, third] = good as [QueuedEvent, QueuedEvent, QueuedEvent];
-  const refused: readonly (readonly [string, readonly QueuedEvent[], string, RegExp])[] = [
+  const invalid: readonly (readonly [string, readonly QueuedEvent[], string, RegExp])[] = [
     ['a gap', [first, third], 'evidence_missing', /^outbox row 102: events 6 to 6 from/],
     ['a wrong order', [second, first, third], 'evidence_missing', /^outbox row 101: /],
     ['twice', [first, first], 'evidence_forged', /^outbox row 100: it is already in the audit log/],
@@ -158,7 +158,7 @@ t.test('each outbox entry is chained once, in order and unchanged', async (t) =>
     ['another writer', [{ ...first, writer: 'v' }], 'evidence_forged', /its MAC/],
     ['a MAC cut short', [{ ...first, mac: first.mac.slice(2) }], 'evidence_forged', /its MAC/],
   ];
-  for (const [name, rows, code, message] of refused) {
+  for (const [name, rows, code, message] of invalid) {
     t.throws(() => linker.link(EMPTY, rows), { code, message }, name);
     t.throws(
       () => linker.link(tailOf(linker.link(EMPTY, [])), rows),

@@ -55,7 +55,7 @@ t.test('a listed field is masked at any depth and for any type', async () => {
   );
 });
 
-t.test('pattern matches are masked in values, keys and the actor', async (t) => {
+t.test('pattern matches are masked in values, in keys and in the by field', async (t) => {
   const credential = `halo_device_${'Ab3'.repeat(16)}x`;
   const data = { note: `key ${credential}!`, [credential]: { list: [credential] } };
   const text = encodeEvent(
@@ -286,7 +286,7 @@ t.test('equal values get equal markers across fields, but not across secrets', a
   t.not(one.email, two.email);
 });
 
-t.test('no caller input can prevent an event from being recorded', async (t) => {
+t.test('lone surrogates and __proto__ keys do not prevent recording an event', async (t) => {
   const { data, masked } = JSON.parse(eventOf({ note: 'a\ud800b', ['\udc00']: 1 }));
   t.same(data, { note: 'a\ufffdb', '\ufffd': 1 });
   t.same(masked, ['/data/note', '/data/\ufffd']);
@@ -323,7 +323,7 @@ t.test('an invalid masking profile is rejected, naming the rule', async (t) => {
     { name: 'p', pattern: source, treatment: 'remove' as const },
   ];
   const field = (name: string) => [{ field: name, treatment: 'remove' as const }];
-  const refused: ReadonlyArray<readonly [string, Partial<MaskingProfile>]> = [
+  const invalid: ReadonlyArray<readonly [string, Partial<MaskingProfile>]> = [
     ['not a regular expression', { patterns: pattern('(') }],
     ['matches nothing', { patterns: pattern('a*') }],
     ['too long', { patterns: pattern('a'.repeat(4097)) }],
@@ -332,7 +332,7 @@ t.test('an invalid masking profile is rejected, naming the rule', async (t) => {
     ['no name', { fields: field('*') }],
     ['an empty name in a path', { fields: field('/a//b') }],
   ];
-  for (const [name, rules] of refused) {
+  for (const [name, rules] of invalid) {
     t.throws(() => masking(rules), { code: 'masking_profile_invalid' }, name);
   }
 });

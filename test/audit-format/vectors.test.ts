@@ -23,7 +23,7 @@ async function runVerify(...args: readonly string[]) {
   return { exitCode, result: out === '' ? undefined : JSON.parse(out) };
 }
 
-const REFUSED = { status: 'usage', pinned: false, records: 0 };
+const USAGE_ERROR = { status: 'usage', pinned: false, records: 0 };
 
 /** Converts a result to the test vectors' format. */
 function expectedOf({ status, pinned, records, firstBad, endBad, unchecked, restores }: any) {
@@ -67,11 +67,11 @@ t.test('halo-verify returns the expected result for every vector', async (t) => 
     if (checkpoint !== undefined) args.push('--checkpoint', join(folder, checkpoint));
     const { exitCode, result } = await runVerify(...args);
     t.equal(exitCode, exitCodes[wanted.status], `exit code of ${name}`);
-    t.same(result === undefined ? REFUSED : expectedOf(result), wanted, name);
+    t.same(result === undefined ? USAGE_ERROR : expectedOf(result), wanted, name);
   }
 });
 
-t.test('the format page lists every field, kind and check', async (t) => {
+t.test('the format page lists every check that the vectors use', async (t) => {
   const page = readFileSync(join(process.cwd(), 'docs/reference/audit-format.md'), 'utf8');
   const checks = new Set(cases.flatMap(({ check }) => check ?? []));
   for (const check of checks) t.match(page, `\`${check}\``, check);

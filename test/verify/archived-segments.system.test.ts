@@ -77,7 +77,7 @@ t.test('a server continues without an archived segment, and the chain verifies',
   t.match(await verdict(path('archive')), { status: 'verified' }, 'all in one directory again');
 });
 
-/** An audit log that returns the current `chain.records` on each read. */
+/** A `VerifiedPrefix` over an audit log that returns the current `chain.records` on each read. */
 function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
   const chain = { records };
   const page = async (afterSeq: number, limit: number): Promise<ChainedRecord[]> =>
@@ -92,16 +92,16 @@ function watched(t: Test, key: SigningKey, records: readonly ChainedRecord[]) {
   );
   t.teardown(() => pool.close());
   const store = { page, mode: 'direct' } as unknown as EvidenceStore;
-  return { chain, pool, told: logged, prefix: new VerifiedPrefix(store, pool, keyring, log) };
+  return { chain, pool, logged, prefix: new VerifiedPrefix(store, pool, keyring, log) };
 }
 
-t.test('a server signs its verification even if the first segments are archived', async (t) => {
+t.test('a server verifies signatures even if the first segments are archived', async (t) => {
   const { records } = new ChainBuilder().addSome(30);
   const verifiedUpTo = (rest: readonly ChainedRecord[], key: SigningKey): Promise<number> =>
     watched(t, key, rest).prefix.refresh();
   const left = records.slice(10);
   const forged = left.map((record) =>
-    record.seq === 20 ? { ...record, text: record.text.replace(/(?<="sig":")./, turned) } : record,
+    record.seq === 20 ? { ...record, text: record.text.replace(/(?<="sig":")./, flipped) } : record,
   );
   t.equal(await verifiedUpTo(records, TEST_KEYS[1]), 30, 'the genesis names its key');
   t.equal(await verifiedUpTo(left, TEST_KEYS[0]), 30);
@@ -111,13 +111,13 @@ t.test('a server signs its verification even if the first segments are archived'
 
 t.test('only a modified record raises an alarm', async (t) => {
   const { records } = new ChainBuilder().addSome(650);
-  const { chain, pool, told: logged, prefix } = watched(t, TEST_KEYS[0], records.slice(0, 1));
-  t.comment('it grows while three look at it, and the pool refuses now and then');
+  const { chain, pool, logged, prefix } = watched(t, TEST_KEYS[0], records.slice(0, 1));
+  t.comment('the log grows during three concurrent reads, and the pool rejects some tasks');
   const { run } = pool;
-  let asked = 0;
+  let runs = 0;
   pool.run = async (...task) => {
-    asked += 1;
-    if (asked % 3 === 0) throw new CodedError('overloaded', 'Too many tasks are queued.');
+    runs += 1;
+    if (runs % 3 === 0) throw new CodedError('overloaded', 'Too many tasks are queued.');
     return run(...task);
   };
   const look = async (): Promise<void> => {
@@ -137,6 +137,6 @@ t.test('only a modified record raises an alarm', async (t) => {
   t.match(logged, [/records have changed/]);
 });
 
-function turned(digit: string): string {
+function flipped(digit: string): string {
   return digit === '0' ? '1' : '0';
 }

@@ -1,4 +1,4 @@
-/** `halo-verify` on a database detects any tampering, and never reports a clean one. */
+/** `halo-verify` on a database detects tampering, and raises no false alarm on an intact one. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -57,7 +57,7 @@ interface Chained {
   readonly store: Store;
 }
 
-/** A database whose chain has some records and two checkpoints, written by a replica. */
+/** A database whose chain has some records and a checkpoint, written by a replica. */
 async function chained(t: Test, events = 6): Promise<Chained> {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
@@ -159,7 +159,9 @@ t.test('a read error gives no verdict and does not reveal the database URL', asy
   t.equal(two.exitCode, 2);
 });
 
-/** A named modification of the tables. `at` is a record in the middle. */
+/**
+ * A named modification of the tables, with the check and sequence number of the expected finding.
+ */
 interface Tampering {
   readonly name: string;
   readonly sql: (records: readonly string[]) => string;

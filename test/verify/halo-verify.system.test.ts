@@ -98,7 +98,7 @@ async function noteOn(chain: readonly string[], option: string, pin: string): Pr
   return note.replaceAll(/\s+/g, ' ');
 }
 
-t.test('a pinned key that is not in the chain may have innocent causes', async (t) => {
+t.test('the note on an unknown pinned key lists harmless causes', async (t) => {
   const { lines } = new ChainBuilder().checkpoint();
   const note = await noteOn(lines, '--key', publicHexOf(TEST_KEYS[1]));
   t.match(
@@ -299,7 +299,7 @@ t.test('a maximally nested line is validated like any other', async (t) => {
   t.match(JSON.parse(out).firstBad, { seq: 0, check: 'fields' });
 });
 
-t.test('a line that is cut between two segments is named', async (t) => {
+t.test('a line that is cut between two segments is reported', async (t) => {
   const lines = goodChain().lines;
   const dir = t.testdir({
     '0000000000000000.jsonl': exportOf(lines.slice(0, 4)).slice(0, -5),
@@ -360,7 +360,7 @@ t.test('only one source may be given, and the environment is only a default', as
   t.equal((await run([join(dir, 'good'), '--data-dir', dir])).exitCode, 2);
 });
 
-t.test('the check names match those in the result', async (t) => {
+t.test('the check names are unique', async (t) => {
   t.equal(new Set(CHECKS).size, CHECKS.length);
 });
 
@@ -406,7 +406,7 @@ t.test('a long chain is verified in bounded memory', async (t) => {
   t.ok(rssMb < RSS_MAX_MB, `${rssMb.toFixed(0)} MB`);
 });
 
-t.test('a tampered record deep inside is named by the program itself', async (t) => {
+t.test('the real program locates a bad signature in the middle of a long log', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'evidence-'));
   t.teardown(() => rm(dir, { recursive: true, force: true }));
   const lines = new ChainBuilder().addSome(2999).checkpoint().lines;

@@ -67,7 +67,9 @@ t.test('the reason for a stopped chain is reported only while it applies', async
     });
   });
   isDown = true;
-  await until('it is told', () => /The disk is away/.test(String(one.facts()['stopped'])));
+  await until('the error is reported', () =>
+    /The disk is away/.test(String(one.facts()['stopped'])),
+  );
   isDown = false;
-  await until('all is well again', () => one.facts()['stopped'] === '');
+  await until('the error is cleared', () => one.facts()['stopped'] === '');
 });

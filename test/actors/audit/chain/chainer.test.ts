@@ -103,7 +103,8 @@ t.test('an enqueued event is chained promptly, after the genesis and start recor
   t.equal(found?.pending === false && found.record.ref, ref, 'also found by seq');
   t.equal(await one.audit.find({ seq: 3 }), null);
   t.equal(await one.audit.find({ ref: 'ev_00000000-0000-7000-8000-000000000000' }), null);
-  // If the last one had been chained by a tick, the next tick would be a whole one away.
+  // If a tick chained the previous event, the next tick is a full period away. So only the wake-up
+  // can chain this one in time.
   await quickEnough(t, WOKEN_WITHIN_MS, 'chained by the wake, before the next tick', async () => {
     const next = await one.record('test.happened');
     return (await timed(() => untilChained(next))).ms;
@@ -173,7 +174,7 @@ t.test('a dead replica’s pending events are chained by another within seconds'
   const survivor = await replica(t, database.url, pem, { id: 'heir' });
   const parts = evidenceParts(pem, systemClock, seededRandom(Date.now()));
   const store = openStore(t, database.url, { evidence: parts.store });
-  await until('the heir has no work', async () => (await store.evidence.pending()) === 0);
+  await until('the outbox is empty', async () => (await store.evidence.pending()) === 0);
   const release = await holdDrains(t, database.url);
   const by = { type: 'test', id: 'dying' };
   const atMs = systemClock.wallMs();
@@ -230,7 +231,7 @@ t.test('checkpoints are written every thousand records, and on demand', async (t
   await recordMany([one], 1_100);
   const state = (): Promise<number> =>
     kinds(one.store).then((all) => all.filter((kind) => kind === KIND_CHECKPOINT).length);
-  await until('a checkpoint is stated', async () => (await state()) === 1);
+  await until('a checkpoint is written', async () => (await state()) === 1);
   const record = await one.audit.checkpoint({ by: { type: 'admin', id: 'ada' } });
   t.equal(await state(), 2);
   t.equal((await one.published.read()).at(-1)?.seq, record.seq, 'the checkpoint is published');
@@ -253,7 +254,9 @@ t.test(
     await database.sql('DELETE FROM halo_evidence_outbox');
     await database.sql(`UPDATE halo_audit_head SET seq = 5, hash = '${hashOf5}'`);
     const again = await replica(t, database.url, pem, { published: checkpointFile(path) });
-    await until('it is said', () => String(again.facts()['stopped']).startsWith('chain_rewound'));
+    await until('the error is reported', () =>
+      String(again.facts()['stopped']).startsWith('chain_rewound'),
+    );
     const ref = await again.record('test.later');
     t.equal(
       await codeOf(() => again.audit.checkpoint({ by: { type: 'admin', id: 'a' } })),
@@ -262,7 +265,10 @@ t.test(
     t.equal((await again.store.evidence.head()).seq, 5, 'nothing was chained');
     t.equal((await again.audit.find({ ref }))?.pending, true, 'the event is durable');
     await again.audit.acceptRestore({ by: { type: 'admin', id: 'ada' } });
-    await until('it goes on', async () => (await again.audit.find({ ref }))?.pending === false);
+    await until(
+      'chaining resumes',
+      async () => (await again.audit.find({ ref }))?.pending === false,
+    );
     const [accepted] = await again.store.evidence.page(5, 1);
     const { kind, data } = JSON.parse(accepted?.text ?? '{}') as {
       kind: string;
@@ -331,7 +337,7 @@ t.test('each running replica records a restore, and the chain continues', async 
       .map(({ text }) => JSON.parse(text) as { kind: string; data: Record<string, string> })
       .filter(({ kind }) => kind === 'store.restored')
       .map(({ data }) => data);
-  await until('both say so', async () => (await restores()).length === 2);
+  await until('both record the restore', async () => (await restores()).length === 2);
   const { epoch } = await two.store.position();
   t.not(epoch, before);
   t.strictSame(

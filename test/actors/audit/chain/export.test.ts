@@ -36,11 +36,11 @@ function longChain(records: number): (call: MockCall) => { answer: unknown } {
   };
 }
 
-function pagesAsked(front: Front): number {
+function pagesRequested(front: Front): number {
   return front.audit.asked.filter(({ kind }) => kind === 'records').length;
 }
 
-/** Duration of a drain if it waits for a client that does not read. */
+/** The drain timeout, which a drain would reach if it waited for a client that does not read. */
 const DRAIN_MAX_MS = 10_000;
 
 /** Starts an export on a paused socket. */
@@ -61,8 +61,8 @@ async function settledPages(front: Front): Promise<number> {
   let pages = -1;
   let quietPolls = 0;
   await until(() => {
-    quietPolls = pagesAsked(front) === pages ? quietPolls + 1 : 0;
-    pages = pagesAsked(front);
+    quietPolls = pagesRequested(front) === pages ? quietPolls + 1 : 0;
+    pages = pagesRequested(front);
     return pages > 0 && quietPolls >= QUIET_POLLS;
   }, 30_000);
   return pages;
@@ -123,7 +123,7 @@ t.test('reading stops when the client disconnects', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const socket = await unreadExport(t, front);
   await settledPages(front);
-  const before = pagesAsked(front);
+  const before = pagesRequested(front);
   socket.destroy();
   const snapshot = (): number => front.server.snapshot().inFlight;
   await until(() => snapshot() === 0);
@@ -161,7 +161,7 @@ t.test('draining the server visibly truncates an export in progress', async (t) 
   t.notMatch(text, /\r\n0\r\n\r\n$/, 'no last chunk');
 });
 
-t.test('a client library reports a cut export as an error', async (t) => {
+t.test('an HTTP client reports a truncated export as an error', async (t) => {
   const chain = longChain(100_000);
   const front = await open(t, {
     audit: (call) =>

@@ -29,7 +29,7 @@ for (const [what, tables] of [
     await cursorSaved(a);
     const lost = receiver.records.length;
     await restore();
-    // The restore lost the newest audit records of one replica, but not of the other.
+    // Write through both replicas: `a` lost records of its own in the restore, and `b` did not.
     for (const [server, from] of [
       [b, 200],
       [a, 300],
@@ -42,13 +42,13 @@ for (const [what, tables] of [
       await eventually(acts, 30_000, 'the replica has replayed');
       await act(server, 10, from + 10);
     }
-    const isTaken = async (): Promise<boolean> => {
+    const isDelivered = async (): Promise<boolean> => {
       // Wait until the later events are chained; otherwise there is nothing new to deliver.
       const waiting = await database.sql('SELECT 1 FROM halo_evidence_outbox LIMIT 1');
       const got = new Set(receiver.records.map(({ hash }) => hash));
       return waiting.length === 0 && (await chainOf(site)).every(({ hash }) => got.has(hash));
     };
-    await eventually(isTaken, DELIVERED_WITHIN_MS, 'delivery of the restored chain');
+    await eventually(isDelivered, DELIVERED_WITHIN_MS, 'delivery of the restored chain');
     t.ok((await chainOf(site)).length < lost, 'the new chain is shorter');
     await cursorSaved(a);
     const [status] = await sinksOf(a);

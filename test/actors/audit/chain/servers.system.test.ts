@@ -109,7 +109,7 @@ for (const [name, open] of [
       t.match(found.json, { ref, seq, pending: false, record: { kind: 'device.enrolled' } });
       t.same((await server.admin('GET', `/api/v1/evidence/by-ref/${seq}`)).json, found.json);
     }
-    await until('a replica has verified all of it by itself', async () => {
+    await until('a replica has verified the whole log', async () => {
       const { head, verified } = (await a.admin('GET', '/api/v1/audit?limit=1')).json;
       return head.seq > 50 && verified.upTo === head.seq;
     });

@@ -39,7 +39,7 @@ t.test('a sink receives existing and later records once and in order', async (t)
   await one.stop();
 });
 
-t.test('a batch holds a mebibyte, or a single record', async (t) => {
+t.test('a batch holds at most 1 MiB', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(20, 'x'.repeat(200_000));
@@ -137,7 +137,7 @@ t.test('a cursor restored during a delivery is not overwritten', async (t) => {
   world.database.tables = earlier;
   receiver.behave = async () => undefined;
   respond();
-  await world.until('it went on', () => receiver.seqs.length >= 16);
+  await world.until('delivery resumes', () => receiver.seqs.length >= 16);
   t.strictSame(receiver.seqs, [...upTo(9), 4, 5, 6, 7, 8, 9], 'resumed from the restored cursor');
   t.match(await world.cursor('siem'), { seq: 9, failure: null });
   await one.stop();
@@ -173,7 +173,7 @@ t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) =>
   }
   t.equal(world.clock.monotonicMs() - beganMs, 20_000);
   t.equal(hanging.underWay, 1, 'one delivery is in flight');
-  await world.until('the failure is said', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
+  await world.until('the failure is counted', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
   t.match(await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
   t.equal(hanging.underWay, 1, 'no second delivery starts');
   await one.stop();
@@ -194,7 +194,7 @@ t.test('a delivery that times out is aborted and retried', async (t) => {
   await world.chain(5);
   const one = world.replica('one', [receiver.sink('siem')]);
   const beganMs = world.clock.monotonicMs();
-  await world.until('it is told to stop', () => aborted === 1);
+  await world.until('the delivery is aborted', () => aborted === 1);
   t.ok(world.clock.monotonicMs() - beganMs >= DELIVERY_MAX_MS);
   await world.clock.advance(100);
   t.match(await world.cursor('siem'), { failure: { code: 'sink_timeout', attempts: 1 } });
@@ -217,7 +217,7 @@ t.test('retries to a failing sink back off to once a minute', async (t) => {
   };
   await world.chain(25);
   const one = world.replica('one', [receiver.sink('siem', 16)]);
-  await world.until('it was asked often', () => attemptsMs.length === 15, 1_800_000);
+  await world.until('15 attempts were made', () => attemptsMs.length === 15, 1_800_000);
   const pauses = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0));
   t.ok(pauses.every((ms) => ms >= 250 && ms <= 61_000));
   t.ok((pauses.at(-1) ?? 0) >= 30_000, 'the delay grows');
@@ -251,12 +251,12 @@ t.test('a receiver’s Retry-After delays the next attempt', async (t) => {
   };
   await world.chain(1);
   const one = world.replica('one', [receiver.sink('siem')]);
-  await world.until('it was asked twice', () => attemptsMs.length === 2, 200_000);
+  await world.until('two attempts were made', () => attemptsMs.length === 2, 200_000);
   t.ok((attemptsMs[1] ?? 0) - (attemptsMs[0] ?? 0) >= 40_000);
   await one.stop();
 });
 
-t.test('a deposed forwarder cannot move the cursor, and its successor repeats', async (t) => {
+t.test('a deposed forwarder cannot move the cursor, and its successor redelivers', async (t) => {
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   await world.chain(5);
@@ -283,7 +283,7 @@ t.test('a deposed forwarder cannot move the cursor, and its successor repeats', 
   t.match(await world.cursor('siem'), { seq: 5 }, 'the cursor is unchanged');
   t.strictSame(receiver.seqs, upTo(9), 'the sink accepted the batch');
   receiver.behave = async () => undefined;
-  await world.until('a later term goes on', () => receiver.seqs.length === 14);
+  await world.until('the next term resumes', () => receiver.seqs.length === 14);
   t.strictSame(receiver.seqs, [...upTo(9), 6, 7, 8, 9], 'at least once');
   t.not(held, undefined);
   await one.stop();

@@ -35,7 +35,7 @@ async function record(store: Store, count: number): Promise<void> {
   }));
 }
 
-/** A store with three chain segments, a leadership term, and a sink that records `seq`. */
+/** A store with three chain segments, a lease term, and a sink that records each `seq`. */
 async function open(t: Test) {
   const dataDir = t.testdir();
   const linker = parts.store.linker as DirectLinker;
@@ -81,12 +81,12 @@ async function open(t: Test) {
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, index) => from + index);
 
-t.test('every segment is forwarded, in order, and the cursor is fenced there too', async (t) => {
+t.test('every segment is forwarded in order, and so are later records', async (t) => {
   const { store, seqs, run, status, chain } = await open(t);
   t.equal(readdirSync(chain).length, 3);
   const stop = run();
   await until('all is forwarded', () => seqs.length === 25_001);
-  await until('the cursor says so', async () => (await status())?.cursor === 25_000);
+  await until('the cursor is saved', async () => (await status())?.cursor === 25_000);
   t.strictSame(seqs, range(0, 25_000));
   await record(store, 10);
   await until('the rest is forwarded', () => seqs.length === 25_011);
@@ -109,7 +109,7 @@ t.test('a sink stalls on an archived segment it needs until the segment returns'
   archive(1);
   const stop = run();
   const failure = async () => (await status())?.lastError;
-  await until('it is said', async () => (await failure())?.code === 'records_archived');
+  await until('the error is reported', async () => (await failure())?.code === 'records_archived');
   t.match(await failure(), {
     message: /missing records 10000 to 25000, and no segment contains the first/,
   });

@@ -17,12 +17,11 @@ t.test('hashicorp/vault#5361: decisions do not wait for a sink that never respon
   await act(first, 1);
   await eventually(() => receiver.underWay === 1, 30_000, 'a hanging delivery');
   const { token } = (await first.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
-  const before = { underWay: 1, calls: receiver.calls.length };
+  const before = [1, receiver.calls.length];
   for (let index = 0; index < 50; index += 1) {
     const server = servers[index % 2]!;
     const response = await server.call('POST', '/api/v1/decisions', { token, body: REQUEST });
     t.equal(response.status, 200, response.text);
-    const { underWay, calls } = receiver;
-    t.same({ underWay, calls: calls.length }, before, 'the delivery still hangs');
+    t.same([receiver.underWay, receiver.calls.length], before, 'the delivery still hangs');
   }
 });

@@ -13,7 +13,7 @@ const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 t.comment(`seed ${SEED}`);
 const upTo = (seq: number): number[] => Array.from({ length: seq + 1 }, (_, index) => index);
 
-/** The received records, deduplicated by text, in chain order. */
+/** The texts of the received records, deduplicated, in arrival order. */
 function texts(receiver: Receiver): string[] {
   const all = receiver.batches.flatMap(({ records }) => records.map(({ text }) => text));
   return [...new Set(all)];

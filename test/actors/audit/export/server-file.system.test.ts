@@ -1,4 +1,4 @@
-/** A file sink with the file backend: torn lines, renamed files and archives. */
+/** A file sink with the file backend: its content, torn lines and renamed files. */
 import {
   appendFileSync,
   existsSync,
@@ -49,11 +49,11 @@ function seqs(path: string): number[] {
 }
 
 async function allWritten(server: HaloServer): Promise<void> {
-  const isThere = async (): Promise<boolean> => {
+  const isWritten = async (): Promise<boolean> => {
     const { json } = await server.admin('GET', '/api/v1/audit/sinks');
     return json.items[0].lagRecords === 0 && json.items[0].cursor > 0;
   };
-  await eventually(isThere, 30_000, 'everything is in the file');
+  await eventually(isWritten, 30_000, 'everything is in the file');
 }
 
 /** The chain as it is exported, without the checkpoint that the export adds. */
@@ -89,7 +89,7 @@ t.test('a line torn by a crash is truncated, and nothing is lost', async (t) => 
   t.strictSame(all, upTo(all.length - 1));
 });
 
-t.test('a file that is renamed is followed by a new one', async (t) => {
+t.test('a running server continues in a new file after log rotation', async (t) => {
   const site = open(t);
   const server = await site.start();
   await act(server, 5);

@@ -9,7 +9,7 @@ import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
 const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
 
-/** Which server holds the sink's lease, by its replica's id. */
+/** The server that holds the sink's lease. */
 async function leaderOf(site: HaloCluster, sink = 'siem'): Promise<HaloServer | undefined> {
   const alive = site.servers.filter((server) => !server.exited);
   for (const server of alive) {
@@ -129,10 +129,10 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     await allDelivered(t, site, good);
     t.equal(bad.taken.length, 0);
   }
-  const [refused, fine] = await sinksOf(b);
-  t.match(refused, { name: 'bad', cursor: -1 });
-  t.ok((refused?.lastError?.attempts ?? 0) > 1);
-  t.match(fine, { name: 'good', lastError: null });
+  const [failing, healthy] = await sinksOf(b);
+  t.match(failing, { name: 'bad', cursor: -1 });
+  t.ok((failing?.lastError?.attempts ?? 0) > 1);
+  t.match(healthy, { name: 'good', lastError: null });
   for (const server of site.servers) {
     const lag = async (): Promise<number> => metric(server, 'lag_records', 'bad');
     await eventually(async () => (await lag()) > 30, 20_000, 'the lag metric');

@@ -91,15 +91,15 @@ const manySinks = (count: number): string => {
 };
 const FILE = ['name: a', 'type: file', 'path: /a'];
 const HOOK = ['name: a', 'type: webhook', 'url: https://a.example', 'secretFile: secrets/new'];
-const WRONG: Readonly<Record<string, readonly [text: string, told: RegExp]>> = {
-  'is no YAML': ['sinks:\n  - {', /line \d: .*not valid YAML|line \d is not valid YAML/],
-  'says a key twice': ['sinks: []\nsinks: []\n', /line 2 is not valid YAML/],
+const WRONG: Readonly<Record<string, readonly [text: string, message: RegExp]>> = {
+  'is not YAML': ['sinks:\n  - {', /line \d: .*not valid YAML|line \d is not valid YAML/],
+  'has a duplicate key': ['sinks: []\nsinks: []\n', /line 2 is not valid YAML/],
   'is empty': ['', /line 1: it must be a map with a list of sinks/],
   'is a list': ['- a\n', /line 1: it must be a map with a list of sinks/],
   'has no list': ['sinks: 7\n', /line 1: sinks must be a list/],
   'lacks the sinks': ['{}\n', /line 1: sinks is missing/],
   'has an unknown field': ['sinks: []\nother: 1\n', /line 2: unknown field/],
-  'has a sink that is none': ['sinks:\n  - 7\n', /line 2: a sink must be an object/],
+  'has a sink that is not an object': ['sinks:\n  - 7\n', /line 2: a sink must be an object/],
   'has a sink without a name': [sink('type: file', 'path: /a'), /line 2: name is missing/],
   'has a name with a slash': [
     sink('name: a/b', 'type: file', 'path: /a'),
@@ -107,26 +107,26 @@ const WRONG: Readonly<Record<string, readonly [text: string, told: RegExp]>> = {
   ],
   'has another type': [sink('name: a', 'type: syslog'), /line 3: type must be file or webhook/],
   'has no path': [sink('name: a', 'type: file'), /line 2: path is missing/],
-  'has a misspelt field': [sink(...FILE, 'batchmax: 3'), /line 5: unknown field/],
-  'has a batch of none': [
+  'has a misspelled field': [sink(...FILE, 'batchmax: 3'), /line 5: unknown field/],
+  'has a batchMax of 0': [
     sink(...FILE, 'batchMax: 0'),
     /line 5: batchMax must be an integer from 1 to 1000/,
   ],
-  'has an address for a file': [sink(...FILE, 'url: https://a'), /line 5: unknown field/],
-  'has no address': [sink('name: a', 'type: webhook'), /line 2: url is missing/],
+  'has a URL for a file sink': [sink(...FILE, 'url: https://a'), /line 5: unknown field/],
+  'has no URL': [sink('name: a', 'type: webhook'), /line 2: url is missing/],
   'has a flag that is text': [
     sink(...HOOK, 'allowPrivate: "yes"'),
     /line 6: allowPrivate must be true or false/,
   ],
-  'has a password in an address': [
+  'has a password in a URL': [
     sink(...HOOK.slice(0, 2), 'url: https://u:hunter2@a.example', HOOK[3] ?? ''),
     /line 4: url must be an https URL without a user, password or fragment/,
   ],
-  'has an address that is none': [
+  'has a malformed URL': [
     sink(...HOOK.slice(0, 2), 'url: a.example', HOOK[3] ?? ''),
     /line 4: url must be an https URL/,
   ],
-  'has a name twice': [
+  'has a duplicate name': [
     `${sink(...FILE)}  - name: a\n    type: file\n    path: /b\n`,
     /line 5: duplicate sink name/,
   ],

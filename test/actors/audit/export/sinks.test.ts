@@ -130,7 +130,7 @@ t.test('a different history in the same file is not mistaken for a duplicate', a
   t.equal(readFileSync(path, 'utf8'), text(0, 9) + lines);
 });
 
-t.test('a file that is renamed or removed is followed by a new one', async (t) => {
+t.test('a new file is created after the sink’s file is renamed', async (t) => {
   const path = join(t.testdir(), 'audit.jsonl');
   const sink = fileSink(t, path);
   await sink.deliver(batch(0, 4), open);
@@ -275,12 +275,12 @@ t.test('a refused connection and an unknown host have different messages', async
 
 t.test('private addresses are rejected unless allowed', async (t) => {
   const received = await receiver(t);
-  const isRefused = { code: 'webhook_address_refused' };
+  const rejection = { code: 'webhook_address_refused' };
   const closed = { allowPrivate: false };
-  await t.rejects(webhook(received.url, closed).deliver(batch(0, 1), open), isRefused);
+  await t.rejects(webhook(received.url, closed).deliver(batch(0, 1), open), rejection);
   const local: ResolveHost = async () => [{ address: '127.0.0.1', family: 4 }];
   const named = webhook('https://inside.example/', closed, local);
-  await t.rejects(named.deliver(batch(0, 1), open), isRefused);
+  await t.rejects(named.deliver(batch(0, 1), open), rejection);
   t.equal(received.calls.length, 0, 'no request was sent');
   const privates = ['127.0.0.1', '10.1.2.3', '172.16.0.1', '192.168.1.1', '169.254.169.254'];
   const more = ['100.64.0.1', '0.0.0.0', '224.0.0.1', '255.255.255.255', '::1', '::'];

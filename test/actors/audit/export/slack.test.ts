@@ -19,7 +19,7 @@ function message(events: readonly [string, object, string?][]): any {
   return JSON.parse(slackMessage(records, URL, Date.parse(AT)) ?? 'null');
 }
 
-t.test('each event that needs a person has a link to its screen', async (t) => {
+t.test('each event that needs attention links to its console page', async (t) => {
   const budget = { budget: 'spend', subject: 'a/b', unit: 'microusd', used: 81e6, limit: 1e8 };
   const { blocks } = message([
     ['decision.made', APPROVAL],

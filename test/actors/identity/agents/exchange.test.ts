@@ -297,12 +297,12 @@ onEachBackend(
     let delegations = 0;
     const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
       const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
-      for (const { by, subject, actor, recipient, ...asked } of steps) {
+      for (const { by, subject, actor, recipient, ...requested } of steps) {
         const pick = (at: unknown) => held[by][Number(at) % held[by].length];
         const [parent, own] = [pick(subject), await cluster.token(by)];
         const form = parent
-          ? delegationForm(parent, actor === 'own' ? own : pick(actor), asked)
-          : exchangeForm(own, asked);
+          ? delegationForm(parent, actor === 'own' ? own : pick(actor), requested)
+          : exchangeForm(own, requested);
         const token = await issue(form).catch((error) => {
           assert.match(error.code, /^(exchange_rejected|invalid_scope|invalid_target)$/);
         });

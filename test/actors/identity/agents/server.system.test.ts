@@ -110,7 +110,7 @@ t.test('the token endpoint follows OAuth', async (t) => {
   t.equal(headers.get('cache-control'), 'no-store');
 });
 
-t.test('forward authentication and introspection', async (t) => {
+t.test('forward auth and introspection accept only a valid, matching token', async (t) => {
   const token = await workload('coder', { audience: TOOLS, scope: 'read' });
   const outcomes = {
     [`audience=${TOOLS}&scope=read`]: 'allowed',
@@ -174,7 +174,7 @@ t.test('a group member obtains a token, which follows the user’s linked names'
   t.equal(await authenticated(server, token), '403 agent_token_revoked');
 });
 
-t.test('decisions see the verified chain and never the caller’s', async (t) => {
+t.test('policies see the verified chain, never one that the caller supplies', async (t) => {
   const parent = await workload('planner');
   const credential = await exchanged(
     server,

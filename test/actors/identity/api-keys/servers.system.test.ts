@@ -1,4 +1,4 @@
-/** API keys on two replicas and beside the last release: what they can call, and what ends them. */
+/** API keys on two replicas and with the last release: what they can call, and what ends them. */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
@@ -35,7 +35,7 @@ async function admitted(on: HaloServer, credential: string, more = {}): Promise<
   return json.admissions[0].code ?? 'in';
 }
 
-/** The statuses of the routes that a device of the same user could call. */
+/** The distinct statuses that the token gets from routes that a device or user could call. */
 async function otherUses(on: HaloServer, token: string, id: string): Promise<number[]> {
   const calls: [string, string, object?][] = [
     ['GET', '/auth/device'],

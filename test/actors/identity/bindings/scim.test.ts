@@ -1,4 +1,4 @@
-/** A user name is bound to one SCIM identity, and a display name is no id; both backends. */
+/** A user name is bound to one SCIM identity, and a group's display name never counts as an ID. */
 
 import t from 'tap';
 import { killList } from '../../../../src/actors/control/kill-list/contract.js';

@@ -195,7 +195,7 @@ t.test('a device that requests a decision also gets Retry-After', async (t) => {
   t.match(got, { status: 503, json: { code: 'overloaded' }, headers: { 'retry-after': '3' } });
 });
 
-t.test('an allow based on a view older than a second returns stale', async (t) => {
+t.test('an allow based on a view older than a second returns 503 stale', async (t) => {
   let nowMs = 50_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   let freshSinceMs = 0;

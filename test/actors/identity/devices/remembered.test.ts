@@ -1,6 +1,6 @@
 /**
- * The HTTP threads' cache of device authentications: revalidated in batches or not at all, and
- * never stale.
+ * The HTTP threads' cache of device authentications: when an entry is revalidated, and that a stale
+ * one is never used.
  */
 import t, { type Test } from 'tap';
 import { devices, packAllowed } from '../../../../src/actors/identity/devices/contract.js';
@@ -98,7 +98,7 @@ function authenticateWith(cache: CredentialCache<string>, credential: string): P
 t.test('a cached device is only revalidated, until a change invalidates it', async (t) => {
   const forwardAuth = await openForwardAuth(t);
   const { devices } = forwardAuth.replica;
-  const acts: [name: string, refusal: string, (id: string) => Promise<unknown>][] = [
+  const changes: [name: string, errorCode: string, (id: string) => Promise<unknown>][] = [
     [
       'a revocation',
       'device_revoked',
@@ -115,7 +115,7 @@ t.test('a cached device is only revalidated, until a change invalidates it', asy
         }),
     ],
   ];
-  for (const [name, errorCode, act] of acts) {
+  for (const [name, errorCode, change] of changes) {
     const device = await enrol(forwardAuth.replica);
     const passed = `${device.id}ann`;
     t.equal(await forwardAuth.pass(device.credential), passed);
@@ -123,7 +123,7 @@ t.test('a cached device is only revalidated, until a change invalidates it', asy
     forwardAuth.asked();
     t.equal(await forwardAuth.pass(device.credential), passed);
     t.same(forwardAuth.asked(), ['stillAllowed'], 'it is not looked up again');
-    await act(device.id);
+    await change(device.id);
     t.equal(await forwardAuth.pass(device.credential), errorCode, name);
     t.same(forwardAuth.asked(), ['authenticate']);
   }

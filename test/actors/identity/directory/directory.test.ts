@@ -44,7 +44,7 @@ onEachBackend(
   WANTED,
   async (one, two, t) => {
     const device = await enroll(one.ask);
-    const neighbor = await enroll(one.ask, 'bob');
+    const bobsDevice = await enroll(one.ask, 'bob');
     const unspent = await mint(one.ask);
     t.equal(await authenticate(two.ask, device.credential), `${device.id}ann`);
     t.equal((await one.ask(directory).get('ann')).generation, 0, 'never provisioned');
@@ -56,7 +56,7 @@ onEachBackend(
     t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
     for (const { ask } of [two, one]) {
       t.equal(await authenticate(ask, device.credential), 'device_revoked');
-      t.equal(await authenticate(ask, neighbor.credential), `${neighbor.id}bob`);
+      t.equal(await authenticate(ask, bobsDevice.credential), `${bobsDevice.id}bob`);
       t.equal(await ask(devices).endedOf('ann'), 1);
       t.equal(
         await codeOf(ask(devices).enroll({ tokenDigest: unspent, ...SHAPE })),

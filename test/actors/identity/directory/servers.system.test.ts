@@ -38,47 +38,50 @@ function act(on: HaloServer, verb: string, user: string): Promise<{ status: numb
 }
 
 // Runs first: failed attempts in the other tests would block this address for a minute.
-t.test('the release before the directory rejects the devices, and keeps working', async (t) => {
-  const [newer] = halo.servers as [HaloServer];
-  const { installation } = halo;
-  const program = buildBeforeDirectory();
-  const older = await HaloServer.start(installation, halo.storage(), [], program);
-  t.teardown(() => older.stop('SIGKILL'));
-  const user = 'carl';
-  const devices = [await newer.enrol(user), await older.enrol(user)];
-  const mint = () => older.admin('POST', '/api/v1/enrollment-tokens', { user });
-  const enrollWith = ({ json }: { json: any }) =>
-    older.call('POST', '/api/v1/enroll', {
-      body: { token: json.token, name: 'laptop', platform: 'linux' },
-    });
-  const unspent = await mint();
-  await act(newer, 'deprovision', user);
-  for (const { credential } of devices) {
-    t.equal(await newer.authenticate(credential), 'device_revoked');
-    await eventually(
-      async () => (await older.authenticate(credential)) === 'device_revoked',
-      SOON_MS,
-    );
-  }
-  t.equal((await enrollWith(unspent)).status, 401, 'an earlier token is also void');
-  await enrollWith(await mint());
-  const path = `/api/v1/devices?user=${user}`;
-  await eventually(async () => {
-    const { json } = await older.admin('GET', path);
-    return json.items.length === 3 && json.items.every((one: any) => one.revokedAt !== undefined);
-  }, SOON_MS);
-
-  await act(newer, 'reinstate', user);
-  const renewed = await older.enrol(user);
-  const rotated = await newer.enrol(user);
-  const { json } = await older.admin('POST', `/api/v1/devices/${rotated.id}/rotate`, {});
-  const fresh = await halo.add();
-  for (const { credential } of [renewed, rotated, json]) {
-    for (const server of [newer, older, fresh]) {
-      t.equal(await server.authenticate(credential), 'in', 'its credentials are valid');
+t.test(
+  'a release that predates the directory rejects a deprovisioned user’s devices',
+  async (t) => {
+    const [newer] = halo.servers as [HaloServer];
+    const { installation } = halo;
+    const program = buildBeforeDirectory();
+    const older = await HaloServer.start(installation, halo.storage(), [], program);
+    t.teardown(() => older.stop('SIGKILL'));
+    const user = 'carl';
+    const devices = [await newer.enrol(user), await older.enrol(user)];
+    const mint = () => older.admin('POST', '/api/v1/enrollment-tokens', { user });
+    const enrollWith = ({ json }: { json: any }) =>
+      older.call('POST', '/api/v1/enroll', {
+        body: { token: json.token, name: 'laptop', platform: 'linux' },
+      });
+    const unspent = await mint();
+    await act(newer, 'deprovision', user);
+    for (const { credential } of devices) {
+      t.equal(await newer.authenticate(credential), 'device_revoked');
+      await eventually(
+        async () => (await older.authenticate(credential)) === 'device_revoked',
+        SOON_MS,
+      );
     }
-  }
-});
+    t.equal((await enrollWith(unspent)).status, 401, 'an earlier token is also void');
+    await enrollWith(await mint());
+    const path = `/api/v1/devices?user=${user}`;
+    await eventually(async () => {
+      const { json } = await older.admin('GET', path);
+      return json.items.length === 3 && json.items.every((one: any) => one.revokedAt !== undefined);
+    }, SOON_MS);
+
+    await act(newer, 'reinstate', user);
+    const renewed = await older.enrol(user);
+    const rotated = await newer.enrol(user);
+    const { json } = await older.admin('POST', `/api/v1/devices/${rotated.id}/rotate`, {});
+    const fresh = await halo.add();
+    for (const { credential } of [renewed, rotated, json]) {
+      for (const server of [newer, older, fresh]) {
+        t.equal(await server.authenticate(credential), 'in', 'its credentials are valid');
+      }
+    }
+  },
+);
 
 /** Authenticates a credential at that server. Returns 'in' or the error code. */
 type Check = (server: HaloServer, query?: string) => Promise<string>;
@@ -208,7 +211,7 @@ function textOf(folder: string): string {
 }
 
 for (const backend of ['files', 'PostgreSQL']) {
-  t.test(`a kill -9 before the devices are revoked allows none: ${backend}`, async (t) => {
+  t.test(`after kill -9, devices not yet revoked are still rejected: ${backend}`, async (t) => {
     const { installation, database } = halo;
     const folder = mkdtempSync(join(installation.directory, 'data-'));
     const storage = backend === 'files' ? ['--data-dir', folder] : halo.storage();

@@ -58,7 +58,7 @@ t.test('every command reports an unknown user, and still runs', async (t) => {
   t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');
 });
 
-t.test('halo user relink', async (t) => {
+t.test('halo user relink relinks one user or all, and validates its arguments', async (t) => {
   const to = ['--issuer', 'https://id.example.com', '--subject', 's1'];
   t.match((await halo('user', 'relink', 'ann', ...to, ...REASON)).out, /^identity +s1 at https:/m);
   t.match((await halo('user', 'relink', '--all', ...REASON)).out, /^relinked +1$/m);

@@ -1,4 +1,4 @@
-/** With the file backend, reports neither grow the data directory nor disturb other caches. */
+/** With the file backend, reports neither grow the data directory nor invalidate other caches. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -82,7 +82,7 @@ t.test('only a signed JWS of the pointer type with valid claims verifies', async
   }
 });
 
-t.test('a download accepts files as editors save them, up to 16 KB', async (t) => {
+t.test('a download accepts a BOM, UTF-16 and CRLF, and at most 16 KB', async (t) => {
   const jws = await pointerJws(5);
   for (const encoding of ['utf8', 'utf16le'] as const) {
     registry.serves = Buffer.from(`\uFEFF${jws}\r\n`, encoding);

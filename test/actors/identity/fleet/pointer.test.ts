@@ -45,7 +45,9 @@ async function lead(replica: BackendReplica, policy = WANTED.policy) {
   return { fetch, poller, clock, stop };
 }
 
-/** Enrolls a device that runs this digest. The result reads its posture and release. */
+/**
+ * Enrolls a device that runs this digest. Returns a function that reads its posture and release.
+ */
 async function deviceWith({ ask }: BackendReplica, releaseDigest: string) {
   const by = { type: 'admin', id: 'root' };
   const { token } = await ask(devices).mintToken({ user: 'ann', ttlSeconds: 600, by });

@@ -168,7 +168,7 @@ onEachBackend(
 );
 
 onEachBackend(
-  'counts, filters and pages, and the limit of kinds across replicas',
+  'devices are counted and filtered, and replicas share the report kind limit',
   WANTED,
   async (one, two, t) => {
     const [good, bad, silent, gone] = [

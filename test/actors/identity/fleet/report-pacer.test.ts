@@ -6,7 +6,7 @@ import {
 } from '../../../../src/actors/identity/fleet/report-pacer.js';
 import { SimulatedClock } from '../../../simulation/simulated-clock.js';
 
-t.test('steady reports proceed once per period, and a lone one immediately', async (t) => {
+t.test('steady reports are released once per period, and a single one immediately', async (t) => {
   const clock = new SimulatedClock();
   const pacer = new ReportPacer(clock);
   const startMs = clock.monotonicMs();

@@ -1,6 +1,6 @@
 /**
- * One fleet through real programs: on files, then imported into PostgreSQL with two replicas and
- * the last release. The tests run in order and share that state.
+ * One fleet on real servers: with the file backend, then imported into PostgreSQL with two replicas
+ * and the last release. The tests run in order and share that state.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -98,7 +98,7 @@ t.test('mistakes are reported with their line', async (t) => {
   for (const [text, expected] of cases) t.match(issuesOf(text), expected, text.slice(0, 70));
 });
 
-t.test('halo policy check reads the file as editors save it', async (t) => {
+t.test('halo policy check reads a file in UTF-16 with a BOM and CRLF', async (t) => {
   const directory = t.testdir();
   const check = (text: string) => {
     const saved = Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le');

@@ -65,7 +65,7 @@ async function mayPush({ ask }: BackendReplica, type: string, id: string): Promi
 const REASON = { reason: 'a release' };
 const BOSS = { by: adminParty('boss'), roles: ['approver'], ...REASON } as const;
 
-async function give({ ask }: BackendReplica, user: string): Promise<string> {
+async function grant({ ask }: BackendReplica, user: string): Promise<string> {
   const item = { kind: 'repository', item: 'payments' };
   const result = await ask(requests).create({ user, by: userParty(user), ...item, ...REASON });
   await ask(requests).approve({ id: result.request.id, ...BOSS });
@@ -80,40 +80,41 @@ onEachBackend('policies see a grant while it is active', WANTED, async (one, two
   const enrolled = await ask(devices).enroll({
     ...{ tokenDigest: digestOf(token), name: 'laptop', platform: 'linux' },
   });
-  const hers = [
+  const annsPrincipals = [
     ['User', 'Ann'],
     ['Agent', 'helper'],
     ['Device', enrolled.device.id],
   ] as const;
-  const isSeen = async (expected: string): Promise<void> => {
+  const assertDecisions = async (expected: string): Promise<void> => {
     for (const replica of [one, two]) {
-      for (const [type, id] of hers) t.equal(await mayPush(replica, type, id), expected, type);
+      for (const [type, id] of annsPrincipals)
+        t.equal(await mayPush(replica, type, id), expected, type);
       for (const id of ['builder', 'lost']) {
         t.equal(await mayPush(replica, 'Agent', id), 'no_policy_permits', id);
       }
       t.equal(await mayPush(replica, 'User', 'eve'), 'yes', 'halos.yaml grants it permanently');
     }
   };
-  await isSeen('no_policy_permits');
-  const first = await give(one, 'ann');
-  await isSeen('yes');
+  await assertDecisions('no_policy_permits');
+  const first = await grant(one, 'ann');
+  await assertDecisions('yes');
   await two.ask(requests).end({ id: first, ...BOSS });
-  await isSeen('no_policy_permits');
+  await assertDecisions('no_policy_permits');
 
-  await give(two, 'ann');
-  await isSeen('yes');
+  await grant(two, 'ann');
+  await assertDecisions('yes');
   await one.pass(3_600_000);
-  await isSeen('no_policy_permits');
+  await assertDecisions('no_policy_permits');
 
-  await give(two, 'ann');
-  await isSeen('yes');
+  await grant(two, 'ann');
+  await assertDecisions('yes');
   const left = { user: 'ann', reason: 'she left', by: adminParty('boss') };
   await one.ask(directory).deprovision(left);
   t.equal(await mayPush(two, 'User', 'ann'), 'deprovisioned:user/ann');
   t.equal(await ask(requests).endedOf('ann'), 1);
   await one.ask(directory).reinstate(left);
-  await isSeen('no_policy_permits');
-  await until('what ended by itself is recorded', async () => {
+  await assertDecisions('no_policy_permits');
+  await until('all three ends are recorded', async () => {
     const kinds = (await one.recorded()).filter(({ kind }) => kind === 'access-request.ended');
     return kinds.length === 3;
   });

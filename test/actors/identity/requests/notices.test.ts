@@ -58,9 +58,9 @@ t.test('a new webhook receives the last 30 days, and older events are dropped', 
     stop.abort();
     await Promise.all([delivery.end(), receiver.close()]);
   });
-  const isForgotten = async (): Promise<boolean> =>
+  const isDrained = async (): Promise<boolean> =>
     (await store.listDocuments(NOTICE_KIND, '', 10)).length === 0;
-  await eventually(isForgotten, 20_000, 'no pending notifications');
+  await eventually(isDrained, 20_000, 'no pending notifications');
   t.same(receiver.calls.map(({ headers }) => headers['x-halo-event-id']).sort(), [
     'req_1.approved',
     'req_29.approved',

@@ -43,7 +43,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-async function make(
+async function createRequest(
   { ask }: BackendReplica,
   changes: Partial<CreateRequest> = {},
 ): Promise<RequestView> {
@@ -56,22 +56,30 @@ function by(user: string, ...roles: DecideRequest['roles']): Omit<DecideRequest,
   return { by: userParty(user), reason: 'fine', roles: roles.length === 0 ? ['approver'] : roles };
 }
 
-async function seen({ ask }: BackendReplica, secret: string): Promise<[string, boolean]> {
+async function rolesAndCacheability(
+  { ask }: BackendReplica,
+  secret: string,
+): Promise<[string, boolean]> {
   const answer = await ask(sessions).authenticate(digestOf(secret));
   return [unpackPerson(answer).roles.join(), isCacheable(answer)];
 }
 
 onEachBackend('a role is granted temporarily, on every replica', WANTED, async (one, two, t) => {
   const { secret } = await signIn(one, 'ann');
-  const { id } = await make(one);
-  t.same(await seen(two, secret), ['', true]);
+  const { id } = await createRequest(one);
+  t.same(await rolesAndCacheability(two, secret), ['', true]);
   const approved = await two.ask(requests).approve({ id, ...by('bob') });
   t.match(approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
-  for (const replica of [one, two]) t.same(await seen(replica, secret), ['approver', true]);
+  for (const replica of [one, two])
+    t.same(await rolesAndCacheability(replica, secret), ['approver', true]);
   await one.pass(HOUR_MS - MINUTE_MS / 2);
-  t.same(await seen(one, secret), ['approver', false], 'not cached past its expiry');
+  t.same(
+    await rolesAndCacheability(one, secret),
+    ['approver', false],
+    'not cached past its expiry',
+  );
   await one.pass(MINUTE_MS / 2);
-  for (const replica of [one, two]) t.same(await seen(replica, secret), ['', true]);
+  for (const replica of [one, two]) t.same(await rolesAndCacheability(replica, secret), ['', true]);
   t.match(await one.ask(requests).get({ id }), { status: 'ended' });
 });
 
@@ -102,7 +110,7 @@ onEachBackend(
     t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
       ...{ status: 409, json: { code: 'already_decided', decision } },
     });
-    await make(one, { user: 'eve' });
+    await createRequest(one, { user: 'eve' });
     const listed = async (who: string, query = ''): Promise<unknown> =>
       (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
         ({ user }: RequestView) => user,
@@ -118,7 +126,7 @@ onEachBackend(
   'users cannot approve their own requests or grant more than they may',
   WANTED,
   async (one, two, t) => {
-    const { id } = await make(one, { item: 'admin' });
+    const { id } = await createRequest(one, { item: 'admin' });
     const { approve, deny, end } = two.ask(requests);
     t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
     t.equal(await codeOf(deny({ id, ...by('ann', 'admin') })), 'request_own');
@@ -127,12 +135,12 @@ onEachBackend(
     t.match(await approve({ id, ...by('root', 'admin') }), { isDone: true });
 
     const token = adminParty('Root');
-    const forEve = await make(one, { user: 'eve', by: token });
+    const forEve = await createRequest(one, { user: 'eve', by: token });
     const asEve = { ...by('eve'), id: forEve.id };
     t.equal(await codeOf(approve(asEve)), 'request_own', 'the grantee is not the requester');
     t.equal(await codeOf(approve({ ...asEve, by: token })), 'request_own');
     t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
-    const mistaken = await make(one, { user: 'dan', by: token });
+    const mistaken = await createRequest(one, { user: 'dan', by: token });
     const withdrawal = { id: mistaken.id, by: token, reason: 'not him' };
     t.match(
       await end(withdrawal),
@@ -140,7 +148,11 @@ onEachBackend(
       'the requester may withdraw',
     );
     t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
-    t.match(await make(two, { user: 'eve' }), { status: 'pending' }, 'a new request is allowed');
+    t.match(
+      await createRequest(two, { user: 'eve' }),
+      { status: 'pending' },
+      'a new request is allowed',
+    );
   },
 );
 
@@ -149,13 +161,13 @@ onEachBackend(
   WANTED,
   async (one, _two, t) => {
     const requestAccess = (changes: Partial<CreateRequest>): Promise<unknown> =>
-      codeOf(make(one, changes));
+      codeOf(createRequest(one, changes));
     t.equal(await requestAccess({ item: 'auditor' }), 'request_not_listed');
     t.equal(await requestAccess({ kind: 'Role' }), 'request_not_listed');
     t.equal(await requestAccess({ seconds: 3601 }), 'request_too_long');
     const payments = { kind: 'repository', item: 'payments' };
-    t.match(await make(one, payments), { seconds: 60 }, 'the default is capped');
-    const { id } = await make(one, { item: 'admin', seconds: 7200 });
+    t.match(await createRequest(one, payments), { seconds: 60 }, 'the default is capped');
+    const { id } = await createRequest(one, { item: 'admin', seconds: 7200 });
     const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
     const changed = await one.another(shorter);
     const approve = { id, ...by('bob', 'admin') };
@@ -170,14 +182,14 @@ onEachBackend(
   'undecided requests expire, and a deprovisioned user’s requests end',
   WANTED,
   async (one, two, t) => {
-    const { id } = await make(one);
-    const out = await make(one, { user: 'eve' });
-    const given = await make(one, { user: 'eve', item: 'admin' });
+    const { id } = await createRequest(one);
+    const out = await createRequest(one, { user: 'eve' });
+    const given = await createRequest(one, { user: 'eve', item: 'admin' });
     await one.ask(requests).approve({ id: given.id, ...by('bob', 'admin') });
     const left = { user: 'eve', reason: 'she left', by: adminParty('root') };
     await two.ask(directory).deprovision(left);
     t.equal(await one.ask(requests).endedOf('eve'), 2);
-    t.equal(await codeOf(make(one, { user: 'eve' })), 'user_inactive');
+    t.equal(await codeOf(createRequest(one, { user: 'eve' })), 'user_inactive');
     await two.ask(directory).reinstate(left);
     for (const one of [out, given]) {
       t.match(await two.ask(requests).get({ id: one.id }), { status: 'ended' });
@@ -195,7 +207,7 @@ onEachBackend(
   'requiring the directory suspends a grant without ending it',
   WANTED,
   async (one, two, t) => {
-    const { id } = await make(one);
+    const { id } = await createRequest(one);
     await one.ask(requests).approve({ id, ...by('bob') });
     const require = (isRequired: boolean): Promise<unknown> =>
       two.ask(directory).require({ isRequired, by: adminParty('root') });
@@ -208,9 +220,9 @@ onEachBackend(
 );
 
 onEachBackend('long-finished requests are no longer replayed', WANTED, async (one, _two, t) => {
-  const first = await make(one);
+  const first = await createRequest(one);
   await one.ask(requests).deny({ id: first.id, ...by('bob') });
-  const kept = await make(one);
+  const kept = await createRequest(one);
   await one.pass(30 * DAY_MS);
   const records = async (): Promise<number> => {
     const keys = new Set<string | null>();
@@ -219,7 +231,7 @@ onEachBackend('long-finished requests are no longer replayed', WANTED, async (on
     });
     return keys.size;
   };
-  await make(one, { item: 'admin' });
+  await createRequest(one, { item: 'admin' });
   t.equal(await records(), 2, 'the new request reuses the slot');
   t.equal(await codeOf(one.ask(requests).get({ id: first.id })), 'request_unknown');
   t.match(await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
@@ -271,7 +283,7 @@ onEachBackend(
   UNRECORDED,
   async (one, two, t) => {
     BROKEN.isBroken = true;
-    const { id } = await make(one);
+    const { id } = await createRequest(one);
     const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });
     t.equal(await codeOf(approve()), 'internal_error');
     for (const { ask } of [one, two])

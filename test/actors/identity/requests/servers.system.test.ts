@@ -41,7 +41,7 @@ t.before(async () => {
   appendFileSync(halo.installation.tokenFile, `boss:approver:${APPROVER_TOKEN}\n`);
   const isKnown = async (server: HaloServer): Promise<boolean> =>
     (await server.call('GET', '/api/v1/requests', { token: APPROVER_TOKEN })).status === 200;
-  // Poll slowly: ten attempts a minute with an unknown token are rate limited.
+  // Poll slowly: more than ten attempts a minute with an unknown token are rate limited.
   for (const server of halo.servers) while (!(await isKnown(server))) await pause(1_000);
 });
 t.teardown(() => Promise.all([halo?.stop(), receiver?.close()]));
@@ -70,10 +70,10 @@ t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) 
   const [one, two, three] = halo.servers as [HaloServer, HaloServer, HaloServer];
   for (const item of ITEMS) {
     const attempts = await Promise.all([requestAccess(one, item), requestAccess(two, item)]);
-    const [made, refused] = attempts.sort((first, second) => first.status - second.status);
-    t.equal(made?.status, 201);
-    const { id } = made?.json ?? {};
-    t.match(refused, { status: 409, json: { code: 'request_pending', id } });
+    const [created, duplicate] = attempts.sort((first, second) => first.status - second.status);
+    t.equal(created?.status, 201);
+    const { id } = created?.json ?? {};
+    t.match(duplicate, { status: 409, json: { code: 'request_pending', id } });
     const words = Array.from({ length: 20 }, (_, at) => (at % 2 === 0 ? 'approve' : 'deny'));
     const replicas = [one, two, three];
     const responses = await Promise.all(
@@ -130,7 +130,7 @@ t.test('a role applies on every replica from its approval to its end', async (t)
   const rolesAt = async (server: HaloServer): Promise<string | null> =>
     (await checkSession(server.url, secret)).headers.get('x-halo-roles');
   /** Repeats the check, so that every HTTP thread caches the session. */
-  const isEverywhere = async (expected: string): Promise<void> => {
+  const assertEverywhere = async (expected: string): Promise<void> => {
     for (const server of halo.servers) {
       for (let times = 0; times < 5; times += 1) t.equal(await rolesAt(server), expected);
     }
@@ -142,21 +142,21 @@ t.test('a role applies on every replica from its approval to its end', async (t)
     t.equal((await decide(two, id, 'approve')).status, 200);
     return id;
   };
-  await isEverywhere('');
+  await assertEverywhere('');
   const id = await give(600);
-  await isEverywhere('viewer');
+  await assertEverywhere('viewer');
   t.equal((await decide(one, id, 'end')).status, 200);
-  await isEverywhere('');
+  await assertEverywhere('');
   const approvedMs = Date.now();
   const short = await give(3);
   t.equal(await rolesAt(one), 'viewer');
   await eventually(async () => (await rolesAt(one)) === '', SOON_MS);
   t.ok(Date.now() - approvedMs >= 3_000);
   await eventually(() => eventsOf(receiver.taken, short).length === 2, SOON_MS, 'the end event');
-  await isEverywhere('');
+  await assertEverywhere('');
 });
 
-t.test('an end names the grant that continues the access', async (t) => {
+t.test('an ended event names another grant that continues the access', async (t) => {
   const [one] = halo.servers as [HaloServer];
   const ids: string[] = [];
   for (const item of ['ledger', 'ledger', 'website']) {

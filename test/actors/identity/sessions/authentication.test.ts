@@ -187,7 +187,7 @@ t.test('only a few of very many cookies are looked up', async (t) => {
   t.equal(sessions.kinds().length, 8);
 });
 
-t.test('a slow lookup for one cookie is not followed by others', async (t) => {
+t.test('after a slow lookup for one cookie, the others are not tried', async (t) => {
   let nowMs = 50_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
   const sessions = new ScriptedSessions();
@@ -361,7 +361,7 @@ t.test('no original URL can inject a header into the sign-in redirect', async (t
   }
 });
 
-t.test('an allow based on a view that is too old returns stale', async (t) => {
+t.test('an allow based on an outdated view returns 503 stale', async (t) => {
   const { sessions, get } = await open(t);
   const secret = sessions.signIn();
   const respond = sessions.respond;
@@ -374,7 +374,7 @@ t.test('an allow based on a view that is too old returns stale', async (t) => {
   t.equal(response.headers['x-halo-user'], undefined);
 });
 
-t.test('a mistyped restriction allows no one', async (t) => {
+t.test('a mistyped query parameter rejects every request', async (t) => {
   const { sessions, get } = await open(t);
   const cookie = `__Host-halo_session=${sessions.signIn({ groups: ['staff'] })}`;
   for (const query of [

@@ -13,7 +13,7 @@ import {
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 4);
 const PEOPLE = 5;
-/** Every nth round kills a replica, which costs starting another. */
+/** Only every nth round kills a replica, because starting its replacement is slow. */
 const KILL_EVERY = 4;
 const HOME = 'https://halo.example.com';
 const REASON = { reason: 'as a test wants it' };
@@ -32,12 +32,12 @@ const anyOf = <T>(all: readonly T[]): T => all[Math.floor(random.fraction() * al
 
 type Ask = (server: HaloServer) => Promise<HaloResponse>;
 
-/** Retries a lost connection, which a killed replica causes. A surviving one must not fail. */
+/** Retries after a lost connection, which a killed replica causes. Throws on any 5xx response. */
 async function settled(ask: Ask, servers: () => readonly HaloServer[]): Promise<HaloResponse> {
   for (let attempt = 0; attempt < 200; attempt += 1) {
-    const respond = await ask(anyOf(servers())).catch(() => undefined);
-    if (respond !== undefined && respond.status >= 500) throw new Error(respond.text);
-    if (respond !== undefined) return respond;
+    const response = await ask(anyOf(servers())).catch(() => undefined);
+    if (response !== undefined && response.status >= 500) throw new Error(response.text);
+    if (response !== undefined) return response;
     await pause(50);
   }
   throw new Error('no replica answers');

@@ -68,12 +68,12 @@ onEachBackend(
     const {
       session,
       secret,
-      neighbourSecret = '',
+      siblingSecret = '',
     } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
     const known = await two.ask(sessions).authenticate(digestOf(secret));
     const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
     t.same(unpackPerson(known), { ...person, isNeighbor: false });
-    const neighbor = await two.ask(sessions).authenticate(digestOf(neighbourSecret));
+    const neighbor = await two.ask(sessions).authenticate(digestOf(siblingSecret));
     t.same(unpackPerson(neighbor), { ...person, isNeighbor: true });
     t.equal(await userOrError(two.ask, 'halo_session_unknown'), 'session_over');
 
@@ -253,6 +253,6 @@ t.test('HTTP threads are notified when the role settings change', async (t) => {
   });
   await host.open();
   settings.accept({ digest: 'another', files: { 'roles.yaml': { ...rolesFile.absent } } });
-  await until('the news', () => broadcasts.length > 0);
+  await until('the broadcast', () => broadcasts.length > 0);
   t.same(broadcasts, [{ credentials: 'all' }], 'cached roles are invalidated');
 });

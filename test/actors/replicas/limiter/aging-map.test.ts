@@ -52,7 +52,7 @@ t.test('removed entries do not accumulate in the queue', (t) => {
   t.end();
 });
 
-t.test('a full map costs no more than an empty one', (t) => {
+t.test('eviction from a full map stays cheap', (t) => {
   const budget = new LocalBudget();
   const before = process.cpuUsage();
   for (let i = 0; i < TRACKED_MAX * 4; i += 1) budget.fail(`device/${i}`, i / 1_000);

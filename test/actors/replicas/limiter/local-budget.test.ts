@@ -8,7 +8,7 @@ import {
 } from '../../../../src/actors/replicas/limiter/state.js';
 
 /** Fails often enough to be blocked. */
-function useUp(budget: LocalBudget, key: string, nowMs: number): void {
+function exhaust(budget: LocalBudget, key: string, nowMs: number): void {
   for (let i = 0; i < FAILURE_BURST; i += 1) budget.fail(key, nowMs);
 }
 
@@ -50,7 +50,7 @@ t.test('blocking again does not extend a block', (t) => {
 t.test('expired entries are removed', (t) => {
   const budget = new LocalBudget();
   budget.fail('a', 0);
-  useUp(budget, 'b', 10);
+  exhaust(budget, 'b', 10);
   budget.fail('c', 20);
   t.match(budget, { tracked: 3, blocked: 1 });
   budget.forgetEnded(FAILURE_WINDOW_MS);
@@ -65,7 +65,7 @@ t.test('expired entries are removed', (t) => {
 t.test('when full, the oldest unblocked entry is evicted first', (t) => {
   const budget = new LocalBudget(4);
   budget.fail('old', 0);
-  useUp(budget, 'blocked', 1);
+  exhaust(budget, 'blocked', 1);
   for (let i = 1; i < FAILURE_BURST - 1; i += 1) budget.fail('close', 2);
   budget.fail('close', 2);
   for (let i = 0; i < 100; i += 1) budget.fail(`x${i}`, 3 + i);

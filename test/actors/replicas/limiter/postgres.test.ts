@@ -19,7 +19,7 @@ const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
 const ADDRESS = '2001:db8::/64';
-/** Stretches timeouts while `isPatient`, so that a busy machine is not taken for an outage. */
+/** Stretches timeouts while `isPatient`, so that a busy machine is not mistaken for an outage. */
 const patientWhile = (isPatient: () => boolean): Clock => ({
   ...systemClock,
   schedule: (callback, delayMs) =>

@@ -43,7 +43,7 @@ async function signIn(ask: Ask, groups: readonly string[]): Promise<string> {
 }
 
 onEachBackend(
-  'the directory decides membership of the groups that it knows',
+  'SCIM membership overrides sign-in claims for the groups that SCIM manages',
   WANTED,
   async (one, two, t) => {
     const service = one.ask(directory);

@@ -200,7 +200,7 @@ t.test('OneLogin: a single email instead of a list, and member filters', async (
   t.equal(suspended.json.active, false);
 });
 
-t.test('a validator finds every schema, by its id as well', async (t) => {
+t.test('every schema is listed, and can be fetched by its ID', async (t) => {
   const { json } = await scim('GET', '/Schemas');
   t.match(json, { schemas: [LIST], totalResults: 3 });
   for (const one of json.Resources) {

@@ -37,7 +37,7 @@ async function userStatus(userName: string): Promise<any> {
   return response.json();
 }
 
-t.test('all ways to deactivate a user are equivalent and return a receipt', async (t) => {
+t.test('all ways to deactivate a user are equivalent, and show in the user’s status', async (t) => {
   const ways: Readonly<Record<string, (one: any) => ReturnType<Scim>>> = {
     'Entra’s text': ({ id }) =>
       patch(`/Users/${id}`, { op: 'Replace', path: 'active', value: 'False' }),
@@ -181,7 +181,7 @@ t.test('members are added and removed independently of each other', async (t) =>
     );
   };
   const value = [{ $ref: null, value: a.id }];
-  await change('Entra takes one out', [b], { op: 'Remove', path: 'members', value });
+  await change('Entra removes one', [b], { op: 'Remove', path: 'members', value });
   const out = { op: 'remove', path: `members[value eq "${b.id}"]` };
   await change('Okta changes two at once', [c], out, {
     ...{ op: 'add', path: 'members', value: [{ value: c.id, display: 'C' }] },
@@ -217,7 +217,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   t.equal((await scim('GET', `/Groups?${both}`)).json.totalResults, 1);
   await scim('DELETE', `/Users/${a.id}`);
   t.same(await namesOf(), [], 'a deleted user is in no group');
-  await change('who is gone can be taken out', [], { op: 'Remove', path: 'members', value });
+  await change('a deleted user can be removed', [], { op: 'Remove', path: 'members', value });
   t.equal((await scim('DELETE', path)).status, 204);
   t.equal((await scim('GET', path)).status, 404);
 });
@@ -231,12 +231,12 @@ t.test('invalid requests get SCIM error responses', async (t) => {
     return { op: 'add', path: 'emails', value: `ann-${at}@example.com` };
   });
   const cases: readonly (readonly [string, number, string | undefined, ReturnType<Scim>])[] = [
-    ['somebody twice', 409, 'uniqueness', scim('POST', '/Users', { userName: ` ${userName} ` })],
+    ['a duplicate user', 409, 'uniqueness', scim('POST', '/Users', { userName: ` ${userName} ` })],
     ['nobody', 400, 'invalidValue', scim('POST', '/Users', { active: true })],
     ['an id', 400, 'mutability', op('id', 'x')],
     ['a prototype', 400, 'invalidPath', op('__proto__.x', 'y')],
-    ['no truth value', 400, 'invalidValue', op('active', 'maybe')],
-    ['addresses without end', 400, 'invalidValue', patch(path, ...addresses)],
+    ['not a boolean', 400, 'invalidValue', op('active', 'maybe')],
+    ['too many addresses', 400, 'invalidValue', patch(path, ...addresses)],
     ['an unknown id', 404, undefined, scim('GET', '/Users/nobody')],
     ['an unknown path', 404, undefined, scim('GET', '/Persons')],
     ['another method', 405, undefined, scim('POST', path, {})],

@@ -34,9 +34,9 @@ t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   );
   const created = responses.filter(({ status }) => status === 201);
   t.equal(created.length, 1);
-  const refused = responses.filter(({ status }) => status === 409);
-  t.equal(refused.length, 49);
-  t.ok(refused.every(({ json }) => json.scimType === 'uniqueness'));
+  const rejected = responses.filter(({ status }) => status === 409);
+  t.equal(rejected.length, 49);
+  t.ok(rejected.every(({ json }) => json.scimType === 'uniqueness'));
   const found = await services[2]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
   t.same(
     found.json.Resources.map(({ id }: any) => id),
@@ -100,8 +100,8 @@ t.test('a valid token works from a rate-limited address, and can be replaced', a
   const nextUser = scimAt(server.url, next);
   await eventually(async () => (await nextUser('GET', '/Users')).status === 200, SOON_MS);
   t.equal((await services[0]('GET', '/Users')).status, 200);
-  const refused = await services[0]('POST', '/Users', { userName: 'eve' });
-  t.equal(refused.status, 403, 'viewers are read-only');
+  const rejected = await services[0]('POST', '/Users', { userName: 'eve' });
+  t.equal(rejected.status, 403, 'viewers are read-only');
   writeFileSync(tokenFile, `okta:${TOKEN}\n`);
   await eventually(async () => (await nextUser('GET', '/Users')).status !== 200, SOON_MS);
 });

@@ -42,7 +42,7 @@ function change(ask: Ask, id: string, changes: PersonChange): Promise<{ active: 
   return ask(directory).changePerson({ id, change: changes, by: BY });
 }
 
-onEachBackend('a changed user name is another user', WANTED, async (one, two, t) => {
+onEachBackend('a rename deprovisions the old user name', WANTED, async (one, two, t) => {
   const { id } = await create(one.ask, 'ann');
   const old = await enroll(one.ask, 'ann');
   await change(one.ask, id, { userName: 'ANN' });

@@ -28,7 +28,7 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
   ] as const) {
     t.equal(returnAddress(requested, 'example.com'), leadsTo, requested);
   }
-  for (const call of [
+  for (const unsafe of [
     undefined,
     '',
     'a',
@@ -59,7 +59,7 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
     '/x/../auth/logout',
     `/${'a'.repeat(2_000)}`,
   ]) {
-    t.equal(returnAddress(call, 'example.com'), '/', JSON.stringify(call));
+    t.equal(returnAddress(unsafe, 'example.com'), '/', JSON.stringify(unsafe));
   }
   t.equal(returnAddress('https://grafana.example.com', null), '/', 'sibling hosts are not allowed');
   t.end();
@@ -142,7 +142,7 @@ t.test('user and groups come in the forms that providers send', (t) => {
   t.end();
 });
 
-t.test('a secret file is read as editors save it, and mistakes are named', async (t) => {
+t.test('a secret file may have a BOM or CRLF, and errors never quote the secret', async (t) => {
   const file = join(t.testdir(), 'secret');
   for (const text of ['#a;b~C', '#a;b~C\n', '\uFEFF#a;b~C\r\n\r\n', '  #a;b~C  ']) {
     writeFileSync(file, text);
@@ -156,7 +156,7 @@ t.test('a secret file is read as editors save it, and mistakes are named', async
     ['"hunter2"', /quotes/],
   ] as const) {
     writeFileSync(file, text);
-    const error = await readClientSecret(file).catch((refused: Error) => refused);
+    const error = await readClientSecret(file).catch((thrown: Error) => thrown);
     t.match(String(error), why);
     t.notMatch(String(error), 'hunter2');
   }
@@ -171,7 +171,7 @@ function read(line: string, listen = '127.0.0.1'): SignInOptions {
   return readSignInOptions(given, { dev: true, listen: { host: listen, port: 1 } });
 }
 
-t.test('conflicting options are rejected with the fix', (t) => {
+t.test('invalid or conflicting options are rejected with a suggested fix', (t) => {
   const provider = '--oidc-issuer https://a.example --oidc-client-id h';
   const here = '--public-url https://halo.example.com';
   for (const [line, expectedMessage] of [

@@ -92,7 +92,7 @@ t.test('an ID token signed with another key is rejected', async (t) => {
   t.equal(await userOf(ann), undefined);
 });
 
-t.test('the client secret uses the provider’s method and can be replaced', async (t) => {
+t.test('the client secret is sent as the provider expects, and can be rotated', async (t) => {
   const authentication = 'client_secret_post' as const;
   const found = await startSignIn(t, { provider: { authentication } });
   const { browser, fronts } = found;
@@ -118,7 +118,7 @@ function watchedSessions(t: Test): {
   t.teardown(() => shared.close());
   const real = shared.refOf('sessions');
   const watched = {
-    signingIn: async (_asked: SignIn): Promise<void> => undefined,
+    signingIn: async (_signIn: SignIn): Promise<void> => undefined,
     sessions: {
       ask: (kind, payload, ...rest) => {
         const ready = kind === 'signIn' ? watched.signingIn(payload as SignIn) : undefined;
@@ -164,8 +164,8 @@ t.test('logout tokens in current and older formats are accepted', async (t) => {
   const iat = Math.floor(Date.now() / 1_000);
   const claims = { iss: provider.issuer, aud: CLIENT_ID, iat, jti: 'a', events: EVENTS };
   for (const [style, names] of Object.entries({
-    'Keycloak 23.0.3, without an end': () => ({ sub: 'ann', sid: session }),
-    'Ory Hydra, without a person': () => ({ sid: session, exp: iat + 120 }),
+    'Keycloak 23.0.3, without exp': () => ({ sub: 'ann', sid: session }),
+    'Ory Hydra, without sub': () => ({ sid: session, exp: iat + 120 }),
     'for several clients': () => ({ sid: session, aud: [CLIENT_ID, 'other'] }),
   })) {
     const ann = browser();

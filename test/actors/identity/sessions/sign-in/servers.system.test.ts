@@ -36,7 +36,7 @@ async function responseToHalves(port: number): Promise<string> {
   return answer.toString('latin1');
 }
 
-t.test('a sign-in can span replicas, and its end applies on all', async (t) => {
+t.test('a sign-in can span replicas, and a sign-out applies on all of them', async (t) => {
   const provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
   const cluster = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
@@ -60,8 +60,8 @@ t.test('a sign-in can span replicas, and its end applies on all', async (t) => {
   t.match(new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
   t.same(await signedIn(two), []);
   const proxied = { 'x-forwarded-uri': '/healthz?a=b&c' };
-  const question = `${HOME}/api/v1/auth/session?login=redirect`;
-  const sent = await ann.open(question, { headers: proxied, until: provider.issuer });
+  const forwardAuthUrl = `${HOME}/api/v1/auth/session?login=redirect`;
+  const sent = await ann.open(forwardAuthUrl, { headers: proxied, until: provider.issuer });
   t.equal(sent.trail[1], `${HOME}/auth/login?return=%2Fhealthz%3Fa%3Db%26c`);
   t.equal((await ann.open(sent.trail[1] ?? '')).url, `${HOME}/healthz?a=b&c`);
   t.notMatch(one?.output, CLIENT_SECRET);
@@ -123,7 +123,7 @@ t.test('a stopped database signs no user out', async (t) => {
     t.match(headers, { 'x-halo-user': `${name}@example.com` });
   }
   const again = await late.open(unfinished);
-  t.comment(`the sign-in that the outage met: ${again.status}`);
+  t.comment(`the sign-in that the outage interrupted: ${again.status}`);
   // Only reads have been retried so far: the connections for writes may still be recovering.
   let status = 0;
   await eventually(async () => {

@@ -163,9 +163,9 @@ t.test('a rejected user can sign in with another account', async (t) => {
   const sent = { headers, body: JSON.stringify(reason) };
   t.equal((await call(fronts[0]?.url ?? '', 'POST', path, sent)).status, 200);
   const person = browser();
-  const refused = await person.open(`${LOGIN}?return=/healthz`);
-  t.match(refused, { status: 403, text: 'Sign in with another account' });
-  const [, link = ''] = /href="([^"]+)"/.exec(refused.text) ?? [];
+  const rejected = await person.open(`${LOGIN}?return=/healthz`);
+  t.match(rejected, { status: 403, text: 'Sign in with another account' });
+  const [, link = ''] = /href="([^"]+)"/.exec(rejected.text) ?? [];
   const address = new URL(link.replaceAll('&amp;', '&'), HOME).href;
   const result = await person.open(address, { until: `${provider.issuer}/auth?` });
   t.equal(new URL(result.url).searchParams.get('prompt'), 'login', 'it forces a new login');
@@ -178,8 +178,8 @@ t.test('a sign-out ends the session here and at the provider', async (t) => {
   const secret = ann.cookie(SESSION_COOKIE) ?? '';
   const cross = [{}, { 'sec-fetch-site': 'cross-site' }, { origin: 'https://other.example' }];
   for (const headers of cross) {
-    const refused = await ann.open(`${HOME}/auth/logout`, { method: 'POST', headers });
-    t.equal(refused.status, 403, JSON.stringify(headers));
+    const rejected = await ann.open(`${HOME}/auth/logout`, { method: 'POST', headers });
+    t.equal(rejected.status, 403, JSON.stringify(headers));
   }
   t.equal(await userOf(ann), 'ann@example.com');
   const page = await ann.open(`${HOME}/auth/logout`, {
