@@ -8,7 +8,7 @@ export const PAUSE_MIN_MS = 250;
 /** All gateways reconnect to a recovered server within this time. */
 export const PAUSE_MAX_MS = 15_000;
 /** A rejected token is retried rarely enough not to count as a brute-force attempt. */
-export const REFUSED_PAUSE_MS = 60_000;
+export const REJECTED_PAUSE_MS = 60_000;
 /** Caps the delay that a server can request. */
 const SERVER_DELAY_MAX_MS = 60_000;
 /** One heartbeat period. A connection that lasts this long resets the backoff. */
@@ -26,7 +26,7 @@ export class ReconnectPause {
   /** 50-100% of the backoff, or the delay that the server requested plus jitter. */
   nextMs(failure: { readonly isRejected?: boolean; readonly serverDelayMs?: number } = {}): number {
     const jitter = 0.5 + this.random.fraction() / 2;
-    if (failure.isRejected === true) return REFUSED_PAUSE_MS * (0.5 + jitter);
+    if (failure.isRejected === true) return REJECTED_PAUSE_MS * (0.5 + jitter);
     const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: PAUSE_MAX_MS };
     const ownMs = backoffMs(this.failures, bounds) * jitter;
     if (failure.serverDelayMs === undefined) return ownMs;

@@ -7,7 +7,7 @@ export const EXIT_FAILED = 1;
 /** The command line or environment is invalid, so nothing was attempted. */
 export const EXIT_USAGE = 2;
 /** Stopped to protect data: schema mismatch, locked data directory or failed audit verification. */
-export const EXIT_REFUSED = 3;
+export const EXIT_REJECTED = 3;
 
 const DATA_PROTECTION_CODES = new Set([
   'directory_held',
@@ -25,7 +25,7 @@ export function exitCodeOf(error: unknown): number {
   if (!(error instanceof CodedError)) return EXIT_FAILED;
   // Options that conflict only given what is detected at runtime, such as the core count.
   if (error.code === 'usage') return EXIT_USAGE;
-  return DATA_PROTECTION_CODES.has(error.code) ? EXIT_REFUSED : EXIT_FAILED;
+  return DATA_PROTECTION_CODES.has(error.code) ? EXIT_REJECTED : EXIT_FAILED;
 }
 
 /**

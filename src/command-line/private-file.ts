@@ -16,7 +16,7 @@ const SECRET_FILE_BYTES_MAX = 1_048_576;
  * Reads the file, or creates it from `content` with mode 0600 (0700 for a missing directory). If
  * several processes race to create it, all of them get the winner's text.
  */
-export async function readOrMakePrivateFile(
+export async function readOrCreatePrivateFile(
   path: string,
   content: () => string,
   random: Random,

@@ -11,7 +11,7 @@ import { systemRandom } from '../runtime/random.js';
 import { type CommandSpec, Offline } from './command.js';
 import { UsageError } from './exit-codes.js';
 import { parsePath } from './option-values.js';
-import { readOrMakePrivateFile, readText, whyUnreadable } from './private-file.js';
+import { readOrCreatePrivateFile, readText, whyUnreadable } from './private-file.js';
 
 export async function readPrivateKey(path: string): Promise<KeyObject> {
   const pem = await readText(path).catch((error: unknown) => {
@@ -47,7 +47,7 @@ export function keygenCommand(where: string): CommandSpec {
       new Offline(async (output) => {
         const path = parsePath('<file>', file);
         const pem = signingKeyPem(() => generateKeyPairSync('ed25519'));
-        const created = (await readOrMakePrivateFile(path, () => pem, systemRandom)) === pem;
+        const created = (await readOrCreatePrivateFile(path, () => pem, systemRandom)) === pem;
         const key = publicKeyOf(await readPrivateKey(path));
         if (!created) output.err(`halo: ${file} already exists and was not changed\n`);
         output.err(`halo: add this public key to ${where}\n`);

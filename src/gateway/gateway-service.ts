@@ -22,7 +22,7 @@ import type { GatewayOptions } from './options.js';
 
 /** One thread. It starts without a server, and is ready once it has the kill list. */
 export class GatewayService implements Service {
-  readonly endless = false;
+  readonly hasLiveHttpThread = false;
   readonly fatal: Promise<string>;
   /** Empty until `start` resolves. */
   url = '';

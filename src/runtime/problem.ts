@@ -40,10 +40,10 @@ export function problems<Code extends string>(
 }
 
 /** The problem as a `Failure` to return. `detail` reaches the caller, so it holds no secret. */
-export function refusal(problem: Problem, detail = problem.detail): Failure {
+export function problemFailure(problem: Problem, detail = problem.detail): Failure {
   return failure(problem.code, detail, problem.retryAfterSeconds);
 }
 
-export function refused(problem: Problem, detail = problem.detail): CodedError {
-  return toError(refusal(problem, detail));
+export function problemError(problem: Problem, detail = problem.detail): CodedError {
+  return toError(problemFailure(problem, detail));
 }

@@ -6,7 +6,7 @@
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, readOrMakePrivateFile, readText } from '../command-line/private-file.js';
+import { hasCode, readOrCreatePrivateFile, readText } from '../command-line/private-file.js';
 import { ROLES } from '../credentials/roles.js';
 import { digestOf, mintSecret, type SecretKind } from '../credentials/secrets.js';
 import type { AdminToken } from '../http/callers/authorization.js';
@@ -163,7 +163,7 @@ async function makeIfMissing(path: string, kind: SecretKind, random: Random): Pr
     if (!hasCode(error, 'ENOENT')) throw error;
   }
   const content = (): string => `${mintSecret(kind, random)}\n`;
-  await readOrMakePrivateFile(path, content, random);
+  await readOrCreatePrivateFile(path, content, random);
 }
 
 interface ReadTokens {

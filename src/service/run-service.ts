@@ -25,7 +25,7 @@ export interface Service {
   /** Resolves with the reason when the process must end. */
   readonly fatal: Promise<string>;
   /** Whether an HTTP thread is still running, in which case `process.exit` would abort. */
-  readonly endless: boolean;
+  readonly hasLiveHttpThread: boolean;
   /** Resolves once the service is listening. Throws `CodedError`. */
   start(): Promise<void>;
   /** Shuts down in order, within the grace period. */
@@ -84,7 +84,7 @@ export async function runService(
 /** Forces an exit if a thread still keeps the process alive after `EXIT_RESERVE_MS`. */
 function scheduleExit(exitCode: number, server: Service, log: Log): number {
   systemClock.schedule(() => {
-    if (server.endless) kill(log, 'An HTTP thread did not stop.');
+    if (server.hasLiveHttpThread) kill(log, 'An HTTP thread did not stop.');
     else process.exit(exitCode);
   }, EXIT_RESERVE_MS);
   return exitCode;

@@ -63,7 +63,7 @@ export abstract class ThreadedService<
     });
   }
 
-  get endless(): boolean {
+  get hasLiveHttpThread(): boolean {
     return this.supervisor?.hasUnterminableThread === true;
   }
 

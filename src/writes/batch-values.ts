@@ -40,7 +40,7 @@ export class BatchValues {
   }
 
   /** Stores the response for a repeat of the call. Does nothing without an `Idempotency-Key`. */
-  remember(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
+  storeAnswer(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
     if (!idempotency) return;
     const key = idempotencyKvKey(idempotency);
     const row = { bodyHmac: idempotency.bodyHmac, answer, ...(ref === undefined ? {} : { ref }) };

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import type { Party } from '../audit-format/event.js';
 import type { WriteAsk } from '../runtime/actors/actor.js';
 import type { CodedError, Failure } from '../runtime/failure.js';
-import { refusal, refused } from '../runtime/problem.js';
+import { problemError, problemFailure } from '../runtime/problem.js';
 import type { KvChange, KvEntry } from '../storage/store.js';
 import { idempotencyProblems } from './idempotency-problems.js';
 
@@ -67,7 +67,7 @@ export function stillInProgress(ask: WriteAsk, running: readonly WriteAsk[]): Fa
   const isOwn = (other: Idempotency | undefined): boolean =>
     other?.call === own.call && other.principal === own.principal;
   if (!running.map(idempotencyIn).some(isOwn)) return undefined;
-  return refusal(idempotencyProblems.idempotency_in_progress);
+  return problemFailure(idempotencyProblems.idempotency_in_progress);
 }
 
 function idempotencyIn(ask: WriteAsk): Idempotency | undefined {
@@ -85,7 +85,7 @@ export function storedAnswer<Answer>(
   if (!entry) return undefined;
   const row = JSON.parse(entry.value) as IdempotencyRow<Answer>;
   if (row.bodyHmac !== idempotency.bodyHmac) {
-    throw refused(idempotencyProblems.idempotency_mismatch);
+    throw problemError(idempotencyProblems.idempotency_mismatch);
   }
   if (row.superseded) throw superseded();
   return row.answer;
@@ -93,7 +93,7 @@ export function storedAnswer<Answer>(
 
 /** The error for a repeated call whose result was used, was replaced or has expired. */
 export function superseded(): CodedError {
-  return refused(idempotencyProblems.replay_superseded);
+  return problemError(idempotencyProblems.replay_superseded);
 }
 
 /**

@@ -39,7 +39,7 @@ export interface StreamEnvironment {
 }
 
 /** For an actor with a settings file in the policy directory. */
-export interface SettledEnvironment extends StreamEnvironment {
+export interface SettingsEnvironment extends StreamEnvironment {
   readonly settings: AcceptedSettings;
 }
 

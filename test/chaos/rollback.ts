@@ -85,7 +85,7 @@ async function startRollout(server: HaloServer, releases: ReleaseStage): Promise
   const candidate = `v${releases.rollouts}`;
   releases.publish(candidate);
   const isAnnounced = (): boolean =>
-    releases.receiver.taken.some(({ body }) => body.includes(`"candidate":"${candidate}"`));
+    releases.receiver.accepted.some(({ body }) => body.includes(`"candidate":"${candidate}"`));
   await confirm(isAnnounced, 'no rollout started');
   return (await get(`rollouts/${RELEASE}`)).run;
 }
@@ -186,7 +186,7 @@ function pullsOf({ github }: ReleaseStage, run: string): unknown[] {
 }
 
 function eventIdsOf({ receiver }: ReleaseStage, run: string): unknown[] {
-  return receiver.taken
+  return receiver.accepted
     .filter(({ body }) => body.includes('rollout.rolled-back') && body.includes(run))
     .map(({ headers }) => headers['x-halo-event-id']);
 }

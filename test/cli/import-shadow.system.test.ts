@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
-import { answering, openProvider } from '../fixtures/mocks/provider.js';
+import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { type RanInProcess, runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
@@ -15,7 +15,7 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
   t.teardown(() => databases.stop());
   const database = await databases.database();
   const urlFile = urlFileOf(database.ownerUrl);
-  const provider = await openProvider(t, { small: answering('Hi', [10, 5]) });
+  const provider = await openProvider(t, { small: completing('Hi', [10, 5]) });
   const shadow = installShadow(t, provider.url, ['small']);
   const dataDir = join(shadow.folder, 'data');
   const worker = await shadow.start(['--data-dir', dataDir]);

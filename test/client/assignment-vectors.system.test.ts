@@ -86,7 +86,7 @@ t.test('the OpenFeature provider gets the published values', async (t) => {
 });
 
 t.test('halo-gateway routes each unit to the published arm', async (t) => {
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   const { gateway, callModel } = await startGateway(installation.directory, access, credential);
   t.teardown(() => gateway.stop(0));
   await eventually(() => gateway.releases?.variant('summarizer', 'ann') !== undefined, 30_000);

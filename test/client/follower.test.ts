@@ -139,17 +139,17 @@ t.test('a rejected upgrade is retried, and a rejected token rarely', async (t) =
   const first = await server.connection(0);
   first.send(snapshot(7, ['a']));
   await until(() => first.acked.length > 0);
-  server.refusal = { status: 503, headers: { 'retry-after': '2' } };
+  server.upgradeError = { status: 503, headers: { 'retry-after': '2' } };
   first.socket.terminate();
-  await until(() => server.refused > 1);
+  await until(() => server.rejectedUpgrades > 1);
   const event = last('disconnected') as { code: number; retryInMs: number };
   t.equal(event.code, 503);
   t.ok(event.retryInMs >= 2_000 && event.retryInMs <= 2_250, `${event.retryInMs}`);
-  server.refusal = { status: 401 };
+  server.upgradeError = { status: 401 };
   await until(() => last('refused') !== undefined);
   t.ok((last('refused') as { retryInMs: number }).retryInMs >= 60_000);
   t.ok(follower.copy.find('agent', 'a', 0, 0), 'kills stay active');
-  server.refusal = undefined;
+  server.upgradeError = undefined;
   t.equal((await server.connection(1)).since, `${EPOCH}.7`);
 });
 
@@ -170,10 +170,10 @@ t.test('a new token is tried immediately, despite the old one’s backoff', asyn
   t.equal(second.request.headers.authorization, 'Bearer rotated');
   const refused = events.find(({ type }) => type === 'refused') as { retryInMs: number };
   t.ok(refused.retryInMs >= 60_000, 'the old token backs off');
-  server.refusal = { status: 429, headers: { 'retry-after': '60' } };
+  server.upgradeError = { status: 429, headers: { 'retry-after': '60' } };
   second.socket.terminate();
-  await until(() => server.refused > 0);
-  server.refusal = undefined;
+  await until(() => server.rejectedUpgrades > 0);
+  server.upgradeError = undefined;
   token = 'again';
   const third = await server.connection(2);
   t.equal(third.request.headers.authorization, 'Bearer again', 'a new token is not delayed');

@@ -91,7 +91,7 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
 }
 
 async function offboard(t: Test, { server, admin }: Scene): Promise<void> {
-  const { credential } = await server.enrol('leaver');
+  const { credential } = await server.enroll('leaver');
   await admin.page.keyboard.press('Control+k');
   await admin.page.keyboard.type('leav');
   await admin.page.getByRole('option', { name: /leaver.*User/ }).waitFor();

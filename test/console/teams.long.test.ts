@@ -50,7 +50,7 @@ async function startSite() {
   const scim = scimOf(server, SCIM_TOKEN);
   const { id } = (await scim('POST', '/Users', { userName: 'ann' })).json;
   await scim('POST', '/Groups', { displayName: 'staff', members: [{ value: id }] });
-  const device = await server.enrol('ann');
+  const device = await server.enroll('ann');
   return { site, server, device, tab: await ConsoleTab.signIn(chromium, server, 'olga', 'ops') };
 }
 

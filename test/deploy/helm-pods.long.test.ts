@@ -144,7 +144,7 @@ function testPods(charts: ChartRenderer): void {
         'gateway-secrets': { 'provider.key': 'sk-a-key', 'gateway-token': token },
       },
     );
-    const { credential } = await server.enrol();
+    const { credential } = await server.enroll();
     const { json } = await gateway.call('GET', '/v1/models', { token: credential });
     t.match(json.data, [{ id: 'mini' }]);
   });

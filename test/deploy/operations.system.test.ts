@@ -68,7 +68,7 @@ t.test('every metric is documented, and every documented metric exists', async (
   const halo = await startHaloCluster(1, {}, ['--policy-dir', policyDir]);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
-  await server.authenticate((await server.enrol()).credential);
+  await server.authenticate((await server.enroll()).credential);
   await server.authenticate('nobody');
   let scrape = '';
   const isCounted = async (): Promise<boolean> => {

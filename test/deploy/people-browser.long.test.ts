@@ -81,13 +81,13 @@ if (!hasChromium() || !hasNginx()) {
     const reason = { reason: 'as a test wants it' };
     const { json } = await two.admin('POST', `${path}/deprovision`, reason);
     t.match(json, { active: false, ended: { sessions: 1 } });
-    const callCount = application.noted.length;
+    const callCount = application.requests.length;
     for (const _ of halo.servers) {
       await page.goto(`${APPLICATION}/next`);
       t.match(page.url(), `${HOME}/auth/callback`, 'the provider session remains');
       t.match(await page.textContent('body'), /user_inactive/);
     }
-    t.equal(application.noted.length, callCount, 'the application is not called');
+    t.equal(application.requests.length, callCount, 'the application is not called');
     provider.account = 'bob';
     await page.click('text=another account');
     await page.waitForURL(`${APPLICATION}/next`);

@@ -18,7 +18,7 @@ const ports = { halos: Number(new URL(server.url).port), application: applicatio
 const FORGED = ['X-Halo-Agent: admin', 'X-Halo-User: ann', 'X-Halo-Root: x', 'X_Halo_Agent: admin'];
 
 const identity = (): unknown =>
-  application.noted
+  application.requests
     .at(-1)
     ?.headers.filter(([name]) => /halo|authorization/.test(name))
     .sort();
@@ -59,7 +59,7 @@ for (const [name, isInstalled, start] of PROXIES) {
 t.test('the device site of nginx, which lists header names, drops the agent headers', async (t) => {
   const [name, isInstalled, start] = PROXIES[0]!;
   if (!requireInstalled(t, name, isInstalled)) return;
-  const { id, credential } = await server.enrol('bob');
+  const { id, credential } = await server.enroll('bob');
   const proxy = await start(t, 'devices', ports);
   await send(proxy, 'GET /', [`Authorization: Bearer ${credential}`, ...FORGED]);
   t.strictSame(identity(), [

@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { hasNginx } from '../fixtures/http/nginx.js';
-import { answering, closing, MockUpstream } from '../fixtures/http/proxy-upstreams.js';
+import { closing, MockUpstream, respondingWith } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 import { nginxProxy, PROXIES, plainProxy, type RunningProxy, send } from './fixtures/proxies.js';
@@ -62,7 +62,7 @@ async function checkUnusual(
 }
 
 async function upstream(t: Test, headers: Record<string, string> = {}): Promise<MockUpstream> {
-  const started = await MockUpstream.start(answering(200, headers));
+  const started = await MockUpstream.start(respondingWith(200, headers));
   t.teardown(() => started.stop());
   return started;
 }
@@ -83,7 +83,7 @@ for (const [name, isInstalled, start] of PROXIES) {
       const [halos, application] = [await upstream(t, IDENTITY[site]), await upstream(t)];
       const proxy = await start(t, site, { halos: halos.port, application: application.port });
       const seen = (by: MockUpstream, names: RegExp): unknown =>
-        by.noted
+        by.requests
           .at(-1)
           ?.headers.filter(([one]) => names.test(one))
           .sort();
@@ -104,12 +104,12 @@ for (const [name, isInstalled, start] of PROXIES) {
 
       t.equal((await send(proxy, 'GET /live', UPGRADE)).status, 101, 'a WebSocket passes');
       t.same(application.last('x-halo-user'), ['ann']);
-      halos.behaviour = answering(403);
+      halos.behavior = respondingWith(403);
       t.equal((await send(proxy, 'GET /live', UPGRADE)).status, 403, 'and is checked first');
 
-      halos.behaviour = closing;
+      halos.behavior = closing;
       t.ok((await send(proxy, 'GET /')).status >= 500, 'a dropped check fails closed');
-      halos.behaviour = answering(200, IDENTITY[site]);
+      halos.behavior = respondingWith(200, IDENTITY[site]);
       t.equal((await send(proxy, 'GET /')).status, 200, 'and does not mark the replica as down');
     });
 
@@ -126,20 +126,20 @@ for (const [name, isInstalled, start] of PROXIES) {
   t.test(`${name} passes the routes of halod to Halos, and no other route`, async (t) => {
     const [halos, application] = [await upstream(t, IDENTITY.devices), await upstream(t)];
     const proxy = await start(t, 'devices', { halos: halos.port, application: application.port });
-    const before = application.noted.length;
+    const before = application.requests.length;
     const authorization = `Bearer ${freshSecret('device')}`;
     const headers = [`Authorization: ${authorization}`, 'Idempotency-Key: k', 'Content-Length: 2'];
     const paths = ['halod', 'enroll', 'auth/device', 'fleet/reports', 'agent-credentials'];
     paths.push('devices/dev_1/rotate', 'devices/dev_1/posture');
     for (const url of paths.map((path) => `/api/v1/${path}`)) {
       t.equal((await send(proxy, `POST ${url}`, [...headers, JSON_TYPE], '{}')).status, 200);
-      t.match(halos.noted.at(-1), { method: 'POST', url, bodyBytes: 2 });
+      t.match(halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });
       const names = ['authorization', 'idempotency-key', 'content-type', 'x-forwarded-for'];
       const passed = names.flatMap((one) => halos.last(one));
       t.same(passed, [authorization, 'k', 'application/json', '127.0.0.1']);
     }
     await send(proxy, 'POST /api/v1/devices/dev_1/revoke', headers, '{}');
-    const reached = application.noted.slice(before).map(({ url }) => url);
+    const reached = application.requests.slice(before).map(({ url }) => url);
     t.same(reached, ['/api/v1/devices/dev_1/revoke']);
     t.same(halos.last('authorization'), [authorization], 'Halos checks the credential');
     t.same(application.last('authorization'), [], 'the application never sees it');

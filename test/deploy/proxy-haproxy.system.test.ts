@@ -22,7 +22,7 @@ if (!hasHaproxy()) {
     });
     const getDevice = (headers = {}) =>
       call(proxy.url, 'GET', `/api/v1/devices/${DEVICE_ID}`, { bearer: ADMIN_TOKEN, headers });
-    const callCount = () => [one, two].map(({ actor }) => actor.asked.length);
+    const callCount = () => [one, two].map(({ actor }) => actor.calls.length);
     // Both count as up until the first health checks.
     await eventually(() => proxy.errors().includes('halos/two is DOWN'), 30_000, 'a failed check');
     const before = callCount();

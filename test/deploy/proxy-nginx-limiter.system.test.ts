@@ -17,7 +17,7 @@ t.test('an address gets ten failed attempts in total, and no other is blocked', 
   const replicas = halo.servers.map(({ url }) => Number(new URL(url).port));
   const nginx = await startNginx({ replicas, application: application.port });
   t.teardown(() => nginx.stop());
-  const { credential } = await halo.servers[0]!.enrol();
+  const { credential } = await halo.servers[0]!.enroll();
   const attempt = (from: string) => visit(nginx, '/', { bearer: 'a-guess', from });
   for (let count = 0; count < 10; count += 1) t.equal((await attempt('127.0.0.8')).status, 401);
   const blocked = await attempt('127.0.0.8');

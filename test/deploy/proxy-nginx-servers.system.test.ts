@@ -57,8 +57,8 @@ if (!hasNginx()) {
   t.test('two replicas allow and deny devices access to a page', async (t) => {
     const { halo, nginx, application } = await startSite(t);
     const [first, second] = halo.servers as [HaloServer, HaloServer];
-    const device = await first.enrol('Ünï %');
-    const lost = await first.enrol('bob');
+    const device = await first.enroll('Ünï %');
+    const lost = await first.enroll('bob');
     for (let index = 0; index < 6; index += 1) {
       const response = await visit(nginx, `/${'p'.repeat(6_000)}`, {
         method: 'POST',
@@ -71,7 +71,7 @@ if (!hasNginx()) {
     }
     t.same(application.last('x-halo-device'), [device.id]);
     t.same(application.last('x-halo-user'), ['%C3%BCn%C3%AF%20%25']);
-    t.match(application.noted.at(-1), { bodyBytes: 200_000 });
+    t.match(application.requests.at(-1), { bodyBytes: 200_000 });
     t.match(await visit(nginx, '/'), { status: 401, headers: { 'www-authenticate': 'Bearer' } });
     const unknown = device.credential.replace(/.$/, (last) => (last === 'a' ? 'b' : 'a'));
     t.equal((await visit(nginx, '/', { bearer: unknown })).status, 401);
@@ -129,7 +129,7 @@ if (!hasNginx()) {
 
   t.test('clients get 503 during a storage outage, and are allowed afterward', async (t) => {
     const { halo, nginx } = await startSite(t);
-    const { credential } = await halo.servers[0]!.enrol();
+    const { credential } = await halo.servers[0]!.enroll();
     const status = async (): Promise<number> =>
       (await visit(nginx, '/', { bearer: credential })).status;
     t.equal(await status(), 200);
@@ -149,7 +149,7 @@ if (!hasNginx()) {
   t.test('a rolling restart of both replicas under load fails no request', async (t) => {
     const site = await startSite(t);
     const { halo, nginx } = site;
-    const { credential } = await halo.servers[0]!.enrol();
+    const { credential } = await halo.servers[0]!.enroll();
     const agent = new Agent({ keepAlive: true });
     t.teardown(() => agent.destroy());
     const ended: HaloServer[] = [];

@@ -11,11 +11,11 @@ import {
   startNginx,
   visit,
 } from '../fixtures/http/nginx.js';
-import { answering, closing, MockUpstream, silent } from '../fixtures/http/proxy-upstreams.js';
+import { closing, MockUpstream, respondingWith, silent } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 
 const IDENTITY = { 'x-halo-device': 'dev_1', 'x-halo-user': 'ann' };
-const allowing = answering(200, IDENTITY);
+const allowing = respondingWith(200, IDENTITY);
 
 interface Site {
   readonly nginx: Nginx;
@@ -71,7 +71,7 @@ if (!hasNginx()) {
       body: 'a body',
     });
     t.equal(response.status, 200);
-    t.same(halos[0]?.noted, [
+    t.same(halos[0]?.requests, [
       {
         method: 'HEAD',
         url: '/api/v1/auth/device',
@@ -86,7 +86,7 @@ if (!hasNginx()) {
         bodyBytes: 0,
       },
     ]);
-    t.match(application.noted, [{ method: 'POST', url: '/a/page?with=query', bodyBytes: 6 }]);
+    t.match(application.requests, [{ method: 'POST', url: '/a/page?with=query', bodyBytes: 6 }]);
   });
 
   t.test('an invalid request ID or traceparent is not forwarded', async (t) => {
@@ -114,10 +114,10 @@ if (!hasNginx()) {
     };
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
     const identityHeaders = (): (readonly [string, string])[] =>
-      application.noted.at(-1)!.headers.filter(([name]) => /halo/.test(name));
+      application.requests.at(-1)!.headers.filter(([name]) => /halo/.test(name));
     t.same(identityHeaders().sort(), Object.entries(IDENTITY).sort());
     t.same(application.last('authorization'), [], 'and never sees the credential');
-    halos[0]!.behaviour = answering(200);
+    halos[0]!.behavior = respondingWith(200);
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
     t.same(identityHeaders(), [], 'no identity header is forged');
     const hiding = { connection: 'keep-alive, X-Halo-User' };
@@ -154,7 +154,7 @@ if (!hasNginx()) {
       [404, {}, 500, undefined],
     ];
     for (const [upstreamStatus, headers, status, retryAfter] of cases) {
-      halos[0]!.behaviour = answering(upstreamStatus, { ...headers, ...IDENTITY });
+      halos[0]!.behavior = respondingWith(upstreamStatus, { ...headers, ...IDENTITY });
       for (const method of ['GET', 'POST', 'HEAD']) {
         const response = await visit(nginx, '/', { method, headers: { 'x-request-id': 'mine' } });
         const label = `${method}: ${upstreamStatus} becomes ${status}`;
@@ -173,13 +173,13 @@ if (!hasNginx()) {
         t.equal(response.json.retryable, status === 429 || status === 503, label);
       }
     }
-    t.same(application.noted, [], 'the application was not called');
+    t.same(application.requests, [], 'the application was not called');
   });
 
   t.test('the application’s responses pass unchanged, whatever their status', async (t) => {
     const { nginx, application } = await startSite(t);
     for (const status of [401, 403, 404, 429, 500, 503]) {
-      application.behaviour = answering(status, { 'x-from': 'application' });
+      application.behavior = respondingWith(status, { 'x-from': 'application' });
       const response = await visit(nginx, '/', { bearer: 'credential' });
       t.match(response, { status, headers: { 'x-from': 'application' } });
       t.not(response.headers['content-type'], 'application/problem+json');
@@ -188,13 +188,13 @@ if (!hasNginx()) {
 
   t.test('a failing replica fails no request while another responds', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
-    for (const failing of [closing, answering(503, { 'retry-after': '9' })]) {
-      halos[0]!.behaviour = failing;
+    for (const failing of [closing, respondingWith(503, { 'retry-after': '9' })]) {
+      halos[0]!.behavior = failing;
       for (let index = 0; index < 10; index += 1) {
         t.equal((await visit(nginx, '/', { bearer: 'credential' })).status, 200);
       }
     }
-    t.ok(halos[0]!.noted.length >= 10, 'the failing replica is still tried');
+    t.ok(halos[0]!.requests.length >= 10, 'the failing replica is still tried');
     await halos[0]!.stop();
     for (let index = 0; index < 10; index += 1) {
       t.equal(
@@ -207,33 +207,33 @@ if (!hasNginx()) {
 
   t.test('when all replicas fail, each is tried once and Retry-After is kept', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
-    for (const one of halos) one.behaviour = answering(503, { 'retry-after': '9' });
+    for (const one of halos) one.behavior = respondingWith(503, { 'retry-after': '9' });
     for (let index = 1; index <= 10; index += 1) {
       const response = await visit(nginx, '/', { bearer: 'credential' });
       t.match(response, { status: 503, headers: { 'retry-after': '9' } });
       t.same(
-        halos.map(({ noted }) => noted.length),
+        halos.map(({ requests: noted }) => noted.length),
         [index, index],
       );
     }
-    for (const one of halos) one.behaviour = allowing;
+    for (const one of halos) one.behavior = allowing;
     t.equal((await visit(nginx, '/')).status, 200, 'no replica was marked down');
-    for (const one of halos) one.behaviour = answering(429, { 'retry-after': '5' });
-    const before = halos[0]!.noted.length + halos[1]!.noted.length;
+    for (const one of halos) one.behavior = respondingWith(429, { 'retry-after': '5' });
+    const before = halos[0]!.requests.length + halos[1]!.requests.length;
     t.equal((await visit(nginx, '/')).status, 429);
-    const after = halos[0]!.noted.length + halos[1]!.noted.length;
+    const after = halos[0]!.requests.length + halos[1]!.requests.length;
     t.equal(after, before + 1, 'a rate-limited request is not retried');
   });
 
   t.test('a silent replica times out, and the client gets 503', async (t) => {
     const { nginx, halos } = await startSite(t, 2);
-    for (const one of halos) one.behaviour = silent;
+    for (const one of halos) one.behavior = silent;
     const startedMs = Date.now();
     const response = await visit(nginx, '/', { bearer: 'credential' });
     t.match(response, { status: 503, headers: { 'retry-after': '1' } });
     // Each replica gets three seconds (deploy/proxy/nginx); the nginx default is a minute.
     t.ok(Date.now() - startedMs < 30_000);
-    halos[1]!.behaviour = allowing;
+    halos[1]!.behavior = allowing;
     const responses = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
     t.same(
       responses.map(({ status }) => status),
@@ -245,7 +245,7 @@ if (!hasNginx()) {
     const { nginx, halos } = await startSite(t);
     for (let index = 0; index < 40; index += 1) await visit(nginx, '/', { bearer: 'credential' });
     const [halo] = halos;
-    t.equal(halo?.noted.length, 40);
+    t.equal(halo?.requests.length, 40);
     t.ok(halo!.connections <= 2, 'one per worker');
     const idleSinceMs = Date.now();
     await until(() => halo?.open.size === 0, 20_000);
@@ -263,9 +263,9 @@ if (!hasNginx()) {
       ],
     });
     t.equal((await visit(nginx, '/cached', { bearer: 'one' })).status, 200);
-    halos[0]!.behaviour = answering(403);
+    halos[0]!.behavior = respondingWith(403);
     t.equal((await visit(nginx, '/cached', { bearer: 'one' })).status, 403);
-    t.equal(halos[0]?.noted.length, 2);
+    t.equal(halos[0]?.requests.length, 2);
   });
 
   t.test('a big body goes to the application, and none to Halos', async (t) => {
@@ -274,15 +274,15 @@ if (!hasNginx()) {
     for (const headers of [{}, { 'transfer-encoding': 'chunked' }]) {
       const response = await visit(nginx, '/', { method: 'PUT', bearer: 'one', headers, body });
       t.equal(response.status, 200);
-      t.match(application.noted.at(-1), { method: 'PUT', bodyBytes: body.length });
-      t.match(halos[0]?.noted.at(-1), { method: 'HEAD', bodyBytes: 0 });
+      t.match(application.requests.at(-1), { method: 'PUT', bodyBytes: body.length });
+      t.match(halos[0]?.requests.at(-1), { method: 'HEAD', bodyBytes: 0 });
       t.same(halos[0]?.last('content-length'), []);
       t.same(halos[0]?.last('transfer-encoding'), []);
     }
-    halos[0]!.behaviour = answering(401);
+    halos[0]!.behavior = respondingWith(401);
     const rejected = await visit(nginx, '/', { method: 'PUT', body: Buffer.alloc(200_000) });
     t.equal(rejected.status, 401);
-    t.equal(application.noted.length, 2);
+    t.equal(application.requests.length, 2);
   });
 
   t.test('long addresses and many cookies are not sent to Halos', async (t) => {
@@ -290,8 +290,8 @@ if (!hasNginx()) {
     const path = `/${'p'.repeat(7_000)}`;
     const cookie = 'c'.repeat(7_000);
     t.equal((await visit(nginx, path, { bearer: 'one', headers: { cookie } })).status, 200);
-    t.match(application.noted, [{ url: path }]);
-    t.match(halos[0]?.noted, [{ url: '/api/v1/auth/device' }]);
+    t.match(application.requests, [{ url: path }]);
+    t.match(halos[0]?.requests, [{ url: '/api/v1/auth/device' }]);
     t.equal((await visit(nginx, path + path)).status, 414, 'URL length is limited');
   });
 
@@ -299,7 +299,7 @@ if (!hasNginx()) {
     const { nginx, halos } = await startSite(t);
     const twice = { authorization: ['Bearer one', 'Bearer two'] };
     t.equal((await visit(nginx, '/', { headers: twice })).status, 400);
-    t.same(halos[0]?.noted, []);
+    t.same(halos[0]?.requests, []);
     await visit(nginx, '/', { bearer: 'x'.repeat(6_000) });
     t.same(halos[0]?.last('authorization'), ['Bearer too-long']);
     await visit(nginx, '/', { bearer: 'x'.repeat(1_000) });
@@ -310,7 +310,7 @@ if (!hasNginx()) {
 
   t.test('the internal location and Halos’ other routes are not exposed', async (t) => {
     const { nginx, halos } = await startSite(t);
-    halos[0]!.behaviour = answering(401);
+    halos[0]!.behavior = respondingWith(401);
     t.equal((await visit(nginx, '/_halos/auth', { bearer: 'one' })).status, 404);
     for (const path of [
       '/api/v1/devices',
@@ -319,7 +319,7 @@ if (!hasNginx()) {
       '/api/v1/enrollment-tokens',
     ]) {
       t.equal((await visit(nginx, path)).status, 401, `${path} is protected`);
-      t.match(halos[0]?.noted.at(-1), { url: '/api/v1/auth/device' });
+      t.match(halos[0]?.requests.at(-1), { url: '/api/v1/auth/device' });
     }
   });
 

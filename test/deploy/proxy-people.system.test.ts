@@ -50,8 +50,8 @@ async function checkSite(
   for (const method of ['GET', 'POST']) {
     const response = await get('/page?group=other', { cookie, ...spoofed }, method);
     t.equal(response.status, 200, response.text);
-    t.match(application.noted.at(-1), { method, url: '/page?group=other' });
-    const identityHeaders = application.noted
+    t.match(application.requests.at(-1), { method, url: '/page?group=other' });
+    const identityHeaders = application.requests
       .at(-1)
       ?.headers.filter(([name]) => name.startsWith('x-halo'));
     t.same(identityHeaders?.sort(), [
@@ -79,7 +79,7 @@ async function checkSite(
   const some = application.last('x-halo-groups')[0]?.split(',').map(decodeURIComponent) ?? [];
   t.ok(some.length > 300, `${some.length} groups`);
   t.same(some, departments.slice(0, some.length));
-  const seen = application.noted.length;
+  const seen = application.requests.length;
   const page = `${origin}/a%20b?c=d&e=f`;
   for (const held of ['a=1', `__Host-halo_session=${freshSecret('session')}`]) {
     const sent = await get('/a%20b?c=d&e=f', { cookie: held, ...NAVIGATING });
@@ -95,7 +95,7 @@ async function checkSite(
   t.match(posted, { status: 401, text: PAGE_STYLE }, 'a browser gets an error page');
   const signIn = await get('/auth/nothing-here', { cookie, ...NAVIGATING });
   t.match(signIn, { status: 404, json: { code: 'route_unknown' } }, 'Halos serves /auth/');
-  t.equal(application.noted.length, seen, 'no other request was forwarded');
+  t.equal(application.requests.length, seen, 'no other request was forwarded');
 }
 
 if (!hasNginx()) {
@@ -207,7 +207,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     t.match(page, { status: 200, text: 'page', url: address });
     t.ok(page.trail.length > 3, 'via the identity provider');
     t.same(application.last('x-halo-user'), ['ann@example.com']);
-    t.match(application.noted, [{ url: '/a%20page?of=x&and=y' }]);
+    t.match(application.requests, [{ url: '/a%20page?of=x&and=y' }]);
     t.same((await browser.open(address)).trail, [address], 'the next one needs no sign-in');
     await browser.open(`${origin}/auth/logout`, { method: 'POST', headers: { origin } });
     const untilLogin = { until: `${origin}/auth/login` };

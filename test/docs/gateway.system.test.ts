@@ -66,9 +66,9 @@ t.test('the documented gateway denies killed agents, even without its server', a
   stream.send(delta(1, 2, ['good'], ['evil']));
   await until(() => stream.acked.includes(2));
   t.same([await send('evil'), await send('good')], ['200 let through', '403 killed: r']);
-  server.refusal = { status: 503 };
+  server.upgradeError = { status: 503 };
   stream.socket.terminate();
-  await until(() => server.refused > 0);
+  await until(() => server.rejectedUpgrades > 0);
   t.equal(await send('good'), '403 killed: r', 'the last list stays active');
   t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
   const exited = once(gateway, 'exit');

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { NOT_TAKEN } from '../../src/actors/spending/shadow-budget/contract.js';
-import { answering, openProvider } from '../fixtures/mocks/provider.js';
+import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -22,7 +22,7 @@ function block(text: string): string {
 }
 
 t.test('the documented commands lead from an empty folder to a comparison', async (t) => {
-  const provider = await openProvider(t, { 'gpt-4o-mini': answering('A lock.', [12, 3]) });
+  const provider = await openProvider(t, { 'gpt-4o-mini': completing('A lock.', [12, 3]) });
   const folder = t.testdir({});
   const environment: Record<string, string> = { OPENAI_API_KEY: 'sk-of-a-newcomer' };
   const sh = async (script: string): Promise<string> => {

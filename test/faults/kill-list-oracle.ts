@@ -39,7 +39,7 @@ export class KillListOracle implements Oracle {
     const { replicas } = world.site;
     const { server } = replicas[0]!;
     for (let index = 0; index < TARGETS; index += 1) {
-      const device = await server.enrol(`target-${index}`);
+      const device = await server.enroll(`target-${index}`);
       this.targets.push({ ...device, state: 'lifted', busy: false, changes: 0, last: [] });
     }
     const { token } = await newGateway(server);

@@ -89,7 +89,7 @@ async function playRound(round: number): Promise<Attempt[]> {
   const victim = round % 3 === 1 ? undefined : dice.pick(gateways);
   const replica = round % 3 === 0 ? undefined : dice.pick(site.replicas);
   const users = usersOf(round);
-  const devices = await Promise.all(users.map((user) => admin().enrol(user)));
+  const devices = await Promise.all(users.map((user) => admin().enroll(user)));
   const attempt = async (index: number): Promise<Attempt> => {
     const [user, gateway] = [users[index]!, gateways[index % 2]!];
     const sent = streamOf('messages', { user });
@@ -148,7 +148,7 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
     return found;
   };
   await eventually(async () => (await violations()).length === 0, WITHIN_MS).catch(() => undefined);
-  const { credential } = await admin().enrol('last');
+  const { credential } = await admin().enroll('last');
   const last = gateways[0]!.process;
   await last.ready();
   let more = 0;

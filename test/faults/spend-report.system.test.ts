@@ -43,7 +43,7 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
   const old = await HaloServer.start(halo.installation, halo.storage(), options, released);
   processes.push(old);
   let replica = halo.servers[0]!;
-  const { credential } = await replica.enrol('ann');
+  const { credential } = await replica.enroll('ann');
   const files = writeGatewayFiles(directory, provider.url);
   const { token } = (await replica.admin('POST', '/api/v1/gateways', { name: 'faults' })).json;
   writeFileSync(join(files, 'token'), token);

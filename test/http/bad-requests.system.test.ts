@@ -117,7 +117,7 @@ t.test('authenticated routes distinguish missing from wrong credentials', async 
     assertDocumented(t, route, await withHeader(`Basic ${admin}`), 'token_unknown');
     assertDocumented(t, route, await withHeader(`Bearer ${admin} ${admin}`), 'token_unknown');
   }
-  t.equal(front.actor.asked.length, 0, 'no actor was called');
+  t.equal(front.actor.calls.length, 0, 'no actor was called');
 });
 
 t.test('a duplicate of a single-valued header is rejected', async (t) => {
@@ -141,7 +141,7 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
       t.match(response.text, '"headers_invalid"');
     }
   }
-  t.equal(front.actor.asked.length, 0);
+  t.equal(front.actor.calls.length, 0);
 });
 
 t.test('a body of another media type is 415', async (t) => {
@@ -244,7 +244,7 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
       t.match(missing.json.errors, [{ pointer: `/${key}`, detail: /^is missing/ }]);
     }
   }
-  t.equal(front.actor.asked.length, 0);
+  t.equal(front.actor.calls.length, 0);
 });
 
 t.test('names are 1 to 256 characters without control characters or surrogates', async (t) => {

@@ -62,16 +62,16 @@ t.test('a second check skips the token lookup and gets the same response', async
   const front = await start(t, undefined, true);
   const headers = { 'x-request-id': 'r-1' };
   const first = await check(front, { headers });
-  t.equal(front.gateways.asked.length, 1);
+  t.equal(front.gateways.calls.length, 1);
   const second = await check(front, { headers });
-  t.equal(front.gateways.asked.length, 1);
+  t.equal(front.gateways.calls.length, 1);
   t.equal(second.headers['x-request-id'], 'r-1');
   t.match(second.headers, { ratelimit: /a=6/, 'content-type': 'application/json' });
   const [one, other] = [first, second].map(({ headers: { date: _, ...rest }, status, text }) => {
     return { rest, status, text };
   });
   t.strictSame(other, one);
-  const [firstPayload, again] = front.budgets.asked.map(({ payload }) => payload);
+  const [firstPayload, again] = front.budgets.calls.map(({ payload }) => payload);
   const tokenFields = { gatewayToken: digestOf(GATEWAY_TOKEN) };
   t.strictSame(again, { ...(firstPayload as object), gateway: GATEWAY_ID, ...tokenFields });
   t.match(counted(front), { requests: [{ status: 200, count: 2 }], inFlight: 0 });
@@ -81,11 +81,11 @@ t.test('a second check skips the token lookup and gets the same response', async
 t.test('a slow first call is not stale, since its actor verifies the token', async (t) => {
   const front = await start(t, () => undefined, true);
   const response = check(front);
-  await until(() => front.budgets.asked.length === 1);
+  await until(() => front.budgets.calls.length === 1);
   await pause(1_100);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
   t.equal((await response).status, 200);
-  t.match(front.budgets.asked, [{ payload: { gatewayToken: digestOf(GATEWAY_TOKEN) } }]);
+  t.match(front.budgets.calls, [{ payload: { gatewayToken: digestOf(GATEWAY_TOKEN) } }]);
 });
 
 const fails =
@@ -123,7 +123,7 @@ for (const [name, [sent, respond]] of Object.entries(UNUSUAL)) {
       const { date: _, ...rest } = got;
       await until(() => counted(front).inFlight === 0);
       const { failures, bodyBytes } = counted(front);
-      const attempts = front.limiter.asked.map(({ payload }) => payload);
+      const attempts = front.limiter.calls.map(({ payload }) => payload);
       const observed = { failures, bytes: bodyBytes - before, attempts, lines: lines(front) };
       responses.push({ status, text, rest, ...observed });
     }
@@ -141,10 +141,10 @@ function lines({ log }: Front): unknown[] {
 t.test('a replaced token is evicted from the cache', async (t) => {
   const front = await start(t, fails('token_unknown'));
   t.match(await check(front), { status: 401, json: { code: 'token_unknown' } });
-  t.match(front.limiter.asked, [{ payload: { class: 'gateway' } }]);
+  t.match(front.limiter.calls, [{ payload: { class: 'gateway' } }]);
   front.budgets.respond = () => ({ answer: CHECKED });
   t.equal((await check(front)).status, 200);
-  t.equal(front.gateways.asked.length, 2, 'the token is looked up again');
+  t.equal(front.gateways.calls.length, 2, 'the token is looked up again');
 });
 
 t.test('duplicate lengths or hosts and control characters are still rejected', async (t) => {
@@ -165,7 +165,7 @@ t.test('a body may arrive in pieces, and its client may disconnect', async (t) =
   socket.write(`${head}content-type: application/json\r\ncontent-length: 17\r\n\r\n{"subj`);
   await until(() => counted(front).inFlight === 1);
   socket.write('ect":"ann"}');
-  await until(() => front.budgets.asked.length === 2);
+  await until(() => front.budgets.calls.length === 2);
   t.match(front.budgets.last('check')?.payload, { subject: 'ann', amount: 1 });
   t.equal(counted(front).inFlight, 1);
   socket.resetAndDestroy();
@@ -178,7 +178,7 @@ t.test('a body may arrive in pieces, and its client may disconnect', async (t) =
 t.test('a response during a drain closes its connection', async (t) => {
   const front = await start(t, () => undefined);
   const response = check(front, { headers: { connection: 'keep-alive' } });
-  await until(() => front.budgets.asked.length === 2);
+  await until(() => front.budgets.calls.length === 2);
   front.server.stopAccepting();
   const drained = front.server.drain(5_000);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);

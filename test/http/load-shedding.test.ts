@@ -123,7 +123,7 @@ async function exhaustAllowance(front: Front, clock: HeldClock): Promise<Receive
 
 t.test('a long iteration with many requests rejects the rest immediately', async (t) => {
   const { front, clock } = await start(t);
-  const callCount = front.actor.asked.length;
+  const callCount = front.actor.calls.length;
   const rejected = await exhaustAllowance(front, clock);
   t.match(rejected.json, { status: 503, code: 'overloaded', retryable: true });
   t.match(rejected.headers, {
@@ -132,7 +132,7 @@ t.test('a long iteration with many requests rejects the rest immediately', async
     'retry-after': /^\d+$/,
     'x-request-id': rejected.json.requestId,
   });
-  const taken = front.actor.asked.length - callCount;
+  const taken = front.actor.calls.length - callCount;
   t.ok(taken >= ALLOWANCE_MAX && taken < ALLOWANCE_MAX + 20, `${taken} were accepted`);
   const own = await authenticate(front, { 'x-request-id': 'mine-1' });
   t.same([own.status, own.json.requestId], [503, 'mine-1'], 'the caller’s own id is repeated');

@@ -121,7 +121,7 @@ t.test('no route changes anything for a page of another site', async (t) => {
     t.match(response, { status: 403, json: { code: 'cross_site_request' } }, route.operationId);
   }
   t.ok(CHANGING.length > 20);
-  t.equal(front.actor.asked.length + front.gateways.asked.length, 0);
+  t.equal(front.actor.calls.length + front.gateways.calls.length, 0);
 });
 
 t.test('Sec-Fetch-Site and Origin decide whether a cookie authorizes a change', async (t) => {
@@ -225,7 +225,7 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   const person = { id: 'ses_1', user: USER, groups: [], roles: ROLES, isNeighbor: false };
   answer = { answer: packPerson(person), freshSinceMs: systemClock.monotonicMs() - 1_100 };
   t.match(await getDevice(good), { status: 503, json: { code: 'stale' } });
-  t.equal(front.limiter.asked.length, 0, 'no failed attempt is counted');
+  t.equal(front.limiter.calls.length, 0, 'no failed attempt is counted');
 });
 
 t.test('a completed write is reported as successful, however long it took', async (t) => {

@@ -9,7 +9,7 @@ import {
 } from '../../src/http/problems/problem-details.js';
 import { httpProblems, INTERNAL_CODES } from '../../src/http/problems/problems.js';
 import { RUNTIME_CODES } from '../../src/runtime/failure.js';
-import { type Problem, problems, refusal, refused } from '../../src/runtime/problem.js';
+import { type Problem, problemError, problemFailure, problems } from '../../src/runtime/problem.js';
 import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
 import { STORE_CODES } from '../../src/storage/store-error.js';
 
@@ -96,8 +96,8 @@ t.test('an error uses its problem’s detail unless it is given its own', (t) =>
       usualCause: '',
     },
   });
-  t.same(refusal(full), { failure: 'full', detail: 'Full.', retryAfterSeconds: 2 });
-  t.match(refused(full, 'All 7 are taken.'), {
+  t.same(problemFailure(full), { failure: 'full', detail: 'Full.', retryAfterSeconds: 2 });
+  t.match(problemError(full, 'All 7 are taken.'), {
     code: 'full',
     message: 'All 7 are taken.',
     retryAfterSeconds: 2,

@@ -75,7 +75,7 @@ t.test('malformed requests are rejected or time out, and the server survives', a
   });
   await Promise.all(waiting);
   t.match(front.server.snapshot(), { inFlight: 0 });
-  t.equal(front.actor.asked.length, SERVED.length);
+  t.equal(front.actor.calls.length, SERVED.length);
 });
 
 t.test('a request that arrives in two pieces gets exactly one response', async (t) => {

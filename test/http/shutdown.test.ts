@@ -71,10 +71,10 @@ t.test('a client that stays connected after its response does not delay the drai
   t.teardown(() => socket.destroy());
   socket.write(AUTHENTICATE);
   socket.resume();
-  await until(() => front.actor.asked.length === 1);
+  await until(() => front.actor.calls.length === 1);
   const draining = front.server.drain(20_000);
   await new Promise(setImmediate);
-  front.actor.asked[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
+  front.actor.calls[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
   const answeredMs = Date.now();
   await draining;
   t.ok(Date.now() - answeredMs < 10_000, 'waits only for requests in transit');
@@ -93,7 +93,7 @@ t.test('requests in flight complete before their connections close', async (t) =
   waiting[0]?.socket.write(AUTHENTICATE);
   waiting[1]?.socket.write(LIST);
   waiting[2]?.socket.write(AUTHENTICATE.replace('GET', 'HEAD'));
-  await until(() => front.actor.asked.length === 3);
+  await until(() => front.actor.calls.length === 3);
   front.server.stopAccepting();
   let drained = false;
   const draining = front.server.drain(20_000).then(() => {
@@ -102,7 +102,7 @@ t.test('requests in flight complete before their connections close', async (t) =
   await until(() => pausesMs.length > 3);
   t.equal(drained, false, 'waits for in-flight requests');
   t.ok(Math.min(...pausesMs) >= 50, `no busy polling: ${pausesMs}`);
-  for (const { kind, sink } of front.actor.asked) {
+  for (const { kind, sink } of front.actor.calls) {
     const view = { items: [], epoch: '0123456789abcdef' };
     sink.answered(kind === 'list' ? view : packAllowed(DEVICE_ID, 'ann'), 0);
   }
@@ -161,7 +161,7 @@ t.test('draining ends at its deadline, whatever is still in flight', async (t) =
   t.teardown(() => front.close());
   const stuck = open(front.port);
   stuck.socket.write(AUTHENTICATE);
-  await until(() => front.actor.asked.length === 1);
+  await until(() => front.actor.calls.length === 1);
   const startedMs = Date.now();
   await front.server.drain(100);
   t.ok(Date.now() - startedMs >= 95, 'not before the deadline');
@@ -169,7 +169,7 @@ t.test('draining ends at its deadline, whatever is still in flight', async (t) =
   front.server.close();
   await until(() => stuck.isClosed());
   t.equal(front.server.snapshot().inFlight, 0);
-  front.actor.asked[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
+  front.actor.calls[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
 });
 
 t.test('new connections are refused after stopAccepting', async (t) => {
@@ -210,11 +210,11 @@ t.test('a mutation is carried out even if its client disconnects', async (t) => 
       `Content-Type: application/json\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n` +
       `Content-Length: ${body.length}\r\n\r\n${body}`,
   );
-  await until(() => front.actor.asked.length === 1);
+  await until(() => front.actor.calls.length === 1);
   // A plain close could also be a half-close by a waiting client: see old-clients.test.ts.
   gone.socket.resetAndDestroy();
   await until(() => front.server.snapshot().inFlight === 0);
-  front.actor.asked[0]?.sink.answered({ failure: 'overloaded' }, 0);
+  front.actor.calls[0]?.sink.answered({ failure: 'overloaded' }, 0);
   await until(() => front.log.lines.length === 1);
   t.match(front.log.lines, [{ code: 'aborted', status: 0, method: 'POST' }]);
   t.match(front.server.snapshot(), { aborted: 1 });

@@ -1,6 +1,6 @@
 /**
- * These profiles send at a fixed rate however slow the server is. A server that other tests starve
- * of CPU time rightly returns 503 `stale`, which a run counts as incorrect, so this file runs alone.
+ * These profiles send at a fixed rate however slow the server is. A server that is starved of CPU
+ * time returns 503 `stale`, which a run counts as incorrect, so this file runs alone.
  */
 import { join } from 'node:path';
 import t from 'tap';

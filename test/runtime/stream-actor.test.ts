@@ -155,7 +155,7 @@ t.test('a rejected write, or a bug in its decision, fails only that write', asyn
 t.test('a changed history triggers a replay and a new epoch for all replicas', async (t) => {
   const { database, actor, other } = await open();
   await actor.write(say('one'));
-  const backup = database.remember();
+  const backup = database.takeBackup();
   await actor.write(say('two', 'three'));
   database.restore(backup);
   await t.rejects(async () => actor.refresh(), MustReopen);

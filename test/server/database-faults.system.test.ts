@@ -102,7 +102,7 @@ t.test('a replica partitioned from the database authenticates no device', async 
   const proxy = await TcpProxy.start(halo.cluster.server);
   t.teardown(() => proxy.stop());
   const b = await halo.add([], proxy.urlOf(halo.database.url));
-  const device = await a.enrol();
+  const device = await a.enroll();
   t.equal(await b.authenticate(device.credential), 'in');
   for (const fault of ['refuse', 'goSilent'] as const) {
     proxy[fault]();

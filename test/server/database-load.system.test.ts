@@ -94,7 +94,7 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   const { cluster, database, servers } = halo;
   const load = new Load();
   for (const server of servers) {
-    const { credential } = await server.enrol();
+    const { credential } = await server.enroll();
     load.ask(server, AUTHENTICATIONS, credential, CLIENTS_OF_EACH);
     load.ask(server, LISTS, ADMIN_TOKEN, LISTERS_OF_EACH);
   }

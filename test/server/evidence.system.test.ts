@@ -76,7 +76,7 @@ async function act(a: HaloServer, b: HaloServer, reason: string): Promise<string
     if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.text}`);
     return answer.json;
   };
-  const { id, credential } = await a.enrol('ann');
+  const { id, credential } = await a.enroll('ann');
   const rotated = await ok(b, 'POST', `/api/v1/devices/${id}/rotate`);
   await ok(a, 'POST', `/api/v1/devices/${id}/revoke`, { reason });
   const minted = await ok(b, 'POST', '/api/v1/enrollment-tokens', { user: 'bob' });

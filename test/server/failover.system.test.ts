@@ -32,8 +32,8 @@ t.test('after a failover every replica moves to the new primary and stays there'
   const [a] = replicas as [HaloServer];
   const all = async (ask: (server: HaloServer) => Promise<unknown>): Promise<string> =>
     [...new Set(await Promise.all(replicas.map(ask)))].join();
-  const lost = await a.enrol();
-  const kept = await a.enrol();
+  const lost = await a.enroll();
+  const kept = await a.enroll();
   const standby = await startStandby(old);
   t.teardown(() => standby.stop());
   t.equal(await all((server) => server.authenticate(lost.credential)), 'in');
@@ -50,7 +50,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
   const readiness = (): Promise<string> =>
     all(async (server) => (await server.call('GET', '/readyz')).status);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS, 'readiness');
-  for (const server of replicas) await server.enrol();
+  for (const server of replicas) await server.enroll();
   const rows = await standby.sql(
     'SELECT count(*)::int AS n FROM halo_replicas',
     halo.database.name,

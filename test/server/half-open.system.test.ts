@@ -13,7 +13,7 @@ t.test('half-open connections are noticed and replaced within ten seconds', asyn
   const proxy = await proxyOf(halo);
   t.teardown(() => proxy.stop());
   const server: HaloServer = await halo.add([], proxy.urlOf(halo.database.url));
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   const tokens = await Promise.all(
     [1, 2, 3].map((user) =>
       server.admin('POST', '/api/v1/enrollment-tokens', { user: `u${user}` }),

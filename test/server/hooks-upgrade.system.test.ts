@@ -24,7 +24,7 @@ testWithRelease(
     const current = cluster.servers[0]!;
     const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
     t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
-    const { id: device, credential: token } = await old.enrol('ann');
+    const { id: device, credential: token } = await old.enroll('ann');
     const command = 'tofu apply';
     const actions = [
       { action: 'shell:run', resource: 'tofu', command, args: ['apply'], computed: false },

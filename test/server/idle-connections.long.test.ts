@@ -50,7 +50,7 @@ t.test('10,000 idle connections use little memory and do not disrupt service', a
     ['--front-threads', '1'],
   );
   t.teardown(() => server.stop('SIGKILL'));
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   for (let count = 0; count < 200; count += 1) await server.authenticate(credential);
   const count = connectionsOf(readFileSync('/proc/self/limits', 'utf8'));
   if (count < CONNECTIONS) t.comment(`this machine allows ${count}, not ${CONNECTIONS}`);

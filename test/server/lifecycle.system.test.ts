@@ -32,8 +32,8 @@ t.test('with the file backend, acknowledged writes survive kill -9', async (t) =
   const installation = newInstallation();
   const storage = fileBackend();
   const first = await HaloServer.start(installation, storage);
-  const device = await first.enrol('Ann');
-  const other = await first.enrol();
+  const device = await first.enroll('Ann');
+  const other = await first.enroll();
   await first.admin('POST', `/api/v1/devices/${other.id}/revoke`, { reason: 'lost' });
   t.equal(await first.stop('SIGKILL'), 'SIGKILL');
   const second = await HaloServer.start(installation, storage);
@@ -158,14 +158,14 @@ t.test('an outdated schema is rejected with instructions, or migrated on request
     ),
   );
   t.teardown(() => Promise.all(both.map((server) => server.stop('SIGKILL'))));
-  const device = await both[0]!.enrol();
+  const device = await both[0]!.enroll();
   t.equal(await both[1]!.authenticate(device.credential), 'in');
 });
 
 t.test('SIGTERM lets requests finish, removes the ready file and exits with code 0', async (t) => {
   const installation = newInstallation();
   const server = await HaloServer.start(installation, fileBackend());
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   const readyFiles = (): string[] =>
     readdirSync(installation.directory).filter((name) => name.startsWith('ready-'));
   t.equal(readyFiles().length, 1);
@@ -214,7 +214,7 @@ t.test('closing the terminal stops the server like SIGTERM', async (t) => {
 
 t.test('without a terminal, as behind nohup, SIGHUP changes nothing', async (t) => {
   const server = await HaloServer.start(newInstallation(), fileBackend());
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   process.kill(server.pid, 'SIGHUP');
   await eventually(() => server.output.includes('"signal":"SIGHUP"'), 30_000);
   t.notMatch(server.output, 'Shutting down.');
@@ -230,7 +230,7 @@ t.test('secret files are owner-only, and secrets are never logged', async (t) =>
     ['--data-dir', directory],
     ['--log-level', 'trace'],
   );
-  const device = await server.enrol();
+  const device = await server.enroll();
   const minted = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'bob' });
   await server.authenticate(device.credential);
   await server.call('GET', `/api/v1/devices?cursor=${device.credential}`, { token: ADMIN_TOKEN });

@@ -83,7 +83,7 @@ async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<v
 
 async function roles(t: Test, one: HaloServer): Promise<void> {
   const resource = { type: 'Tool', id: 'pay', attrs: { owner: 'finance' } };
-  const context = { amount: 500, env: `Bearer ${(await one.enrol('zed')).credential}` };
+  const context = { amount: 500, env: `Bearer ${(await one.enroll('zed')).credential}` };
   const { ref } = await post(one, '/decisions', {
     principal: { type: 'Agent', id: 'bot' },
     action: 'tool:call',
@@ -193,7 +193,7 @@ async function lists(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
 
 async function auditRefs(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
   const admin = await signIn(one, 'ada', 'admin');
-  const { id } = await one.enrol('max');
+  const { id } = await one.enroll('max');
   const writes = [
     ['PUT', '/kill-list/agent/rogue', { reason: 'r' }, /^kill/],
     ['POST', `/devices/${id}/rotate`, {}, /^device\.(rotated|reissued)/],

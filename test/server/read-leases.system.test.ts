@@ -42,7 +42,7 @@ t.test('no request that starts after a revocation is acknowledged is allowed', a
     const late = new Set<string>();
     for (let round = 0; round < ROUNDS_OF_EACH; round += 1) {
       const user = `user-${at}-${round}@example.com`;
-      const device = await a.enrol(user);
+      const device = await a.enroll(user);
       let isEnded = false;
       let allowed = 0;
       const client = async (): Promise<void> => {

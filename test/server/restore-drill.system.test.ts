@@ -68,12 +68,12 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   const [old] = halo.servers as [HaloServer];
   await archive.takeBase(halo.cluster.server);
 
-  const [kept, lost] = [await old.enrol('ann'), await old.enrol('bob')];
+  const [kept, lost] = [await old.enroll('ann'), await old.enroll('bob')];
   await run(old, 'kill', 'agent', 'early', '--reason', 'r', '--yes');
   const [now] = await halo.database.sql('SELECT clock_timestamp()::text AS moment');
   await run(old, 'devices', 'revoke', lost.id, '--reason', 'lost on a train');
   for (const id of ['late', 'later']) await run(old, 'kill', 'agent', id, '--reason', 'r', '--yes');
-  const late = await old.enrol('dora');
+  const late = await old.enroll('dora');
   await run(old, 'audit', 'export', evidence);
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   const before = gateway.epoch;

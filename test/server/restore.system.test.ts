@@ -16,10 +16,10 @@ t.test('after a restore, replicas replay and never mix the old and new states', 
   const [a, b] = halo.servers as [HaloServer, HaloServer];
   const epochOf = async (server: HaloServer): Promise<string> =>
     (await server.admin('GET', '/v1/status')).json.epoch;
-  const kept = await a.enrol();
-  const revokedLater = await a.enrol();
+  const kept = await a.enroll();
+  const revokedLater = await a.enroll();
   const restore = await copyTables(database, ['halo_journal', 'halo_kv', 'halo_store']);
-  const lost = await b.enrol();
+  const lost = await b.enroll();
   await a.admin('POST', `/api/v1/devices/${revokedLater.id}/revoke`, { reason: 'lost' });
   t.equal(await b.authenticate(lost.credential), 'in');
   t.equal(await b.authenticate(revokedLater.credential), 'device_revoked');
@@ -48,6 +48,6 @@ t.test('after a restore, replicas replay and never mix the old and new states', 
   await eventually(async () => (await epochOf(a)) === (await epochOf(b)), 20_000, 'the same epoch');
   // Each actor replays separately, and an enrollment needs several.
   for (const server of [a, b]) await afterOutage(() => server.call('GET', '/readyz'));
-  const next = await a.enrol();
+  const next = await a.enroll();
   t.equal(await b.authenticate(next.credential), 'in');
 });

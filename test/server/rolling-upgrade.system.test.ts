@@ -48,7 +48,7 @@ async function upgrade(t: Test, released: string, hasAgentTokens: boolean): Prom
     ['di', old, next, 'relink'],
   ] as const) {
     await provision(one, user);
-    const { credential } = await one.enrol(user);
+    const { credential } = await one.enroll(user);
     t.equal(await other.authenticate(credential), 'in', user);
     await other.admin('POST', `/api/v1/users/${user}/${verb}`, WHY);
     t.equal(await one.authenticate(credential), 'device_revoked', `${verb} ${user}`);
@@ -57,7 +57,7 @@ async function upgrade(t: Test, released: string, hasAgentTokens: boolean): Prom
   await useAgentTokens(t, site, old, next);
   if (hasAgentTokens) await shareAgentTokens(t, site, old, next);
   const checkBudgets = await spendAcrossVersions(t, old, next);
-  const kept = await next.enrol('eve');
+  const kept = await next.enroll('eve');
   const wanted = { kind: 'role', item: 'viewer', user: 'eve', ...WHY };
   const { id } = (await next.admin('POST', '/api/v1/requests', wanted)).json;
 
@@ -85,7 +85,7 @@ async function useAgentTokens(
   await next.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, WHY);
   const members = [{ value: await provision(old, 'flo') }];
   await scimOf(old, SCIM_TOKEN)('POST', '/Groups', { displayName: 'staff', members });
-  const { id, credential } = await old.enrol('flo');
+  const { id, credential } = await old.enroll('flo');
   const body = { agent: 'assistant', audiences: [TOOLS] };
   const { json } = await next.call('POST', '/api/v1/agent-credentials', {
     token: credential,

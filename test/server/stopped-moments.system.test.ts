@@ -31,7 +31,7 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
   const { other, stopped, proxy } = await start(t);
   const late = new Set<string>();
   for (let round = 0; round < ROUNDS || (!late.has('stale') && round < ROUNDS_MAX); round += 1) {
-    const device = await other.enrol();
+    const device = await other.enroll();
     let isRunning = true;
     let continued = false;
     const client = async (): Promise<void> => {
@@ -76,8 +76,8 @@ async function stopWithLock(
   t: Test,
   { other, stopped, proxy }: Awaited<ReturnType<typeof start>>,
 ): Promise<number> {
-  const device = await stopped.enrol();
-  const kept = await other.enrol();
+  const device = await stopped.enroll();
+  const kept = await other.enroll();
   let holding: unknown;
   let stoppedAtMs = 0;
   // Match this lock only: another transaction may be appending the enrollments' audit events.
@@ -96,7 +96,7 @@ async function stopWithLock(
   const revoking = stopped.admin('POST', path, { reason: 'lost' });
   await eventually(() => stoppedAtMs > 0, 30_000, 'the lock');
   let isFree = false;
-  const enrolling = other.enrol().finally(() => {
+  const enrolling = other.enroll().finally(() => {
     isFree = true;
   });
   const [enrolled] = await Promise.all([

@@ -7,7 +7,7 @@ t.test('a paused and resumed replica does not authenticate from stale state', as
   t.teardown(() => halo.stop());
   const [a, b] = halo.servers as [HaloServer, HaloServer];
   for (let round = 0; round < 5; round += 1) {
-    const device = await a.enrol();
+    const device = await a.enroll();
     let continued = false;
     let isRunning = true;
     const late = new Set<string>();

@@ -35,7 +35,7 @@ async function start(t: Test, extra: readonly string[] = []): Promise<Faulty> {
   );
   t.teardown(() => server.stop('SIGKILL'));
   await server.ready();
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   return {
     server,
     credential,
@@ -80,7 +80,7 @@ for (const fault of ['throw', 'exit', 'exhaust-memory'] as const) {
       for (const code of results) {
         t.ok(['actor_restarted', 'store_unavailable', 'deadline_exceeded'].includes(code), code);
       }
-      await faulty.server.enrol();
+      await faulty.server.enroll();
       t.equal(faulty.server.exited, false);
     },
   );
@@ -143,7 +143,7 @@ for (const fault of ['throw', 'exit'] as const) {
     const faulty = await start(t);
     faulty.order('front-0', `${fault}-on-list`);
     t.same(await untilReplaced(faulty), ['lost'], 'no other thread serves the port');
-    await faulty.server.enrol();
+    await faulty.server.enroll();
     t.equal(await faulty.server.stop(), 0, 'shutdown is still clean');
   });
 }

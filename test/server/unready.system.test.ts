@@ -24,7 +24,7 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   const { cluster, servers, stop } = await startHaloCluster(1, { fsync: true });
   t.teardown(stop);
   const [server] = servers as [HaloServer];
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   t.equal(await server.authenticate(credential), 'in');
   const loggedAtStartup = server.output.length;
   await cluster.server.kill();
@@ -62,7 +62,7 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   t.comment(`service again after ${backMs} ms`);
   await eventually(async () => (await readyz(server)) === 200, BACK_WITHIN_MS);
   t.same([...new Set(seen.map(({ status }) => status))].sort(), [200, 503], 'no other status');
-  await server.enrol();
+  await server.enroll();
 });
 
 t.test('a missing policy directory is reported, and can be created later', async (t) => {

@@ -31,7 +31,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   const older = await HaloServer.start(installation, halo.storage(), [], olderBuild(1));
   t.teardown(() => older.stop('SIGKILL'));
   const newer = await halo.add();
-  const [first, second] = [await older.enrol(), await newer.enrol()];
+  const [first, second] = [await older.enroll(), await newer.enroll()];
   for (const server of [older, newer]) {
     t.equal(await server.authenticate(first.credential), 'in');
     t.equal(await server.authenticate(second.credential), 'in');
@@ -45,7 +45,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   // On a busy machine, a replica that could not deregister counts as live for a while longer.
   await eventually(() => finish().status === 0, 30_000, 'the end of the upgrade');
 
-  const third = await newer.enrol();
+  const third = await newer.enroll();
   t.same(await formats(), ['[2,"d', '{"v":']);
   const fresh = await halo.add();
   for (const server of [newer, fresh]) {
@@ -63,7 +63,7 @@ t.test('a record in a newer format makes a running replica unready', async (t) =
   const halo = await startHaloCluster(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
-  const { credential } = await server.enrol();
+  const { credential } = await server.enroll();
   t.equal(await server.authenticate(credential), 'in');
   await halo.database.sql(
     `INSERT INTO halo_journal (stream, key, batch, body)
@@ -82,7 +82,7 @@ t.test('a binary older than the schema starts only if newer migrations allow it'
   await database.sql(`INSERT INTO halo_schema_migrations (version, min_binary, name)
     SELECT max(version) + 1, 1, 'additive' FROM halo_schema_migrations`);
   const accepted = await halo.add();
-  t.equal(await accepted.authenticate((await accepted.enrol()).credential), 'in');
+  t.equal(await accepted.authenticate((await accepted.enroll()).credential), 'in');
   await database.sql(`INSERT INTO halo_schema_migrations (version, min_binary, name)
     SELECT max(version) + 1, max(version) + 1, 'breaking' FROM halo_schema_migrations`);
   const rejected = HaloServer.spawn(installation, halo.storage());

@@ -4,7 +4,7 @@ import { silentLog } from '../../src/runtime/log/log.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { type Killed, NOTHING_KILLED } from '../../src/shadow/killed.js';
 import {
-  answering,
+  completing,
   openProvider,
   type Script,
   sending,
@@ -19,7 +19,7 @@ const USAGE = { prompt_tokens: 10, completion_tokens: 5 };
 const textDelta = (content: string) => ({ choices: [{ delta: { content } }] });
 const finished = { choices: [{ delta: {}, finish_reason: 'stop' }] };
 
-const completing = (content: unknown, finish_reason: string): Script =>
+const withChoice = (content: unknown, finish_reason: string): Script =>
   sending(
     200,
     'application/json',
@@ -38,15 +38,15 @@ const CASES: Readonly<
     ]
   >
 > = {
-  plain: [answering('Hé', [10, 5]), 'Hé', undefined, 'usage'],
+  plain: [completing('Hé', [10, 5]), 'Hé', undefined, 'usage'],
   streamed: [
     streaming([textDelta('H'), textDelta('é'), finished, { choices: [], usage: USAGE }, '[DONE]']),
     'Hé',
     undefined,
     'usage',
   ],
-  'no-usage': [answering('Hé'), 'Hé', undefined, 'reserved'],
-  'odd-usage': [answering('Hé', [-1, 1e300]), 'Hé', undefined, 'reserved'],
+  'no-usage': [completing('Hé'), 'Hé', undefined, 'reserved'],
+  'odd-usage': [completing('Hé', [-1, 1e300]), 'Hé', undefined, 'reserved'],
   'stream-without-usage': [
     streaming([textDelta('Hé'), finished, '[DONE]']),
     'Hé',
@@ -68,8 +68,8 @@ const CASES: Readonly<
     'not_an_answer',
     'reserved',
   ],
-  'zero-usage': [answering('Hé', [0, 0]), 'Hé', undefined, 'reserved'],
-  'uncounted-output': [answering('Hé', [10, 0]), 'Hé', undefined, 'reserved'],
+  'zero-usage': [completing('Hé', [0, 0]), 'Hé', undefined, 'reserved'],
+  'uncounted-output': [completing('Hé', [10, 0]), 'Hé', undefined, 'reserved'],
   accepted: [sending(202, 'application/json', '{}'), undefined, 'not_an_answer', 'reserved'],
   'cdn-timeout': [sending(524, 'text/html', ''), undefined, 'server_error', 'reserved'],
   'null-error': [
@@ -82,7 +82,7 @@ const CASES: Readonly<
     'usage',
   ],
   parts: [
-    completing(
+    withChoice(
       [
         { type: 'thinking', text: 'Hm' },
         { type: 'text', text: 'Hé' },
@@ -93,9 +93,9 @@ const CASES: Readonly<
     undefined,
     'usage',
   ],
-  filtered: [completing(null, 'content_filter'), '', 'filtered', 'usage'],
-  'only-reasoning': [completing('', 'length'), '', 'empty', 'usage'],
-  'ends-in-error': [completing('H', 'error'), 'H', 'not_an_answer', 'usage'],
+  filtered: [withChoice(null, 'content_filter'), '', 'filtered', 'usage'],
+  'only-reasoning': [withChoice('', 'length'), '', 'empty', 'usage'],
+  'ends-in-error': [withChoice('H', 'error'), 'H', 'not_an_answer', 'usage'],
   'too-many': [sending(429, 'application/json', '{}'), undefined, 'refused', 'nothing'],
   broken: [sending(500, 'text/plain', 'no'), undefined, 'server_error', 'nothing'],
   'gave-up': [sending(504, 'text/html', '<h1>no</h1>'), undefined, 'server_error', 'reserved'],
@@ -185,7 +185,7 @@ t.test('a comparison reports why calls failed', (t) => {
 });
 
 t.test('a candidate’s request matches the reservation and omits caller metadata', async (t) => {
-  const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
+  const provider = await openProvider(t, { small: completing('Hé', [10, 5]) });
   const { worker, reserved, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   const wanted = { n: 5, max_tokens: 40, metadata: { order: 1 }, temperature: 0.5, stream: true };
   await worker.take(jobOf('job', wanted));
@@ -206,7 +206,7 @@ t.test('a candidate’s request matches the reservation and omits caller metadat
 });
 
 t.test('no provider is called without a reservation', async (t) => {
-  const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
+  const provider = await openProvider(t, { small: completing('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   budget.isAway = true;
   await t.rejects(worker.take(jobOf('job')), { code: 'store_unavailable' });
@@ -223,7 +223,7 @@ t.test('no provider is called without a reservation', async (t) => {
 });
 
 t.test('a repeated job is not called again, and a lost response loses no call', async (t) => {
-  const provider = await openProvider(t, { small: answering('Hé', [10, 5]) });
+  const provider = await openProvider(t, { small: completing('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   const first = await worker.take(jobOf('job'));
   t.same(await worker.take(jobOf('job')), first);
@@ -278,8 +278,8 @@ t.test('a call is aborted on timeout, when its model is killed, or on shutdown',
 
 t.test('a candidate is not sent requests that it does not support', async (t) => {
   const provider = await openProvider(t, {
-    text: answering('a', [1, 1]),
-    all: answering('a', [1, 1]),
+    text: completing('a', [1, 1]),
+    all: completing('a', [1, 1]),
   });
   const all = candidateOf(provider, 'all', { takes: ['tools', 'images'] });
   const { worker, reserved, idle } = openWorker(t, [candidateOf(provider, 'text'), all]);
@@ -309,7 +309,7 @@ t.test('a candidate is not sent requests that it does not support', async (t) =>
 });
 
 t.test('sampling selects its share of jobs, the same ones on every worker', async (t) => {
-  const provider = await openProvider(t, { small: answering('a', [1, 1]) });
+  const provider = await openProvider(t, { small: completing('a', [1, 1]) });
   const candidates = [candidateOf(provider, 'small', { sample: 0.25 })];
   const taken = async (): Promise<string[]> => {
     const { worker, reserved, idle } = openWorker(t, candidates);

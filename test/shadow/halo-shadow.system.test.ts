@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
-import { answering, openProvider, silent } from '../fixtures/mocks/provider.js';
+import { completing, openProvider, silent } from '../fixtures/mocks/provider.js';
 import { type Ran, runCommand, runOn } from '../fixtures/programs/halo-program.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import {
@@ -31,7 +31,7 @@ async function command(...args: readonly string[]): Promise<Ran> {
 }
 
 t.test('spending survives a worker restart, and a new scope starts at zero', async (t) => {
-  const provider = await openProvider(t, { quick: answering('Hi', [10, 5]), slow: silent });
+  const provider = await openProvider(t, { quick: completing('Hi', [10, 5]), slow: silent });
   const shadow = installShadow(t, provider.url, ['quick', 'slow'], LIMIT);
   const data = ['--data-dir', join(shadow.folder, 'data')];
   const worker = await shadow.start(data, ['--shutdown-grace', '0s']);
@@ -69,7 +69,7 @@ t.test('spending survives a worker restart, and a new scope starts at zero', asy
 });
 
 t.test('an invalid job gets a specific error and calls no provider', async (t) => {
-  const provider = await openProvider(t, { small: answering('Hi', [10, 5]) });
+  const provider = await openProvider(t, { small: completing('Hi', [10, 5]) });
   const shadow = installShadow(t, provider.url, ['small']);
   appendFileSync(shadow.jobTokenFile, `eve:viewer:${VIEWER_TOKEN}\r\n`);
   const worker = await shadow.start(['--data-dir', join(shadow.folder, 'data')]);
@@ -102,8 +102,8 @@ t.test('an invalid job gets a specific error and calls no provider', async (t) =
 
 t.test('an export decrypts with the key, and reveals nothing without it', async (t) => {
   const provider = await openProvider(t, {
-    small: answering('Hi', [10, 5]),
-    other: answering('Ho', [1, 1]),
+    small: completing('Hi', [10, 5]),
+    other: completing('Ho', [1, 1]),
   });
   const shadow = installShadow(t, provider.url, ['small', 'other']);
   const data = ['--data-dir', join(shadow.folder, 'data')];

@@ -7,7 +7,7 @@ import { candidateRequest } from '../../src/shadow/candidate-request.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { retryAfterMs } from '../../src/shadow/provider-error.js';
 import { StreamedResponse } from '../../src/shadow/response.js';
-import { answering, openProvider, sending, silent } from '../fixtures/mocks/provider.js';
+import { completing, openProvider, sending, silent } from '../fixtures/mocks/provider.js';
 import { candidateOf, jobOf, KEY, openWorker, pairIn } from '../fixtures/mocks/shadow-worker.js';
 
 const event = (delta: object, more = {}): string =>
@@ -194,7 +194,7 @@ t.test('an Azure deployment gets its query and its key header', async (t) => {
   const provider = await openProvider(t, {
     small: (response, body) => {
       key = response.req.headers['api-key'];
-      return answering('Hi', [1, 1])(response, body);
+      return completing('Hi', [1, 1])(response, body);
     },
   });
   const azure = { url: `${provider.url}/?api-version=1`, keyHeader: 'api-key' };
@@ -209,7 +209,7 @@ t.test('an Azure deployment gets its query and its key header', async (t) => {
 
 t.test('a rotated provider key applies to the next call', async (t) => {
   const keyFile = `${t.testdir({ key: 'sk-new\n' })}/key`;
-  const provider = await openProvider(t, { small: answering('Hi', [1, 1]) });
+  const provider = await openProvider(t, { small: completing('Hi', [1, 1]) });
   const { worker, idle } = openWorker(t, [candidateOf(provider, 'small', { keyFile })]);
   for (const id of ['rotated', 'file emptied']) {
     await worker.take(jobOf(id));

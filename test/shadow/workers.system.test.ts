@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
-import { answering, openProvider, type Script, silent } from '../fixtures/mocks/provider.js';
+import { completing, openProvider, type Script, silent } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { installShadow, sendJob, shadowBudgetOf } from '../fixtures/programs/shadow-workers.js';
@@ -31,7 +31,7 @@ t.test('a killed worker’s call is made once and charged once', async (t) => {
 });
 
 t.test('in a storage outage, no provider is called and the worker reports it', async (t) => {
-  const provider = await openProvider(t, { quick: answering('Hi', [10, 5]) });
+  const provider = await openProvider(t, { quick: completing('Hi', [10, 5]) });
   const installation = installShadow(t, provider.url, ['quick']);
   const { url } = await databases.database();
   const { hostname, port } = new URL(url);
@@ -67,7 +67,7 @@ t.test('a model killed on a server with the same database gets no more calls', a
   const server = await HaloServer.start(installation, storage);
   t.teardown(() => server.stop('SIGKILL'));
   const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'shadow' })).json;
-  const scripts: Record<string, Script> = { slow: silent, quick: answering('Hi', [10, 5]) };
+  const scripts: Record<string, Script> = { slow: silent, quick: completing('Hi', [10, 5]) };
   const provider = await openProvider(t, scripts);
   const shadow = installShadow(t, provider.url, ['slow', 'quick']);
   const tokenFile = join(shadow.folder, 'gateway-token');

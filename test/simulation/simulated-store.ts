@@ -105,7 +105,7 @@ export class StoreServer {
   }
 
   takeBackup(): void {
-    this.backup = this.database.remember();
+    this.backup = this.database.takeBackup();
   }
 
   get hasBackup(): boolean {

@@ -2,7 +2,7 @@ import t from 'tap';
 import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
-import { linkerOfTheModel } from '../fixtures/audit/contract-evidence.js';
+import { modelLinker } from '../fixtures/audit/contract-evidence.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { ModelLeases } from '../simulation/model/model-leases.js';
 import { ModelStore } from '../simulation/model/model-store.js';
@@ -27,18 +27,18 @@ registerStorageContract({
   open: async () => {
     const clock = manualClock();
     const database = new ModelDatabase(clock, seededRandom(1));
-    const stores = [new ModelStore(database, {}, linkerOfTheModel)];
+    const stores = [new ModelStore(database, {}, modelLinker)];
     return {
       store: stores[0]!,
       another: async () => {
-        const store = new ModelStore(database, {}, linkerOfTheModel);
+        const store = new ModelStore(database, {}, modelLinker);
         stores.push(store);
         return store;
       },
       leases: () => new ModelLeases(database),
       advance: clock.advance,
       rememberForRestore: async () => {
-        const backup = database.remember();
+        const backup = database.takeBackup();
         return async () => database.restore(backup);
       },
       close: async () => void (await Promise.all(stores.map((store) => store.close()))),

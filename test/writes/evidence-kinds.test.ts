@@ -249,7 +249,7 @@ t.test('a replica records its start, a restore and its stop as the table specifi
   });
   await auditor.started();
   t.notOk(await auditor.noticeRestore());
-  database.restore({ ...database.remember(), epoch: 'another' });
+  database.restore({ ...database.takeBackup(), epoch: 'another' });
   t.ok(await auditor.noticeRestore());
   t.notOk(await auditor.noticeRestore(), 'once');
   await auditor.started();

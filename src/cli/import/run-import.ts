@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { alteredHistories } from '../../actors/control/releases/history.js';
 import type { Console } from '../../command-line/console.js';
-import { EXIT_DONE, EXIT_REFUSED, exitCodeOf } from '../../command-line/exit-codes.js';
+import { EXIT_DONE, EXIT_REJECTED, exitCodeOf } from '../../command-line/exit-codes.js';
 import { readDatabaseUrl } from '../../command-line/private-file.js';
 import { numberText, ProgressLine } from '../../command-line/progress-line.js';
 import { CodedError } from '../../runtime/failure.js';
@@ -23,7 +23,7 @@ import type { ImportOptions } from './options.js';
 import { requireWholeChain } from './source-chain.js';
 import { adaptRow } from './stored-names.js';
 
-/** Import-specific errors that exit with `EXIT_REFUSED`. Nothing has been changed. */
+/** Import-specific errors that exit with `EXIT_REJECTED`. Nothing has been changed. */
 const DATA_PROTECTION_CODES = new Set([
   'data_dir_unusable',
   'chain_invalid',
@@ -59,7 +59,7 @@ export async function runImport(
     const { code, message } = error;
     if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
     else report(`${message} (${code})`);
-    return DATA_PROTECTION_CODES.has(code) ? EXIT_REFUSED : exitCodeOf(error);
+    return DATA_PROTECTION_CODES.has(code) ? EXIT_REJECTED : exitCodeOf(error);
   }
 }
 

@@ -45,7 +45,7 @@ export interface Action<T = unknown> {
   readonly effect?: ComponentChildren;
   readonly fields?: readonly Field[];
   /** Makes the user type the target's name. */
-  readonly asksForName?: boolean;
+  readonly requiresTypedName?: boolean;
   /** Shown below the fields as they are filled in. */
   readonly preview?: (values: Values) => ComponentChildren;
   /** `startMs` is the server's time at the first attempt, so that a retry sends the same body. */
@@ -115,7 +115,7 @@ interface FormProps<T> {
 }
 
 function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
-  const { target, effect, fields = [], asksForName, preview, verb, isDestructive } = action;
+  const { target, effect, fields = [], requiresTypedName, preview, verb, isDestructive } = action;
   const form = useRef<HTMLFormElement>(null);
   const [values, setValues] = useState<Values>({});
   const read = (): void => {
@@ -123,7 +123,7 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
   };
   useLayoutEffect(read, []);
   const name = visible(target?.[0] ?? '').trim();
-  const isConfirmed = !asksForName || visible(values.confirmation ?? '') === name;
+  const isConfirmed = !requiresTypedName || visible(values.confirmation ?? '') === name;
   const submit = (event: Event): void => {
     event.preventDefault();
     if (form.current && !isBusy && isConfirmed) onSubmit(valuesOf(form.current));
@@ -139,7 +139,9 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
       {fields.map((field) => (
         <Input key={field.name} field={field} />
       ))}
-      {asksForName && <Input field={{ name: 'confirmation', label: `Type ${name} to confirm` }} />}
+      {requiresTypedName && (
+        <Input field={{ name: 'confirmation', label: `Type ${name} to confirm` }} />
+      )}
       {preview?.(values)}
       {error && (
         <div role="alert">

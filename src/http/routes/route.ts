@@ -8,7 +8,7 @@ import type { Party } from '../../audit-format/event.js';
 import { mayActAs, type Role, type TemporaryRoles } from '../../credentials/roles.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 import type { Log } from '../../runtime/log/log.js';
-import { type Problem, refused } from '../../runtime/problem.js';
+import { type Problem, problemError } from '../../runtime/problem.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { adminParty, userParty } from '../../writes/audit-event-kinds.js';
@@ -240,7 +240,7 @@ export function temporaryRoles(caller: RouteCaller): { readonly temporary?: Temp
 /** Throws `permanent_role_needed` if the caller's admin role comes from an access request. */
 export function requirePermanentAdmin(caller: RouteCaller): void {
   if (temporaryRoles(caller).temporary?.adminUntilMs === undefined) return;
-  throw refused(httpProblems.permanent_role_needed);
+  throw problemError(httpProblems.permanent_role_needed);
 }
 
 /** For routes that list `session` and `admin`: the only user whose data the caller may access. */

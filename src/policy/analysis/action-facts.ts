@@ -85,7 +85,7 @@ export function actionFacts(
       }
       const record = declaredArguments(schemaTypes, context);
       if (record !== undefined) toolArguments.set(key, record);
-      const places = schemaTypes.entityPlacesWithin(context);
+      const places = schemaTypes.entityPathsWithin(context);
       if (places !== undefined) inContexts.set(key, places);
       if (schemaTypes.isPlain(context, declared)) plainContexts.add(key);
     }
@@ -142,7 +142,7 @@ function entityTypesOf(
         required.map(([attribute]) => attribute),
       );
       if (types.isPlain(shape)) plainTypes.add(full);
-      const places = types.entityPlacesWithin(shape);
+      const places = types.entityPathsWithin(shape);
       if (places !== undefined) inAttributes.set(full, places);
     }
   }

@@ -55,20 +55,20 @@ export class SchemaTypes {
   }
 
   /** Undefined if the type contains no entities. */
-  entityPlaces(type: SchemaType): EntityPaths | undefined {
+  entityPaths(type: SchemaType): EntityPaths | undefined {
     const { type: name, element } = this.resolve(type);
     if (name === 'Entity') return 'here';
     if (name === 'Set' && element !== undefined) {
-      const each = this.entityPlaces(element);
+      const each = this.entityPaths(element);
       return each === undefined ? undefined : { each };
     }
-    return name === 'Record' ? this.entityPlacesWithin(type) : undefined;
+    return name === 'Record' ? this.entityPathsWithin(type) : undefined;
   }
 
-  entityPlacesWithin(record: SchemaType): ReadonlyMap<string, EntityPaths> | undefined {
+  entityPathsWithin(record: SchemaType): ReadonlyMap<string, EntityPaths> | undefined {
     const places = new Map<string, EntityPaths>();
     for (const [name, type] of Object.entries(this.resolve(record).attributes ?? {})) {
-      const within = this.entityPlaces(type);
+      const within = this.entityPaths(type);
       if (within !== undefined) places.set(name, within);
     }
     return places.size === 0 ? undefined : places;

@@ -19,7 +19,7 @@ import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
 import { httpProblems } from '../../http/problems/problems.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import { teamsFile } from '../../policy/files/teams-file.js';
-import { refused } from '../../runtime/problem.js';
+import { problemError } from '../../runtime/problem.js';
 import type { AcceptedSettings } from '../../writes/accepted-settings.js';
 
 export interface Found {
@@ -30,7 +30,7 @@ export interface Found {
 
 /** Rejects with the credential's problem, or with that of a kill. */
 export async function identify(request: AdmissionRequest, context: RouteContext): Promise<Found> {
-  if (context.settings.isAwaited) throw refused(httpProblems.stale);
+  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const isToken = request.credential.startsWith('eyJ');
   const identifyCaller = isToken
     ? identifyAgent
@@ -49,7 +49,7 @@ async function identifyDevice(
   context: RouteContext,
 ): Promise<Identification> {
   const { ask, settings } = context;
-  if (!isWellFormedSecret(credential, 'device')) throw refused(deviceProblems.device_unknown);
+  if (!isWellFormedSecret(credential, 'device')) throw problemError(deviceProblems.device_unknown);
   const packed = await ask(devices).authenticate(digestOf(credential));
   const caller = { user: allowedUser(packed), device: allowedId(packed) };
   const targets = [
@@ -69,13 +69,16 @@ async function identifyKey(
   { ask }: RouteContext,
 ): Promise<Identification> {
   const { credential, audience, recheck: allowsExpired = false } = request;
-  if (!isWellFormedSecret(credential, 'key')) throw refused(apiKeyProblems.api_key_unknown);
+  if (!isWellFormedSecret(credential, 'key')) throw problemError(apiKeyProblems.api_key_unknown);
   const key = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
   const caller = { user: key.user, key: key.id };
   const targets = [{ kind: 'user', id: key.user }];
   const { teams, watch } = await ask(agents).identify({ caller, key, targets });
   if (!key.audiences.includes(audience)) {
-    throw refused(agentProblems.audience_mismatch, `The API key needs the audience ${audience}.`);
+    throw problemError(
+      agentProblems.audience_mismatch,
+      `The API key needs the audience ${audience}.`,
+    );
   }
   return {
     ...{ caller: { ...caller, teams }, identity: key.id, watch, credential: { caller } },
@@ -89,12 +92,12 @@ async function identifyAgent(
   { ask, agentTokens }: RouteContext,
 ): Promise<Identification> {
   const claims = await agentTokens.keys.verify(request.credential);
-  if (claims === undefined) throw refused(agentProblems.agent_token_invalid);
+  if (claims === undefined) throw problemError(agentProblems.agent_token_invalid);
   const [caller, { targets, identity }] = [callerOf(claims), holderOf(claims)];
   const token = { exp: request.recheck ? Infinity : claims.exp, halo: claims.halo };
   const { teams, watch } = await ask(agents).identify({ caller, token, targets });
   if (!isFor(claims, request.audience)) {
-    throw refused(agentProblems.audience_mismatch, `It needs ${request.audience}.`);
+    throw problemError(agentProblems.audience_mismatch, `It needs ${request.audience}.`);
   }
   const expiresAt = new Date(claims.exp * 1000).toISOString();
   const credential = { caller, agent: agentContextOf(claims) };

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { type Keyring, parseKeyring, signingKeyPem } from '../../audit-format/keyring.js';
-import { hasCode, readOrMakePrivateFile, readText } from '../../command-line/private-file.js';
+import { hasCode, readOrCreatePrivateFile, readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { Random } from '../../runtime/random.js';
 import { TextError } from '../../runtime/text/decode-text.js';
@@ -17,7 +17,7 @@ export async function openSigningKeyFile(
   const makePem = (): string => signingKeyPem(() => generateKeyPairSync('ed25519'));
   try {
     const pem = makeIfMissing
-      ? await readOrMakePrivateFile(path, makePem, random)
+      ? await readOrCreatePrivateFile(path, makePem, random)
       : await readText(path);
     return { keyring: parseKeyring(pem), pem };
   } catch (error) {

@@ -14,7 +14,7 @@ import { httpProblems } from '../../http/problems/problems.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import { localRequest } from '../../policy/local/requests.js';
 import { checkedArguments } from '../../policy/request/arguments.js';
-import { refused } from '../../runtime/problem.js';
+import { problemError } from '../../runtime/problem.js';
 import type { hookCall, hookResult } from './schemas.js';
 
 type Result = Infer<typeof hookResult>;
@@ -49,7 +49,7 @@ export async function decideHookCall(
     recordCall(context, { ...shown, requestId, tool, outcome: 'ok' });
     return { decision: 'allow', reasons: [] };
   }
-  if (context.settings.isAwaited) throw refused(httpProblems.stale);
+  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const scope = await context.ask(agents).personalScope({ agent, user, device });
   const decided = await decide(context.ask, {
     request,

@@ -23,7 +23,7 @@ import { fields, name, opaque, time } from '../../http/schema/schema.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 import { CodedError } from '../../runtime/failure.js';
-import { refused } from '../../runtime/problem.js';
+import { problemError } from '../../runtime/problem.js';
 import { idempotencyProblems } from '../../writes/idempotency-problems.js';
 import { me } from './schemas.js';
 
@@ -46,7 +46,7 @@ function userOf(caller: RouteCaller): UserCaller {
 
 async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
   const session = await ask(sessions).get(caller.session);
-  if (session === null) throw refused(sessionProblems.session_over);
+  if (session === null) throw problemError(sessionProblems.session_over);
   return session;
 }
 
@@ -187,8 +187,8 @@ const mintOwnToken = defineRoute({
   handle: async (call, { ask }) => {
     const { user, groups } = await sessionOf(ask, userOf(call.caller));
     const { allowed, maxDevices } = await ask(devices).selfEnrollment({ user, groups });
-    if (maxDevices === undefined) throw refused(deviceProblems.self_enrollment_denied);
-    if (!allowed) throw refused(deviceProblems.device_limit_reached);
+    if (maxDevices === undefined) throw problemError(deviceProblems.self_enrollment_denied);
+    if (!allowed) throw problemError(deviceProblems.device_limit_reached);
     const request = { user, maxDevices, ttlSeconds: TOKEN_TTL_SECONDS, ...asAdmin(call) };
     return { status: 201, view: await ask(devices).mintToken(request) };
   },

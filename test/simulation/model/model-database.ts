@@ -77,7 +77,7 @@ export class ModelDatabase {
     this.serverStart += 1;
   }
 
-  remember(): ModelBackup {
+  takeBackup(): ModelBackup {
     const { epoch, writeFormat, newestId } = this;
     return {
       epoch,

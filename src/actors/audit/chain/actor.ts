@@ -26,7 +26,7 @@ import {
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '../../../runtime/actors/contract.js';
 import { CodedError, toFailure } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { repeat, type Timer } from '../../../runtime/time/clock.js';
 import { requireKey, type StatementRequest } from '../../../storage/chain-linker.js';
 import {
@@ -331,7 +331,7 @@ class AuditChainer implements ActorHandlers {
     const { published } = this.environment.chaining;
     const lost = await rewound(this.chain, published);
     if (lost === undefined) {
-      throw refused(auditProblems.chain_not_rewound);
+      throw problemError(auditProblems.chain_not_rewound);
     }
     const record = await this.append({ kind: 'restore', by, lost: lost.range });
     await published.forget(lost.checkpoints);

@@ -1,6 +1,6 @@
 /** Checks that the audit log still contains every published checkpoint. */
 import type { LostRange } from '../../../audit-format/statements.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
 import type {
   PublishedCheckpoint,
@@ -50,7 +50,7 @@ export async function requirePublished(
   const message =
     `the audit log is missing published checkpoint ${toSeq} and the records from ${fromSeq} ` +
     'onward: restore them, or run `halo audit accept-restore`';
-  throw refused(auditProblems.chain_rewound, message);
+  throw problemError(auditProblems.chain_rewound, message);
 }
 
 /** Whether there are published checkpoints and all of them belong to other logs. */

@@ -17,7 +17,7 @@
  */
 
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { DocumentKey, StoredRecord } from '../../../storage/store.js';
 import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
@@ -121,7 +121,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     missingHooks: () => missingHooks(this.environment.store),
     mandateSigner: async (_, key) => {
       const user = this.signers.get(key);
-      if (user === undefined) throw refused(mandateProblems.mandate_signer_unknown);
+      if (user === undefined) throw problemError(mandateProblems.mandate_signer_unknown);
       return { user, audience: await this.audience() };
     },
     verifyMandate: (_, jws) => verifyMandate(jws, this.signers, () => this.audience()),

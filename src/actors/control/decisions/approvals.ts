@@ -4,7 +4,7 @@ import { canonicalJson } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -121,7 +121,7 @@ export class ApprovalsDraft {
     const owners = [...approval.askers, ...input.users];
     const names = this.state.links.namesOf(canonicalUser(input.by.id));
     if (owners.some((owner) => names.includes(owner))) {
-      throw refused(decisionProblems.approval_own);
+      throw problemError(decisionProblems.approval_own);
     }
     if (approval.status !== 'pending') return { isDone: false, approval: approvalView(approval) };
     const capped = status === 'approved' ? this.capped(approval, input) : approval;
@@ -131,7 +131,8 @@ export class ApprovalsDraft {
   /** Any approver may withdraw, because a withdrawal grants nothing. */
   withdraw(input: Settle): Settled {
     const { key, approval } = this.find(input.ref);
-    if (this.unit.nowMs >= approval.expiresAtMs) throw refused(decisionProblems.approval_unknown);
+    if (this.unit.nowMs >= approval.expiresAtMs)
+      throw problemError(decisionProblems.approval_unknown);
     if (!isOpen(approval)) return { isDone: false, approval: approvalView(approval) };
     return this.record(key, input, approval, 'withdrawn');
   }
@@ -142,7 +143,7 @@ export class ApprovalsDraft {
     // An older release ends an approval without deleting the encrypted request.
     const isKept = body !== undefined && isOpen(approval) && this.unit.nowMs < approval.expiresAtMs;
     const exact = isKept ? decryptRequest(ref, body, this.recorder) : undefined;
-    if (exact === undefined) throw refused(decisionProblems.nothing_to_reveal);
+    if (exact === undefined) throw problemError(decisionProblems.nothing_to_reveal);
     this.unit.evidence.record({ kind: 'decision.revealed', by, data: { decision: ref } });
     return exact;
   }
@@ -159,7 +160,7 @@ export class ApprovalsDraft {
     if (temporary === undefined) return approval;
     const backing = backingGrants(this.activeGrants(by.id), temporary.permanent, ['approver']);
     if (backing === undefined)
-      throw refused(httpProblems.role_missing, 'This operation requires the role approver.');
+      throw problemError(httpProblems.role_missing, 'This operation requires the role approver.');
     const [grant] = backing;
     if (grant === undefined) return approval;
     return {
@@ -194,7 +195,7 @@ export class ApprovalsDraft {
       const approval = this.read(key);
       if (approval !== undefined) return { key, approval };
     }
-    throw refused(decisionProblems.approval_unknown);
+    throw problemError(decisionProblems.approval_unknown);
   }
 
   private indexKey(input: NormalizedDecide): DocumentKey {

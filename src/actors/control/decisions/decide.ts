@@ -3,9 +3,9 @@ import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
 import { requireExactIntegers } from '../../../policy/request/request.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type DocumentKey, documentName } from '../../../storage/store.js';
-import { actTime } from '../../../writes/audit-event-kinds.js';
+import { eventTime } from '../../../writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { Writes } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -154,7 +154,7 @@ export class DecisionsDraft {
     if (caller.type === 'device' && agentOf(input)?.user === caller.user) return;
     const policy = this.process.holder.inForce;
     if (caller.type !== 'device' || policy?.isOwn(request.principal, caller) !== false) return;
-    throw refused(decisionProblems.principal_not_own);
+    throw problemError(decisionProblems.principal_not_own);
   }
 
   private record(input: NormalizedDecide, outcome: Outcome): Decided {
@@ -168,7 +168,10 @@ export class DecisionsDraft {
     const isShown = opens || use !== undefined || (!!input.hook && request.action !== 'tool:call');
     const data = recordedData(input, isShown, this.process.recorder);
     if (opens && data.arguments !== (input.arguments ?? null) && this.unit.fill > LARGE_FILL_MAX) {
-      throw refused(httpProblems.overloaded, 'Too many large requests are waiting for approval.');
+      throw problemError(
+        httpProblems.overloaded,
+        'Too many large requests are waiting for approval.',
+      );
     }
     const ref = this.unit.evidence.record({
       kind: 'decision.made',
@@ -183,7 +186,7 @@ export class DecisionsDraft {
         reasons: [...reasons],
         policy: policy?.digest ?? null,
         approval: outcome.approval ?? (decision === 'deny' ? input.approval : undefined) ?? null,
-        expiresAt: actTime(expiresAtMs),
+        expiresAt: eventTime(expiresAtMs),
         arguments: data.arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,

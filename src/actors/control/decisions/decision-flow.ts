@@ -6,7 +6,7 @@
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { Idempotency } from '../../../writes/idempotency.js';
 import { devices } from '../../identity/devices/contract.js';
 import {
@@ -65,7 +65,7 @@ async function untilComplete<Result extends object>(
       ...(locks && redemption && { idempotency: redemption.idempotency() }),
     };
   }
-  throw refused(httpProblems.stale);
+  throw problemError(httpProblems.stale);
 }
 
 async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Promise<Decide> {

@@ -1,5 +1,5 @@
 /** Pending approvals: found through their documents and described from their audit records. */
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { FoundEvidence } from '../../../storage/evidence-store.js';
 import type { Store, StoredDocument } from '../../../storage/store.js';
 import type { ListWaiting, WaitingApproval, WaitingPage } from './contract.js';
@@ -55,7 +55,7 @@ export async function devicesOfApproval(store: Store, ref: string): Promise<read
   const [document] = await store.documents(approvalKeys(ref));
   if (document !== undefined) return approvalOf(document.body).devices ?? [];
   const made = await decisionOf(store, ref);
-  throw refused(decisionProblems.approval_unknown, noApprovalReason(made));
+  throw problemError(decisionProblems.approval_unknown, noApprovalReason(made));
 }
 
 function noApprovalReason(made: DecodedDecision | undefined): string {

@@ -6,7 +6,7 @@ import type { PolicyRequest } from '../../../policy/request/request.js';
 import { isUserType } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { deviceProblems } from '../../identity/devices/problems.js';
 import { fleet, type Posture } from '../../identity/fleet/contract.js';
 import type { Decide } from './contract.js';
@@ -54,7 +54,7 @@ export async function lookUpPosture(ask: Ask, subject: string): Promise<Posture>
       ? await ask(fleet).userPosture(id)
       : await ask(fleet).devicePosture({ id });
     // The fleet actor receives a new policy directory a moment after the decisions actor.
-    if (reasons.some(({ code }) => code === 'no_policy')) throw refused(httpProblems.stale);
+    if (reasons.some(({ code }) => code === 'no_policy')) throw problemError(httpProblems.stale);
     return posture;
   } catch (error) {
     if (error instanceof CodedError && error.code === deviceProblems.device_not_found.code)

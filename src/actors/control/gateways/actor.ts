@@ -13,7 +13,7 @@
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
@@ -47,7 +47,7 @@ export interface GatewaysEnvironment extends StreamEnvironment {
   readonly random: Random;
 }
 
-const UNKNOWN: Failure = refusal(httpProblems.token_unknown);
+const UNKNOWN: Failure = problemFailure(httpProblems.token_unknown);
 /** Bounds how late a removal on another replica closes connections here, if no NOTIFY arrives. */
 const POLL_MS = 200;
 /** Length of the random ID that distinguishes each start of a replica. */

@@ -1,9 +1,9 @@
 import type { Party } from '../../../audit-format/event.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
-import { actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { eventTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import { superseded } from '../../../writes/idempotency.js';
 import type { Writes } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -45,7 +45,7 @@ export class GatewaysDraft {
 
   known(id: string): Gateway {
     const gateway = this.gateways.get(id);
-    if (!gateway) throw refused(gatewayProblems.gateway_not_found);
+    if (!gateway) throw problemError(gatewayProblems.gateway_not_found);
     return gateway;
   }
 
@@ -107,7 +107,7 @@ function create(draft: GatewaysDraft, input: CreateGateway): CreatedGateway {
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
   draft.put({ ...created, digest, creator: draft.state.creatorOf(input) });
-  values.remember(input.idempotency, { id: created.id, digest } satisfies IssuedToken);
+  values.storeAnswer(input.idempotency, { id: created.id, digest } satisfies IssuedToken);
   return { id: created.id, name: created.name, token };
 }
 
@@ -120,7 +120,7 @@ function createdBefore(draft: GatewaysDraft, before: IssuedToken, by: Party): Ga
 function newGateway(draft: GatewaysDraft, { name, by }: CreateGateway): Omit<Gateway, 'digest'> {
   if (draft.gateways.size >= GATEWAYS_MAX) {
     const detail = `The limit of ${GATEWAYS_MAX} gateways has been reached. Remove some first.`;
-    throw refused(gatewayProblems.gateways_full, detail);
+    throw problemError(gatewayProblems.gateways_full, detail);
   }
   const { nowMs, evidence } = draft.unit;
   const id = `gw_${uuidV7(draft.random, nowMs)}`;
@@ -157,7 +157,7 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   if (before) recordReissue(draft, gateway, by);
   else recordRotation(draft, rotated, by);
   draft.put(rotated);
-  values.remember(idempotency, { id: gateway.id, digest } satisfies IssuedToken);
+  values.storeAnswer(idempotency, { id: gateway.id, digest } satisfies IssuedToken);
   return { token };
 }
 
@@ -177,7 +177,7 @@ function newRemoval(draft: GatewaysDraft, { id, name }: Gateway, by: Party): Rem
 
 function recordRotation({ unit }: GatewaysDraft, rotated: Gateway, by: Party): void {
   const { id: gateway, name, previousDigest, previousUntilMs } = rotated;
-  const oldWorksUntil = previousDigest === undefined ? null : actTime(previousUntilMs);
+  const oldWorksUntil = previousDigest === undefined ? null : eventTime(previousUntilMs);
   const data = { gateway, name, oldWorksUntil };
   unit.evidence.record({ kind: 'gateway.rotated', by, data });
 }

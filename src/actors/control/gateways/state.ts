@@ -3,7 +3,7 @@
  * and is permanent: no record of its gateway can undo it.
  */
 import { httpProblems } from '../../../http/problems/problems.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import {
   decodedFields,
   decodeEnvelope,
@@ -130,7 +130,7 @@ export function requireLiveGateway(
 ): void {
   const gateway = state.byDigest.get(digest);
   if (gateway?.id === id && isLiveToken(gateway, digest, storeTimeMs)) return;
-  throw refused(httpProblems.token_unknown);
+  throw problemError(httpProblems.token_unknown);
 }
 
 export function toGatewayAppend(record: GatewaysRecord, format: Format): Append {

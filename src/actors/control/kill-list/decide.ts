@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
-import { refused } from '../../../runtime/problem.js';
-import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { problemError } from '../../../runtime/problem.js';
+import { type AuditEvent, eventTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import { Slots } from '../../../writes/slots.js';
 import type { Writes } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -133,7 +133,7 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
   const { nowMs, evidence } = draft.unit;
   const { kind, id, by, expiresAtMs } = input;
   if (expiresAtMs !== undefined && expiresAtMs <= nowMs) {
-    throw refused(killListProblems.kill_already_expired);
+    throw problemError(killListProblems.kill_already_expired);
   }
   const before = draft.entries.get(targetKey(input));
   if (before && isKillActive(before, nowMs) && before.expiresAtMs === expiresAtMs) {
@@ -141,7 +141,7 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
   }
   if (!before && draft.entries.size >= KILL_LIST_ENTRIES_MAX) {
     const detail = `The kill list is at its limit of ${KILL_LIST_ENTRIES_MAX}. Lift some kills.`;
-    throw refused(killListProblems.kill_list_full, detail);
+    throw problemError(killListProblems.kill_list_full, detail);
   }
   evidence.record(killedEvent(draft, input, before));
   const reason = evidence.mask('reason', input.reason);
@@ -198,7 +198,7 @@ function killedEvent(
     data: {
       target: { kind, id },
       reason,
-      expiresAt: actTime(expiresAtMs),
+      expiresAt: eventTime(expiresAtMs),
       replaced: before ? entryData(before) : null,
       version: version + 1,
       epoch: unit.epoch,
@@ -216,5 +216,5 @@ function liftedData(
 }
 
 function entryData({ reason, by, atMs, expiresAtMs }: KillEntry): JsonObject {
-  return { reason, by, at: actTime(atMs), expiresAt: actTime(expiresAtMs) };
+  return { reason, by, at: eventTime(atMs), expiresAt: eventTime(expiresAtMs) };
 }

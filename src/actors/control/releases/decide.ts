@@ -1,6 +1,6 @@
 import type { Party } from '../../../audit-format/event.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
@@ -120,7 +120,7 @@ function command(draft: ReleasesDraft, input: Command): { readonly trial: Trial 
   const release = draft.releases.get(input.release);
   const trial = release?.[input.kind];
   if (release === undefined || trial?.name !== input.name)
-    throw refused(releaseProblems.trial_unknown);
+    throw problemError(releaseProblems.trial_unknown);
   const transition = draft.begin(release);
   const reason = input.reason && draft.unit.evidence.mask('reason', input.reason);
   transition.command(trial, { ...input, ...(reason && { reason }) });

@@ -2,7 +2,7 @@
  * The life cycle of a release's experiment and rollout. Pure: a `Transition` turns one state into
  * the next and lists what happened; `decide.ts` stores that and queues the side effects.
  */
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { Command, HistoryEntry, Release, Trial, TrialKind, Verdict } from './contract.js';
 import { releaseProblems } from './problems.js';
 import type { ReleaseSpec } from './settings.js';
@@ -74,7 +74,7 @@ export class Transition {
       if (trial.state !== 'waiting' || !isSeen) {
         const where = `at step ${trial.step}, in run ${trial.run}`;
         const detail = `The ${trial.kind} is ${stateText(trial)} ${where}.`;
-        throw refused(releaseProblems.not_waiting, detail);
+        throw problemError(releaseProblems.not_waiting, detail);
       }
       this.advance(this.put('approved', trial, reason));
     } else if (command === 'restart') this.restart(trial, reason);
@@ -161,7 +161,7 @@ export class Transition {
   private restart(trial: Trial, reason: string | undefined): void {
     const { rejected } = this.release;
     const obstacle = restartObstacle(this.release, trial);
-    if (obstacle !== undefined) throw refused(releaseProblems.trial_inactive, obstacle);
+    if (obstacle !== undefined) throw problemError(releaseProblems.trial_inactive, obstacle);
     this.put('restarted', trial, reason);
     this.release = { ...this.release, rejected: rejected.filter((one) => one !== trial.candidate) };
     if (trial.kind === 'rollout') this.startStep(1);
@@ -328,5 +328,5 @@ function stateText({ state }: Trial): string {
 
 function inactive(trial: Trial): Error {
   const detail = `The ${trial.kind} is ${stateText(trial)}.`;
-  return refused(releaseProblems.trial_inactive, detail);
+  return problemError(releaseProblems.trial_inactive, detail);
 }

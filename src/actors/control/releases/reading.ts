@@ -1,5 +1,5 @@
 import { assign, type Variant } from '../../../client/assignment.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { documentName, type Store } from '../../../storage/store.js';
 import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';
 import { requireLiveGateway } from '../gateways/state.js';
@@ -46,7 +46,7 @@ export async function getTrial(
 ): Promise<TrialDetails> {
   const named = [...state.byId.values()].filter((release) => release[kind]?.name === name);
   const [found] = await viewsOf(store, named, kind, true);
-  if (found === undefined) throw refused(releaseProblems.trial_unknown);
+  if (found === undefined) throw problemError(releaseProblems.trial_unknown);
   return found;
 }
 

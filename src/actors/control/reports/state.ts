@@ -2,7 +2,7 @@
  * A batch of reports. Each replaces its row and adds the difference to its reporter's totals, so a
  * lost, repeated or reordered report changes nothing in the end.
  */
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from '../../spending/budgets/problems.js';
@@ -61,7 +61,7 @@ export class ReportsDraft {
     const own = this.get<Row>(ownRow);
     const before = own ?? shared.rows.find((one) => one.process === process);
     if (before !== undefined && before.sequence >= row.sequence) return false;
-    if (before === undefined && this.unit.fill >= 1) throw refused(budgetProblems.store_full);
+    if (before === undefined && this.unit.fill >= 1) throw problemError(budgetProblems.store_full);
     if (own !== undefined || rows < ROWS_MAX) {
       if (own === undefined) this.set(countRow, rows + 1);
       this.set(ownRow, row);
@@ -83,7 +83,7 @@ export class ReportsDraft {
     this.trialOf(input);
     const key = observedKey(input.run);
     const stored = this.get<Observed>(key);
-    if (stored === undefined && this.unit.fill >= 1) throw refused(budgetProblems.store_full);
+    if (stored === undefined && this.unit.fill >= 1) throw problemError(budgetProblems.store_full);
     const gateway = this.state.gateways.byId.get(input.gateway)?.name ?? input.gateway;
     const after = merged(stored ?? NOTHING_OBSERVED, { ...input, gateway }, this.unit.nowMs);
     if (after !== stored) this.set(key, after);
@@ -100,7 +100,7 @@ export class ReportsDraft {
     if (gatewayToken !== undefined)
       requireLiveGateway(state.gateways, gateway, gatewayToken, unit.nowMs);
     const trial = state.byActiveRun.get(run);
-    if (trial === undefined) throw refused(reportProblems.run_over);
+    if (trial === undefined) throw problemError(reportProblems.run_over);
     return trial;
   }
 
@@ -120,7 +120,7 @@ export class ReportsDraft {
 function armOf({ count, sums }: ReportedArm, metrics: readonly MetricSpec[]): Arm {
   const missing = metrics.find(({ name }) => !Object.hasOwn(sums, name));
   if (missing !== undefined)
-    throw refused(reportProblems.metric_missing, `Both arms need a sum for ${missing.name}.`);
+    throw problemError(reportProblems.metric_missing, `Both arms need a sum for ${missing.name}.`);
   return { count, sums: metrics.map(({ name }) => sums[name] ?? 0) };
 }
 

@@ -16,7 +16,7 @@ import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { Slots } from '../../../writes/slots.js';
 import type { StorageTypes } from '../../../writes/storage-types.js';
-import { type Reads, type SettledEnvironment, streamActor } from '../../../writes/stream.js';
+import { type Reads, type SettingsEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
 import { teamsOf } from '../directory/teams.js';
@@ -35,7 +35,7 @@ import {
   revocationRecord,
 } from './state.js';
 
-export interface AgentsEnvironment extends SettledEnvironment {
+export interface AgentsEnvironment extends SettingsEnvironment {
   readonly random: Random;
 }
 

@@ -4,7 +4,7 @@ import { httpProblems } from '../../../http/problems/problems.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
 import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
 import { userIn } from '../directory/state.js';
@@ -18,7 +18,7 @@ export function identify(
   settings: AcceptedSettings,
   { caller, token, key, targets }: Identify,
 ): CallerStanding | Failure {
-  if (settings.isAwaited) return refusal(httpProblems.stale);
+  if (settings.isAwaited) return problemFailure(httpProblems.stale);
   const rejection = token ? rejectionOf(at, token) : key && userRejection(at, key.user, key);
   if (rejection !== undefined) return rejection;
   const { groups, bindings: links, directory } = at.state;
@@ -26,7 +26,10 @@ export function identify(
   const owners = ownersOf(at, settings, caller);
   const gone = owners.find(({ kind, id }) => kind === 'user' && !userIn(directory, id).active);
   if (gone !== undefined) {
-    return refusal(agentProblems.agent_token_revoked, `Its owner ${gone.id} was deprovisioned.`);
+    return problemFailure(
+      agentProblems.agent_token_revoked,
+      `Its owner ${gone.id} was deprovisioned.`,
+    );
   }
   const added = [...owners, ...teams.map((id) => ({ kind: 'team', id }))];
   const killed = added.map(({ kind, id }) => killOf(at, kind, id)).find(Boolean);

@@ -3,9 +3,9 @@ import type { Party } from '../../../audit-format/event.js';
 import type { AgentOwners } from '../../../policy/files/agent-owners.js';
 import type { Teams } from '../../../policy/files/teams-file.js';
 import { toError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
-import { actTime, deviceParty, userParty } from '../../../writes/audit-event-kinds.js';
+import { deviceParty, eventTime, userParty } from '../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { decisionProblems } from '../../control/decisions/problems.js';
 import { userIn } from '../directory/state.js';
@@ -93,13 +93,13 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
     // Services that an agent calls hold its access tokens, so one cannot prove the agent's
     // identity.
     const source = 'the agent’s own workload token, device credential or session';
-    throw refused(agentProblems.invalid_target, `${ACTOR_AUDIENCE} requires ${source}.`);
+    throw problemError(agentProblems.invalid_target, `${ACTOR_AUDIENCE} requires ${source}.`);
   }
   const step = actor === undefined ? narrowing(draft, parent) : delegation(draft, actor);
   const audiences = parent.aud.filter((one) => step.audiences.includes(one));
   if (audiences.length === 0) {
     const detail = `The parent token has none of the audiences of ${step.link.agent}.`;
-    throw refused(agentProblems.invalid_target, detail);
+    throw problemError(agentProblems.invalid_target, detail);
   }
   const scope = words(parent.scope).filter((one) => step.scope.includes(one));
   return {
@@ -155,7 +155,7 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
   const { agent, root } = input;
   const session = root.type === 'session' ? state.sessions.byId.get(root.id) : undefined;
   const user = (root.type === 'session' ? session : state.devices.byId.get(root.id))?.user;
-  if (user === undefined) throw refused(agentProblems.agent_token_revoked);
+  if (user === undefined) throw problemError(agentProblems.agent_token_revoked);
   const grant = draft.workloads.personal.get(agent);
   const owner = draft.owners.get(agent);
   const isOwner = owner !== undefined && (owner.user === user || owner.device === root.id);
@@ -165,7 +165,7 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
     const detail =
       'The agent needs a personal entry in workloads.yaml, and you must own it or be in one of ' +
       'its groups or teams.';
-    throw refused(decisionProblems.principal_not_own, detail);
+    throw problemError(decisionProblems.principal_not_own, detail);
   }
   const { generation, signedOut } = userIn(state.directory, user);
   const planned: Planned = {
@@ -213,7 +213,7 @@ function issued({ unit, nowMs }: Issuing, iss: string, planned: Planned): Claims
       chain: chain.map((link) => link.jti),
       audiences: [...claims.aud],
       scope: [...words(claims.scope)],
-      expiresAt: actTime(claims.exp * 1000),
+      expiresAt: eventTime(claims.exp * 1000),
       renewal: checked?.isRenewal ?? false,
     },
   });
@@ -228,17 +228,17 @@ function audiencesWithin(
 ): readonly string[] {
   if (audiences.length === 0) {
     if (hasDefault) return allowed;
-    throw refused(agentProblems.invalid_target, 'Several audiences are allowed: specify one.');
+    throw problemError(agentProblems.invalid_target, 'Several audiences are allowed: specify one.');
   }
   if (audiences.length === 1 && audiences[0] === ACTOR_AUDIENCE) return audiences;
   if (audiences.every((one) => allowed.includes(one))) return audiences;
-  throw refused(agentProblems.invalid_target, `Allowed audiences: ${allowed.join(' ')}`);
+  throw problemError(agentProblems.invalid_target, `Allowed audiences: ${allowed.join(' ')}`);
 }
 
 function scopeWithin({ scope }: TokenRequest, allowed: readonly string[]): string {
   if (scope.length === 0) return allowed.join(' ');
   if (scope.every((one) => allowed.includes(one))) return scope.join(' ');
-  throw refused(agentProblems.invalid_scope, `Allowed scopes: ${allowed.join(' ') || 'none'}`);
+  throw problemError(agentProblems.invalid_scope, `Allowed scopes: ${allowed.join(' ') || 'none'}`);
 }
 
 function workloadRoot({ workload, holder }: WorkloadToken): Root {

@@ -1,7 +1,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import type { OptionSpec } from '../../../command-line/option-table.js';
 import {
-  readOrMakePrivateFile,
+  readOrCreatePrivateFile,
   readText,
   whyUnreadable,
 } from '../../../command-line/private-file.js';
@@ -56,7 +56,7 @@ export function newTokenKeyPem(): string {
 export async function readTokenKeys(path: string, create?: Random): Promise<readonly string[]> {
   const invalid = (why: string): CodedError =>
     new CodedError('token_key_invalid', `${path} cannot be used: ${why}`);
-  const reading = create ? readOrMakePrivateFile(path, newTokenKeyPem, create) : readText(path);
+  const reading = create ? readOrCreatePrivateFile(path, newTokenKeyPem, create) : readText(path);
   const text = await reading.catch((error: unknown) => {
     throw invalid(whyUnreadable(error));
   });

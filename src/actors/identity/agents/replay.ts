@@ -3,7 +3,7 @@
  * again only with the holder key of its first use.
  */
 import type { CodedError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { newRow, type RowKey } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { Holder, WorkloadToken } from './contract.js';
@@ -31,7 +31,7 @@ export interface ReplayChecked {
 }
 
 export function rejected(detail: string): CodedError {
-  return refused(agentProblems.exchange_rejected, detail);
+  return problemError(agentProblems.exchange_rejected, detail);
 }
 
 export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): readonly RowKey[] {

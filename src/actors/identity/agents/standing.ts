@@ -1,6 +1,6 @@
 /** Checks a token's whole chain against revocations, devices, sessions, users and the kill list. */
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import { isKillActive } from '../../control/kill-list/state.js';
 import { isEnded } from '../devices/generations.js';
 import { hasEnded } from '../sessions/state.js';
@@ -18,7 +18,7 @@ export interface Snapshot {
 
 export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | undefined {
   if (at.nowMs >= exp * 1000) {
-    return refusal(agentProblems.agent_token_expired, 'The token has expired.');
+    return problemFailure(agentProblems.agent_token_expired, 'The token has expired.');
   }
   for (const { agent, jti, actor } of halo.chain) {
     // Any recipient of the sub-agent's token could have derived such a proof.
@@ -35,7 +35,7 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
   const entry = at.state.kills.find(kind, id);
   if (entry === undefined || !isKillActive(entry, at.nowMs)) return undefined;
-  return refusal(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
+  return problemFailure(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
 }
 
 function rootRejection(at: Snapshot, root: Root): Failure | undefined {
@@ -80,5 +80,5 @@ export function userRejection(
 }
 
 function revoked(detail: string): Failure {
-  return refusal(agentProblems.agent_token_revoked, detail);
+  return problemFailure(agentProblems.agent_token_revoked, detail);
 }

@@ -6,9 +6,9 @@
  */
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
-import { refusal, refused } from '../../../runtime/problem.js';
+import { problemError, problemFailure } from '../../../runtime/problem.js';
 import { type Random, uuidV7 } from '../../../runtime/random.js';
-import { actTime } from '../../../writes/audit-event-kinds.js';
+import { eventTime } from '../../../writes/audit-event-kinds.js';
 import { superseded } from '../../../writes/idempotency.js';
 import { type Reads, type StreamEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
@@ -63,9 +63,9 @@ export function apiKeysActor(
 const READS: Reads<typeof apiKeys, ApiKeysState> = {
   authenticate: (state, { digest, allowsExpired }, { storeTimeMs }) => {
     const key = state.byDigest.get(digest);
-    if (key === undefined) return refusal(apiKeyProblems.api_key_unknown);
+    if (key === undefined) return problemFailure(apiKeyProblems.api_key_unknown);
     const hasExpired = !allowsExpired && storeTimeMs >= key.expiresAtMs;
-    return hasExpired ? refusal(apiKeyProblems.api_key_expired) : key;
+    return hasExpired ? problemFailure(apiKeyProblems.api_key_expired) : key;
   },
   list: (state, { user, after, limit }, { storeTimeMs }) =>
     [...state.byId.values()]
@@ -89,18 +89,19 @@ function isListed({ directory }: ApiKeysState, key: StoredKey, nowMs: number): b
 function create(draft: Draft, input: CreateKey) {
   const { state, unit, random } = draft;
   const before = unit.values.answered<Pick<StoredKey, 'id'>>(input.idempotency);
-  if (!userIn(state.directory, input.user).active) throw refused(directoryProblems.user_inactive);
+  if (!userIn(state.directory, input.user).active)
+    throw problemError(directoryProblems.user_inactive);
   // The first response was lost, and only a digest is stored, so the key gets a new secret.
   const created = before === undefined ? newKey(draft, input) : find(draft, before.id);
   if (created === undefined) throw superseded();
   const { id, user, audiences, postureExempt, expiresAtMs } = created;
-  const facts = { audiences: [...audiences], postureExempt, expiresAt: actTime(expiresAtMs) };
+  const facts = { audiences: [...audiences], postureExempt, expiresAt: eventTime(expiresAtMs) };
   const data = { key: id, user, name: input.name, ...facts };
   unit.evidence.record({ kind: 'api-key.created', by: input.by, data });
   const key = mintSecret('key', random);
   const name = unit.evidence.mask('name', input.name);
   put(draft, { ...created, name, digest: digestOf(key) });
-  unit.values.remember(input.idempotency, { id });
+  unit.values.storeAnswer(input.idempotency, { id });
   return { ...created, name, key };
 }
 
@@ -114,7 +115,8 @@ function newKey(draft: Draft, input: CreateKey): Omit<StoredKey, 'digest'> {
     if (key === undefined || !isListed(state, key, nowMs)) slot ||= at;
     else if (key.user === user) own += 1;
   }
-  if (own >= USER_KEYS_MAX || slot > KEYS_MAX) throw refused(apiKeyProblems.api_key_limit_reached);
+  if (own >= USER_KEYS_MAX || slot > KEYS_MAX)
+    throw problemError(apiKeyProblems.api_key_limit_reached);
   return {
     ...{ slot, id: `key_${uuidV7(random, nowMs)}`, user, name, audiences, postureExempt },
     ...{ createdBy: by.id, creatorType: by.type, createdAtMs: nowMs, isRevoked: false },
@@ -126,7 +128,7 @@ function newKey(draft: Draft, input: CreateKey): Omit<StoredKey, 'digest'> {
 function revoke(draft: Draft, { id, ofUser, by }: RevokeKey): ApiKey {
   const key = find(draft, id);
   if (key === undefined || (ofUser ?? key.user) !== key.user) {
-    throw refused(apiKeyProblems.api_key_not_found);
+    throw problemError(apiKeyProblems.api_key_not_found);
   }
   const { slot, digest, ...revoked } = key;
   const data = { key: id, user: key.user, name: key.name };

@@ -21,7 +21,7 @@ import {
   userName,
 } from '../../../http/schema/schema.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import { devices } from '../devices/contract.js';
 import { deviceProblems } from '../devices/problems.js';
@@ -90,9 +90,9 @@ async function requireMayCreate(
     if (maxDevices !== undefined) return;
   }
   if (mayActAs(caller.roles, 'admin')) return requirePermanentAdmin(caller);
-  if (isOwn) throw refused(deviceProblems.self_enrollment_denied);
+  if (isOwn) throw problemError(deviceProblems.self_enrollment_denied);
   const detail = 'Only an administrator can create a key for another user, or exempt one.';
-  throw refused(httpProblems.role_missing, detail);
+  throw problemError(httpProblems.role_missing, detail);
 }
 
 const pages = paging('API keys', BY_KEY);
@@ -115,7 +115,7 @@ const listKeys = defineRoute({
     const { limit, after = '' } = pages.parse(query);
     const own = caller.kind === 'person' && caller.roles.length === 0 ? caller.user : undefined;
     const user = query.user === undefined ? own : canonicalUser(query.user);
-    if (own !== undefined && user !== own) throw refused(httpProblems.role_missing);
+    if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
     const found = await ask(apiKeys).list({ user, after, limit: limit + 1 });
     return { status: 200, view: pages.pageOf(found, limit, ({ id }) => id) };
   },

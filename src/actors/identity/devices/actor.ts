@@ -16,7 +16,7 @@
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
 import { type ActorDefinition, Escalate, type WriteAsk } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
@@ -192,7 +192,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   private async get(state: DevicesState, id: string, storeTimeMs: number): Promise<DeviceView> {
     const device = state.byId.get(id);
     const [view] = device ? await this.views(state, [device], storeTimeMs) : [];
-    if (!view) throw refused(deviceProblems.device_not_found);
+    if (!view) throw problemError(deviceProblems.device_not_found);
     return view;
   }
 

@@ -1,13 +1,13 @@
 /** Checks a device credential against the state, for every actor that authenticates devices. */
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import { isEnded } from './generations.js';
 import { deviceProblems } from './problems.js';
 import { type DevicesState, isKilled, isLiveCredential, type KnownDevice } from './state.js';
 
-const UNKNOWN = refusal(deviceProblems.device_unknown);
-const REVOKED = refusal(deviceProblems.device_revoked);
-const KILLED = refusal(deviceProblems.device_killed);
+const UNKNOWN = problemFailure(deviceProblems.device_unknown);
+const REVOKED = problemFailure(deviceProblems.device_revoked);
+const KILLED = problemFailure(deviceProblems.device_killed);
 
 /** The credential's device, or why it is rejected. `nowMs` is the storage clock. */
 export function checkCredential(

@@ -5,9 +5,9 @@
  */
 
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { actTime, deviceParty, tokenParty } from '../../../writes/audit-event-kinds.js';
+import { deviceParty, eventTime, tokenParty } from '../../../writes/audit-event-kinds.js';
 import {
   type Idempotency,
   idempotencyChange,
@@ -85,7 +85,7 @@ export const decideDevices: Writes<typeof devices, DevicesDraft> = {
 
 function mintToken(draft: DevicesDraft, input: MintToken): MintedToken {
   const before = draft.values.answered<MintedBefore>(input.idempotency);
-  if (!draft.isActive(input.user)) throw refused(directoryProblems.user_inactive);
+  if (!draft.isActive(input.user)) throw problemError(directoryProblems.user_inactive);
   // A retry must not return a token that can no longer be redeemed.
   if (before && !isTokenLive(draft, before.row)) throw superseded();
   const token = mintSecret('enroll', draft.random);
@@ -93,7 +93,7 @@ function mintToken(draft: DevicesDraft, input: MintToken): MintedToken {
   const row = before ? reissuedRow(draft, input, before.row) : newTokenRow(draft, input);
   if (before) draft.values.change({ op: 'delete', key: enrollmentTokenKvKey(before.tokenDigest) });
   putToken(draft, tokenDigest, row);
-  draft.values.remember(input.idempotency, { tokenDigest, row } satisfies MintedBefore);
+  draft.values.storeAnswer(input.idempotency, { tokenDigest, row } satisfies MintedBefore);
   return { token, expiresAtMs: row.expiresAtMs };
 }
 
@@ -104,7 +104,7 @@ function newTokenRow(draft: DevicesDraft, input: MintToken): TokenRow {
   const mintedIn = draft.evidence.record({
     kind: 'enrollment-token.minted',
     by,
-    data: { user, expiresAt: actTime(expiresAtMs) },
+    data: { user, expiresAt: eventTime(expiresAtMs) },
   });
   const mintedBy = idempotency && {
     key: idempotencyKvKey(idempotency),
@@ -131,7 +131,7 @@ function reissuedRow(draft: DevicesDraft, { by }: MintToken, row: TokenRow): Tok
   draft.evidence.record({
     kind: 'enrollment-token.reissued',
     by,
-    data: { user, expiresAt: actTime(expiresAtMs), mintedIn },
+    data: { user, expiresAt: eventTime(expiresAtMs), mintedIn },
   });
   return row;
 }
@@ -147,7 +147,7 @@ function voidTokens(draft: DevicesDraft, input: VoidTokens): VoidedTokens {
   draft.evidence.record({
     kind: 'enrollment-tokens.voided',
     by: input.by,
-    data: { user: input.user, voidedUpTo: actTime(voidedUpToMs) },
+    data: { user: input.user, voidedUpTo: eventTime(voidedUpToMs) },
   });
   draft.voidTokens(input.user, voidedUpToMs);
   return { voidedUpToMs };
@@ -159,11 +159,11 @@ function enroll(draft: DevicesDraft, input: Enroll): Enrolled {
   if (row.spent) {
     const sameKey = row.spent.deviceKey !== undefined && row.spent.deviceKey === input.deviceKey;
     const sameCall = before !== undefined && before.deviceId === row.spent.deviceId;
-    if (!sameKey && !sameCall) throw refused(deviceProblems.enrollment_token_invalid);
+    if (!sameKey && !sameCall) throw problemError(deviceProblems.enrollment_token_invalid);
     return enrollAgain(draft, input, row, row.spent.deviceId);
   }
   if (row.limited && draft.countUnrevoked(row.user) >= row.limited.maxDevices) {
-    throw refused(deviceProblems.device_limit_reached);
+    throw problemError(deviceProblems.device_limit_reached);
   }
   const credential = mintSecret('device', draft.random);
   const device = newDevice(draft, input, row, digestOf(credential));
@@ -215,7 +215,7 @@ function enrollAgain(
 ): Enrolled {
   const device = draft.device(deviceId);
   if (!device?.unconfirmed || draft.revocation(deviceId)) {
-    throw refused(deviceProblems.enrollment_token_invalid);
+    throw problemError(deviceProblems.enrollment_token_invalid);
   }
   draft.evidence.record({
     kind: 'device.enrolled-again',
@@ -235,9 +235,9 @@ function enrollAgain(
  */
 function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   const entry = draft.values.get(enrollmentTokenKvKey(tokenDigest));
-  if (!entry) throw refused(deviceProblems.enrollment_token_invalid);
+  if (!entry) throw problemError(deviceProblems.enrollment_token_invalid);
   const row = JSON.parse(entry.value) as TokenRow;
-  if (!isTokenLive(draft, row)) throw refused(deviceProblems.enrollment_token_invalid);
+  if (!isTokenLive(draft, row)) throw problemError(deviceProblems.enrollment_token_invalid);
   return row;
 }
 
@@ -257,7 +257,8 @@ export function isTokenLive(validator: TokenValidator, row: TokenRow): boolean {
 
 function revoke(draft: DevicesDraft, input: Revoke): DeviceView {
   const device = knownDevice(draft, input.id);
-  if ((input.ofUser ?? device.user) !== device.user) throw refused(deviceProblems.device_not_found);
+  if ((input.ofUser ?? device.user) !== device.user)
+    throw problemError(deviceProblems.device_not_found);
   const revocation = draft.revocation(input.id) ?? newRevocation(draft, input, device);
   return viewOf(device, revocation);
 }
@@ -282,7 +283,7 @@ function rotate(draft: DevicesDraft, input: Rotate): Rotated {
   // A retry changes nothing, so it cannot extend the overlap.
   if (input.credentialDigest === device.digest) return {};
   if (!before && !isCurrent(input.caller, device)) {
-    throw refused(deviceProblems.rotation_refused);
+    throw problemError(deviceProblems.rotation_refused);
   }
   const { digest, ...result } = nextCredential(draft, input.credentialDigest);
   const replaced = before ? {} : overlapOf(device.digest, input.overlapSeconds, draft.nowMs);
@@ -299,7 +300,7 @@ function nextCredential(draft: DevicesDraft, digest?: string): Rotated & { diges
     const credential = mintSecret('device', draft.random);
     return { credential, digest: digestOf(credential) };
   }
-  if (draft.hasDigest(digest)) throw refused(deviceProblems.credential_in_use);
+  if (draft.hasDigest(digest)) throw problemError(deviceProblems.credential_in_use);
   return { digest };
 }
 
@@ -321,7 +322,7 @@ function recordRotation(
     draft.evidence.record({ kind: 'device.reissued', by, data: { device, user } });
     return;
   }
-  const oldWorksUntil = previousDigest === undefined ? null : actTime(previousUntilMs);
+  const oldWorksUntil = previousDigest === undefined ? null : eventTime(previousUntilMs);
   draft.evidence.record({
     kind: 'device.rotated',
     by,
@@ -341,13 +342,13 @@ function overlapOf(
 function rotatedDevice(draft: DevicesDraft, caller: Caller, id: string): Device {
   if (caller.kind === 'device') {
     const own = draft.deviceByCredential(caller.credentialDigest);
-    if (!own) throw refused(deviceProblems.device_unknown);
-    if (draft.revocation(own.id)) throw refused(deviceProblems.device_revoked);
-    if (own.id !== id) throw refused(deviceProblems.not_own_device);
+    if (!own) throw problemError(deviceProblems.device_unknown);
+    if (draft.revocation(own.id)) throw problemError(deviceProblems.device_revoked);
+    if (own.id !== id) throw problemError(deviceProblems.not_own_device);
     return own;
   }
   const device = knownDevice(draft, id);
-  if (draft.revocation(id)) throw refused(deviceProblems.device_revoked);
+  if (draft.revocation(id)) throw problemError(deviceProblems.device_revoked);
   return device;
 }
 
@@ -357,17 +358,17 @@ function isCurrent(caller: Caller, device: Device): boolean {
 
 function confirmFirstUse(draft: DevicesDraft, input: ConfirmFirstUse): string {
   const device = draft.deviceByCredential(input.credentialDigest);
-  if (!device) throw refused(deviceProblems.device_unknown);
-  if (draft.revocation(device.id)) throw refused(deviceProblems.device_revoked);
+  if (!device) throw problemError(deviceProblems.device_unknown);
+  if (draft.revocation(device.id)) throw problemError(deviceProblems.device_revoked);
   // Check again under the lock: the kill may be newer than the read that escalated here.
-  if (draft.isKilled(device)) throw refused(deviceProblems.device_killed);
+  if (draft.isKilled(device)) throw problemError(deviceProblems.device_killed);
   if (device.unconfirmed) draft.putDevice({ ...device, unconfirmed: false });
   return packAllowed(device.id, device.user);
 }
 
 function knownDevice(draft: DevicesDraft, id: string): Device {
   const device = draft.device(id);
-  if (!device) throw refused(deviceProblems.device_not_found);
+  if (!device) throw problemError(deviceProblems.device_not_found);
   return device;
 }
 
@@ -376,7 +377,7 @@ function rememberCredential(
   idempotency: Idempotency | undefined,
   device: Device,
 ): void {
-  draft.values.remember(idempotency, {
+  draft.values.storeAnswer(idempotency, {
     deviceId: device.id,
     digest: device.digest,
   } satisfies CredentialBefore);

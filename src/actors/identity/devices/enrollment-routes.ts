@@ -148,10 +148,10 @@ const enroll = defineRoute({
       });
     }
     if (deviceKey === undefined && proof !== undefined) {
-      throw fieldProblem('body', '/deviceKey', 'requires proof');
+      throw fieldProblem('body', '/deviceKey', 'is required with proof');
     }
     if (deviceKey !== undefined && proof === undefined) {
-      throw fieldProblem('body', '/proof', 'requires deviceKey');
+      throw fieldProblem('body', '/proof', 'is required with deviceKey');
     }
     const tokenDigest = digestOf(token);
     const idempotency = call.idempotency(`enrollment:${tokenDigest}`);

@@ -3,7 +3,7 @@
  * the stream's lock. The write checks again under the lock, and that result is authoritative.
  */
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { KeyValue } from '../../../storage/store.js';
 import { RowReader } from '../../../writes/row-reader.js';
 import type { Enroll, MayRotate } from './contract.js';
@@ -12,7 +12,7 @@ import { type IssuedToken, isTokenEnded, revocationOf } from './generations.js';
 import { deviceProblems } from './problems.js';
 import { type DevicesState, isLiveCredential } from './state.js';
 
-const TOKEN_INVALID = refusal(deviceProblems.enrollment_token_invalid);
+const TOKEN_INVALID = problemFailure(deviceProblems.enrollment_token_invalid);
 
 /** Whether the calling device may rotate the device `id`. `nowMs` is the storage clock. */
 export function mayRotate(
@@ -22,10 +22,10 @@ export function mayRotate(
 ): true | Failure {
   const device = state.byDigest.get(credentialDigest);
   if (device === undefined || !isLiveCredential(device, credentialDigest, nowMs)) {
-    return refusal(deviceProblems.device_unknown);
+    return problemFailure(deviceProblems.device_unknown);
   }
-  if (revocationOf(state, device)) return refusal(deviceProblems.device_revoked);
-  return device.id === id ? true : refusal(deviceProblems.not_own_device);
+  if (revocationOf(state, device)) return problemFailure(deviceProblems.device_revoked);
+  return device.id === id ? true : problemFailure(deviceProblems.not_own_device);
 }
 
 /** Reads enrollment token rows without a lock. */

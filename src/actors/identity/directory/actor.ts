@@ -9,7 +9,7 @@
  */
 
 import type { ActorContext, ActorDefinition } from '../../../runtime/actors/actor.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Views } from '../../../writes/storage-types.js';
 import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
 import { applyKillRecord, KILL_LIST_STREAM } from '../../control/kill-list/state.js';
@@ -27,7 +27,7 @@ import { viewOfGroup, viewOfPerson } from './scim/views.js';
 import { directoryView } from './shared-view.js';
 import { DIRECTORY_STREAM, userIn } from './state.js';
 
-const NOT_FOUND = refusal(scimProblems.directory_entry_not_found);
+const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
 
 export function directoryActor(environment: StreamEnvironment): ActorDefinition {
   return streamActor(directory, environment, ({ clock }: ActorContext) => ({

@@ -1,6 +1,6 @@
 /** A write batch's pending user changes, and the status transitions of a user. */
 import type { Party } from '../../../audit-format/event.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { isAdministrator } from '../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract.js';
@@ -39,7 +39,7 @@ export class DirectoryDraft {
   reinstate(name: string, by: Party, reason: string): DirectoryUser {
     const user = this.get(name);
     if (isAdministrator(by) && this.isRequired && !user.isProvisioned) {
-      throw refused(directoryProblems.user_not_in_directory);
+      throw problemError(directoryProblems.user_not_in_directory);
     }
     if (user.active || (!isAdministrator(by) && isByAdministrator(user))) return user;
     return this.activate(user, by, reason);

@@ -1,7 +1,7 @@
 /** Releases user names from their identities, so that other identities can take them. */
 import type { Party } from '../../../audit-format/event.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { distinct } from '../bindings/draft.js';
 import { type OidcIdentity, oidcKey } from '../bindings/record.js';
 import { bindingProblems } from './binding-problems.js';
@@ -19,12 +19,12 @@ export function relink(draft: CombinedDraft, input: Relink): StatusChange {
   seedPerson(draft, scim.people.named(user));
   const barred = barredBy(draft, by, user);
   if (isOwnName(draft, by, user) || (to !== undefined && oidcKey(to) === barred)) {
-    throw refused(bindingProblems.relink_own);
+    throw problemError(bindingProblems.relink_own);
   }
   const holder = to && bindings.ofOidc(to);
   if (holder !== undefined && !holder.isOpen && !holder.names.includes(user)) {
     const detail = `That identity is bound to ${holder.names.join(', ')}. Relink that user first.`;
-    throw refused(bindingProblems.identity_conflict, detail);
+    throw problemError(bindingProblems.identity_conflict, detail);
   }
   const { evidence, nowMs } = draft.unit;
   const ref = release(draft, input, barred);

@@ -10,7 +10,7 @@ import {
 } from '../../../http/routes/route.js';
 import { fields, name, userName } from '../../../http/schema/schema.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { bindingProblems } from './binding-problems.js';
 import { directory, type RelinkAll } from './contract.js';
 import { directoryProblems } from './problems.js';
@@ -87,7 +87,7 @@ function relinkUser(sources: UserSources): Route {
       await seedAll(ask, sources);
       const identity = await ask(directory).identityOf(user);
       if (!(await isKnown(ask, user, identity, sources)))
-        throw refused(bindingProblems.user_unknown);
+        throw problemError(bindingProblems.user_unknown);
       const last = await ask(directory).relink({
         user,
         reason,

@@ -14,7 +14,7 @@ import { httpProblems } from '../../../http/problems/problems.js';
 import type { ActorContext, ActorDefinition } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
 import type { ThreadTerms } from '../../../runtime/leases/thread-terms.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
@@ -22,7 +22,7 @@ import { CONTROLLER_LEASE } from '../../../writes/lease-names.js';
 import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
-  type SettledEnvironment,
+  type SettingsEnvironment,
   type StreamParts,
   streamActor,
   type Writes,
@@ -46,7 +46,7 @@ import { ReportRate } from './report-rate.js';
 import { postureFile } from './settings.js';
 import { applyFleetRecord, FLEET_STREAM, FLEET_VIEWS, FleetState } from './state.js';
 
-export interface FleetEnvironment extends SettledEnvironment, Omit<PollerEnvironment, 'hosts'> {
+export interface FleetEnvironment extends SettingsEnvironment, Omit<PollerEnvironment, 'hosts'> {
   /** Both are absent in a one-shot command, which never leads. */
   readonly terms?: Pick<ThreadTerms, 'follow'>;
   readonly hosts?: PollerEnvironment['hosts'];
@@ -108,7 +108,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     devicePosture: (state, { id, ofUser }, view) => {
       const device = state.devices.byId.get(id);
       const isVisible = device !== undefined && (ofUser ?? device.user) === device.user;
-      if (!isVisible) return refusal(deviceProblems.device_not_found);
+      if (!isVisible) return problemFailure(deviceProblems.device_not_found);
       return this.policyAwaited() ?? postureOf(this.at(state, view), device);
     },
     userPosture: (state, user, view) =>
@@ -179,7 +179,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
    * gateways end running calls.
    */
   private policyAwaited(): Failure | undefined {
-    return this.environment.settings.isAwaited ? refusal(httpProblems.stale) : undefined;
+    return this.environment.settings.isAwaited ? problemFailure(httpProblems.stale) : undefined;
   }
 
   private authenticate(at: Snapshot, digest: string): string | Failure | Promise<Failure> {
@@ -195,7 +195,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     }
     const codes = [...new Set(reasons.map(({ code }) => code))].join(', ');
     const rejection = {
-      ...refusal(fleetProblems[`posture_${posture}`]),
+      ...problemFailure(fleetProblems[`posture_${posture}`]),
       about: `${device.id} of ${device.user}: ${codes}`,
     };
     if (!device.unconfirmed) return rejection;

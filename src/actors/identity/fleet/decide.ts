@@ -1,6 +1,6 @@
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { failure, toError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import {
@@ -48,7 +48,7 @@ export class FleetDraft implements Snapshot {
       throw toError(failure(code, detail, waitSeconds));
     }
     const kinds = (this.kinds.get(reporter) ?? 0) + (this.reports.get(key) === undefined ? 1 : 0);
-    if (kinds > KINDS_MAX) throw refused(fleetProblems.report_kinds_exceeded);
+    if (kinds > KINDS_MAX) throw problemError(fleetProblems.report_kinds_exceeded);
     const receipt = { reporter, kind, receivedAtMs: this.nowMs };
     const report = { ...receipt, atMs, data: this.services.evidence.maskData(data) };
     this.reports.set(key, report);

@@ -17,7 +17,7 @@ import { fields, name, nameWithText, userName, word } from '../../../http/schema
 import { canonicalUser } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
@@ -148,7 +148,7 @@ const getDevicePosture = defineRoute({
   handle: async ({ caller, path: { id } }, context) => {
     const { ask } = context;
     if (caller.kind === 'device' && (await requesterOf(caller, ask)).id !== id) {
-      throw refused(deviceProblems.device_not_found);
+      throw problemError(deviceProblems.device_not_found);
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });

@@ -16,9 +16,9 @@
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Views } from '../../../writes/storage-types.js';
-import { type SettledEnvironment, type StreamParts, streamActor } from '../../../writes/stream.js';
+import { type SettingsEnvironment, type StreamParts, streamActor } from '../../../writes/stream.js';
 import { Outbox } from '../../delivery/outbox/outbox.js';
 import {
   type ForgeEnvironment,
@@ -38,7 +38,7 @@ import { type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
 
 export interface RequestsEnvironment
-  extends SettledEnvironment,
+  extends SettingsEnvironment,
     DeliveryEnvironment,
     ForgeEnvironment {}
 
@@ -113,7 +113,7 @@ function getRequest(
 ): RequestView | Failure {
   const request = state.byId.get(id);
   const isOwn = ofUser === undefined || request?.user === ofUser;
-  if (request === undefined || !isOwn) return refusal(requestProblems.request_unknown);
+  if (request === undefined || !isOwn) return problemFailure(requestProblems.request_unknown);
   return viewOf(request, state.directory, nowMs);
 }
 
@@ -157,7 +157,7 @@ function countEnded(state: RequestsState, user: string): number {
   const emptyDirectory = { get: () => undefined };
   return state.byUser.of(user).filter((request) => {
     if (request.generation !== generation - 1) return false;
-    const { overAtMs = Number.POSITIVE_INFINITY } = requestStateOf(
+    const { finalAtMs: overAtMs = Number.POSITIVE_INFINITY } = requestStateOf(
       request,
       emptyDirectory,
       endedAtMs,

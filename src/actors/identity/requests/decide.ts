@@ -1,9 +1,9 @@
 import type { Party } from '../../../audit-format/event.js';
 import { mayActAs, type Role } from '../../../credentials/roles.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { actTime, isAdministrator, SERVER } from '../../../writes/audit-event-kinds.js';
+import { eventTime, isAdministrator, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import type {
@@ -33,13 +33,13 @@ function longestSeconds(
   { settings }: RequestsDraft,
   { kind, item }: Pick<AccessRequest, 'kind' | 'item'>,
 ): number {
-  if (settings === undefined) throw refused(requestProblems.requests_awaited);
+  if (settings === undefined) throw problemError(requestProblems.requests_awaited);
   const { offers } = settings;
   const listed = offers.find((offer) => offer.kind === kind && offer.item === item);
   if (listed !== undefined) return listed.seconds;
   const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
   const more = offers.length > named.length ? ', …' : '';
-  throw refused(
+  throw problemError(
     requestProblems.request_not_listed,
     named.length === 0
       ? 'Nothing can be requested: requests.yaml in the policy directory is missing or empty.'
@@ -49,7 +49,10 @@ function longestSeconds(
 
 function requireTime(seconds: number, longest: number): void {
   if (seconds <= longest) return;
-  throw refused(requestProblems.request_too_long, `The maximum duration is ${longest} seconds.`);
+  throw problemError(
+    requestProblems.request_too_long,
+    `The maximum duration is ${longest} seconds.`,
+  );
 }
 
 /** A retry gets the stored response, unless the first call created nothing. */
@@ -64,7 +67,7 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   const seconds = input.seconds ?? Math.min(SECONDS_DEFAULT, longest);
   requireTime(seconds, longest);
   const { active, generation } = draft.directoryUser(user);
-  if (!active) throw refused(directoryProblems.user_inactive);
+  if (!active) throw problemError(directoryProblems.user_inactive);
   const pending = draft.pending(user, kind, item);
   if (pending !== undefined) return { isNew: false, request: draft.view(pending) };
   const { unit, nowMs } = draft;
@@ -87,7 +90,7 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
 function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): AccessRequest {
   const request = draft.find(id);
   const isOwn = ofUser === undefined || request?.user === ofUser;
-  if (request === undefined || !isOwn) throw refused(requestProblems.request_unknown);
+  if (request === undefined || !isOwn) throw problemError(requestProblems.request_unknown);
   return request;
 }
 
@@ -100,12 +103,13 @@ function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): 
   const interested = [user];
   if (isAdministrator({ type, id })) interested.push(canonicalUser(id));
   const names = draft.namesOf(canonicalUser(by.id));
-  if (interested.some((party) => names.includes(party))) throw refused(requestProblems.request_own);
+  if (interested.some((party) => names.includes(party)))
+    throw problemError(requestProblems.request_own);
 }
 
 function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
   if (kind !== ROLE_KIND || mayActAs(roles, item as Role)) return;
-  throw refused(requestProblems.role_not_held);
+  throw problemError(requestProblems.role_not_held);
 }
 
 /** The approver's temporary grants that this approval relies on, checked again under the lock. */
@@ -118,7 +122,7 @@ function backingOf(
   const needed: Role[] = kind === ROLE_KIND ? ['approver', item as Role] : ['approver'];
   const own = draft.active(({ user }) => user === by.id);
   const backing = backingGrants(own, temporary.permanent, needed);
-  if (backing === undefined) throw refused(requestProblems.role_not_held);
+  if (backing === undefined) throw problemError(requestProblems.role_not_held);
   return backing;
 }
 
@@ -141,7 +145,7 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   requireTime(request.seconds, longestSeconds(draft, request));
   const backing = backingOf(draft, request, input);
   const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * MS_PER_SECOND);
-  const data = { ...named(request), endsAt: actTime(endsAtMs), reason };
+  const data = { ...named(request), endsAt: eventTime(endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
   const approved = { ...request, ...decided(draft, by, reason, 'approved'), endsAtMs };
   const result = applied(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
@@ -246,9 +250,9 @@ const END_BATCH_MAX = 500;
  * for this record.
  */
 function endOver(draft: RequestsDraft): number {
-  const ended = draft.over().slice(0, END_BATCH_MAX);
+  const ended = draft.unrecordedEnds().slice(0, END_BATCH_MAX);
   for (const request of ended) {
-    const { overAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
+    const { finalAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
     const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
     const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
     const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;

@@ -57,7 +57,7 @@ export class RequestsDraft {
   }
 
   active(matches: (grant: AccessRequest) => boolean): readonly AccessRequest[] {
-    const unchanged = [...this.state.given].filter(({ id }) => !this.changed.has(id));
+    const unchanged = [...this.state.granted].filter(({ id }) => !this.changed.has(id));
     return [...unchanged, ...this.changed.values()].filter(
       (grant) => matches(grant) && this.stateOf(grant).status === 'approved',
     );
@@ -68,7 +68,7 @@ export class RequestsDraft {
   }
 
   /** Grants that have ended but whose end is not yet recorded. */
-  over(): readonly AccessRequest[] {
+  unrecordedEnds(): readonly AccessRequest[] {
     return unrecordedEnds(this.state, this.nowMs).filter(({ id }) => !this.changed.has(id));
   }
 
@@ -119,7 +119,7 @@ export class RequestsDraft {
   private isFree(slot: number): boolean {
     const request = this.state.bySlot.get(slot);
     if (request === undefined || this.changed.has(request.id)) return false;
-    const { overAtMs = Number.POSITIVE_INFINITY } = this.stateOf(request);
+    const { finalAtMs: overAtMs = Number.POSITIVE_INFINITY } = this.stateOf(request);
     return overAtMs + KEPT_MS < this.nowMs;
   }
 

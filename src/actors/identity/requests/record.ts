@@ -65,10 +65,10 @@ export function isGranted({ decision, endedAtMs }: AccessRequest): boolean {
   return decision === 'approved' && endedAtMs === undefined;
 }
 
-/** `overAtMs` is when the request permanently ended, if it has. */
+/** `finalAtMs` is when the request permanently ended, if it has. */
 export interface RequestState {
   readonly status: RequestStatus;
-  readonly overAtMs: number | undefined;
+  readonly finalAtMs: number | undefined;
 }
 
 /** Deprovisioning the user, or one of the `backers`, ends a pending or approved request. */
@@ -78,8 +78,8 @@ export function requestStateOf(
   nowMs: number,
 ): RequestState {
   const { decision, decidedAtMs, endedAtMs } = request;
-  if (decision === 'denied') return { status: 'denied', overAtMs: decidedAtMs };
-  if (endedAtMs !== undefined) return { status: 'ended', overAtMs: endedAtMs };
+  if (decision === 'denied') return { status: 'denied', finalAtMs: decidedAtMs };
+  if (endedAtMs !== undefined) return { status: 'ended', finalAtMs: endedAtMs };
   const lastsUntilMs = request.endsAtMs ?? request.askedAtMs + UNDECIDED_MAX_MS;
   let deprovisionedAtMs = Number.POSITIVE_INFINITY;
   let isAnyBlocked = false;
@@ -89,13 +89,13 @@ export function requestStateOf(
       deprovisionedAtMs = Math.min(deprovisionedAtMs, user.endedAtMs);
     isAnyBlocked ||= isBlocked(user, generation);
   }
-  if (deprovisionedAtMs < lastsUntilMs) return { status: 'ended', overAtMs: deprovisionedAtMs };
+  if (deprovisionedAtMs < lastsUntilMs) return { status: 'ended', finalAtMs: deprovisionedAtMs };
   if (nowMs >= lastsUntilMs) {
-    return { status: decision === undefined ? 'expired' : 'ended', overAtMs: lastsUntilMs };
+    return { status: decision === undefined ? 'expired' : 'ended', finalAtMs: lastsUntilMs };
   }
   // A user who is blocked only for lack of SCIM provisioning may return, so this is not final.
   const status = isAnyBlocked ? 'ended' : (decision ?? 'pending');
-  return { status, overAtMs: undefined };
+  return { status, finalAtMs: undefined };
 }
 
 /** In record order. */

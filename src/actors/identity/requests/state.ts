@@ -31,7 +31,7 @@ export class RequestsState {
   /** Slots, least recently written first. */
   readonly byAge = new Set<number>();
   /** Approved requests whose end is not yet recorded. */
-  readonly given = new Set<AccessRequest>();
+  readonly granted = new Set<AccessRequest>();
   readonly directory: DirectoryState;
   readonly links: Bindings;
   nextSlot = 1;
@@ -48,7 +48,7 @@ export function applyRecord(state: RequestsState, stored: StoredRecord): void {
   if (before !== undefined) {
     state.byAge.delete(before.slot);
     state.byUser.remove(before.user, before);
-    state.given.delete(before);
+    state.granted.delete(before);
     if (before.id !== request.id) {
       state.byId.delete(before.id);
       state.ids.splice(insertionIndex(state.ids, before.id), 1);
@@ -60,7 +60,7 @@ export function applyRecord(state: RequestsState, stored: StoredRecord): void {
   state.byAge.add(request.slot);
   state.byId.set(request.id, request);
   state.byUser.add(request.user, request);
-  if (isGranted(request)) state.given.add(request);
+  if (isGranted(request)) state.granted.add(request);
   state.nextSlot = Math.max(state.nextSlot, request.slot + 1);
 }
 
@@ -83,9 +83,9 @@ export function insertionIndex(ids: readonly string[], id: string): number {
 export function unrecordedEnds(state: RequestsState, nowMs: number): readonly AccessRequest[] {
   // An older release ends a grant without ending its dependent grants, so check for those too.
   const hasEnded = (id: string): boolean => state.byId.get(id)?.endedAtMs !== undefined;
-  return [...state.given].filter(
+  return [...state.granted].filter(
     (request) =>
-      requestStateOf(request, state.directory, nowMs).overAtMs !== undefined ||
+      requestStateOf(request, state.directory, nowMs).finalAtMs !== undefined ||
       request.backedBy?.some(hasEnded),
   );
 }
@@ -96,7 +96,7 @@ export function viewOf(
   nowMs: number,
 ): RequestView {
   const { id, user, kind, item, reason, seconds, askedBy, askedAtMs } = request;
-  const { status, overAtMs } = requestStateOf(request, directory, nowMs);
+  const { status, finalAtMs: overAtMs } = requestStateOf(request, directory, nowMs);
   const { decision, decidedBy = '', decisionReason = '', decidedAtMs = 0, endsAtMs } = request;
   const { endedBy, endReason } = request;
   const decided = { by: decidedBy, reason: decisionReason, atMs: decidedAtMs };

@@ -15,14 +15,14 @@
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { Failure } from '../../../runtime/failure.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import {
   type Reads,
-  type SettledEnvironment,
+  type SettingsEnvironment,
   type StreamParts,
   streamActor,
 } from '../../../writes/stream.js';
@@ -61,7 +61,7 @@ import {
   unprovisionedUsers,
 } from './state.js';
 
-export interface SessionsEnvironment extends SettledEnvironment {
+export interface SessionsEnvironment extends SettingsEnvironment {
   readonly random: Random;
 }
 
@@ -71,9 +71,9 @@ export interface SessionsEnvironment extends SettledEnvironment {
  */
 const NEAR_END_MS = 60_000;
 
-const SESSION_ENDED = refusal(sessionProblems.session_over);
-const KILLED = refusal(sessionProblems.user_killed);
-const ROLES_AWAITED = refusal(sessionProblems.roles_awaited);
+const SESSION_ENDED = problemFailure(sessionProblems.session_over);
+const KILLED = problemFailure(sessionProblems.user_killed);
+const ROLES_AWAITED = problemFailure(sessionProblems.roles_awaited);
 
 export function sessionsActor(environment: SessionsEnvironment): ActorDefinition {
   return streamActor(sessions, environment, ({ clock }) => new SessionsParts(environment, clock));

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Party } from '../../../audit-format/event.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
 import { SERVER, userParty } from '../../../writes/audit-event-kinds.js';
 import type { Writes } from '../../../writes/stream.js';
@@ -57,10 +57,10 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   const { user, groups, provider, idleMs } = input;
   const attemptKey = attemptKvKey(input.attempt);
   if (unit.values.get(attemptKey) !== undefined || isEndedAtProvider(draft, provider)) {
-    throw refused(sessionProblems.login_state_invalid);
+    throw problemError(sessionProblems.login_state_invalid);
   }
   const { active, generation, signedOut } = draft.directoryUser(user);
-  if (!active) throw refused(directoryProblems.user_inactive);
+  if (!active) throw problemError(directoryProblems.user_inactive);
   if (provider !== undefined) bindIdentity(draft, user, provider);
   const secret = mintSecret('session', random);
   const siblingSecret = input.withNeighbors ? mintSecret('access', random) : undefined;
@@ -178,7 +178,7 @@ function revoke(draft: SessionsDraft, { id, by, ofUser }: RevokeSession): Revoke
   const matches = (session: Session): boolean =>
     session.id === id && (ofUser === undefined || session.user === ofUser);
   const [session] = draft.activeSessions(known === undefined ? [] : [known], matches);
-  if (session === undefined) throw refused(sessionProblems.session_not_found);
+  if (session === undefined) throw problemError(sessionProblems.session_not_found);
   return { revoked: 1, ref: end(draft, session, by, 'revoked') };
 }
 

@@ -1,7 +1,7 @@
 /** Binds user names to OIDC identities: at sign-in, and from sessions of earlier releases. */
 
 import type { Party } from '../../../audit-format/event.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { SERVER, userParty } from '../../../writes/audit-event-kinds.js';
 import { distinct, mergedNames } from '../bindings/draft.js';
 import {
@@ -39,13 +39,13 @@ export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcI
   const isReleased = isRename && own.isOpen;
   const parts = distinct(isReleased ? undefined : own, named);
   const isTaken = named !== own && (isClosed(named) || named?.barred === oidcKey(identity));
-  if (isTaken || !canMerge(parts, user)) throw refused(bindingProblems.identity_conflict);
+  if (isTaken || !canMerge(parts, user)) throw problemError(bindingProblems.identity_conflict);
   const names = mergedNames(distinct(own, named), user);
   if (blockingNames(state.directory.named, names).length > 0) {
-    throw refused(directoryProblems.user_inactive);
+    throw problemError(directoryProblems.user_inactive);
   }
   if (isRename && names.some((name) => isUserKilled(state, name, nowMs))) {
-    throw refused(sessionProblems.user_killed);
+    throw problemError(sessionProblems.user_killed);
   }
   if (isReleased) bindings.put({ ...own, issuer: '', subject: '' });
   else if (isRename) recordLink(draft, user, own, userParty(user));

@@ -18,7 +18,7 @@ import { isWriteOf } from '../../../runtime/actors/contract.js';
 import { CodedError, toFailure } from '../../../runtime/failure.js';
 import type { LeaseRow } from '../../../runtime/leases/lease.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '../../../runtime/leases/thread-terms.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { STEP_DOWN_PREFIX } from '../../../storage/lease-table.js';
 import { documentName, LEASES_HINT, type Store } from '../../../storage/store.js';
@@ -167,7 +167,7 @@ class Leader implements ActorHandlers {
     let ref: string | undefined;
     const { store, evidence } = this.environment;
     const { holder, token, remainingMs } = await this.leaseNamed(lease);
-    if (remainingMs === 0) throw refused(leaderProblems.lease_not_held);
+    if (remainingMs === 0) throw problemError(leaderProblems.lease_not_held);
     const position = await store.position();
     await store.commit({ streams: [], position }, ({ storeTimeMs }) => {
       const audit = new BatchEvidence(evidence, storeTimeMs);
@@ -187,7 +187,7 @@ class Leader implements ActorHandlers {
 
   private async leaseNamed(lease: string): Promise<LeaseFacts> {
     const found = (await this.leases()).find((one) => one.lease === lease);
-    if (found === undefined) throw refused(leaderProblems.lease_unknown);
+    if (found === undefined) throw problemError(leaderProblems.lease_unknown);
     return found;
   }
 }

@@ -28,7 +28,7 @@ import {
 import { isWriteOf, type KindsOf } from '../../../runtime/actors/contract.js';
 import type { Failure } from '../../../runtime/failure.js';
 import type { Log } from '../../../runtime/log/log.js';
-import { refusal } from '../../../runtime/problem.js';
+import { problemFailure } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
 import { type LimiterFacts, limiter, WITHIN_BUDGET } from './contract.js';
@@ -162,5 +162,5 @@ function keyOf({ class: failureClass, address }: FailedAttempt): string {
 
 function tooMany(leftMs: number): Failure {
   const retryAfterSeconds = Math.ceil(leftMs / 1000);
-  return { ...refusal(httpProblems.too_many_failures), retryAfterSeconds };
+  return { ...problemFailure(httpProblems.too_many_failures), retryAfterSeconds };
 }

@@ -12,7 +12,7 @@ import { FAILURE_WINDOW_MS } from './state.js';
 /** How long an error response waits for storage: many round trips, but hardly noticeable. */
 export const STORE_WAIT_MAX_MS = 300;
 /** Storage is skipped for this long after an error, so that responses do not all wait for it. */
-export const STORE_REST_MS = 1_000;
+export const STORE_PAUSE_MS = 1_000;
 /**
  * Counter writes per replica and second. An address causes at most ten per minute, so this is far
  * more than typos produce. It caps what an attacker with many addresses costs storage, at a rate
@@ -114,7 +114,7 @@ export class SharedBudget {
 
   private failed(error: string): void {
     this.errors += 1;
-    this.pausedUntilMs = this.clock.monotonicMs() + STORE_REST_MS;
+    this.pausedUntilMs = this.clock.monotonicMs() + STORE_PAUSE_MS;
     if (this.failing) return;
     this.failing = true;
     this.log.warn({ error }, 'Failed attempts are temporarily counted on this replica only.');

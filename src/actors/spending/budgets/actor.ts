@@ -14,9 +14,9 @@ import {
   type ActorDefinition,
   type WriteAsk,
 } from '../../../runtime/actors/actor.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '../../../storage/store.js';
-import { type SettledEnvironment, streamActor } from '../../../writes/stream.js';
+import { type SettingsEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../control/gateways/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
@@ -52,11 +52,11 @@ import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
 
-export function budgetsActor(environment: SettledEnvironment): ActorDefinition {
+export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
   const { store, settings } = environment;
   const teamBudgets = new TeamBudgets(settings);
   const known = (): KnownBudgets => {
-    if (settings.isAwaited) throw refused(budgetProblems.budgets_awaited);
+    if (settings.isAwaited) throw problemError(budgetProblems.budgets_awaited);
     return teamBudgets.known;
   };
   return streamActor(

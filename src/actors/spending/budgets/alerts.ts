@@ -1,7 +1,7 @@
 /**
  * Alerts when a limit is nearly used or denies a hold. Deduplicated per period, across replicas.
  */
-import { type AuditEvent, actTime, SERVER } from '../../../writes/audit-event-kinds.js';
+import { type AuditEvent, eventTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { AlertKind, BudgetUsage } from './state.js';
 
 /**
@@ -28,7 +28,7 @@ export function alertOnce(
   return due.map((alert) => {
     const { limit, used, resetAtMs } = use.status();
     const { name: budget, unit } = use.budget;
-    const resetAt = actTime(resetAtMs ?? undefined);
+    const resetAt = eventTime(resetAtMs ?? undefined);
     return {
       kind: alert === 'alerted' ? 'budget.nearly-used' : 'budget.refused',
       by: SERVER,

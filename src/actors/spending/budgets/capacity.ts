@@ -3,7 +3,7 @@
  * memory. New holds and batches are rejected before memory runs out, so that kills and revocations
  * keep working.
  */
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { budgetProblems } from './problems.js';
 
@@ -19,5 +19,5 @@ export function hasRoom({ fill }: OpenUnitOfWork, what: keyof typeof FILL_MAX): 
 }
 
 export function requireRoom(unit: OpenUnitOfWork, what: keyof typeof FILL_MAX): void {
-  if (!hasRoom(unit, what)) throw refused(budgetProblems.store_full);
+  if (!hasRoom(unit, what)) throw problemError(budgetProblems.store_full);
 }

@@ -1,7 +1,7 @@
 /** Working state of one write batch: each row is read once and written once. */
 
 import { canonicalUser } from '../../../policy/request/user-name.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { documentName } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { type GatewaysState, requireLiveGateway } from '../../control/gateways/state.js';
@@ -42,7 +42,10 @@ export function resolveSubject(
 ): { readonly budget: Budget; readonly subject: string } {
   const budget = known.get(name);
   if (budget === undefined)
-    throw refused(budgetProblems.budget_unknown, `The active policy defines no budget ${name}.`);
+    throw problemError(
+      budgetProblems.budget_unknown,
+      `The active policy defines no budget ${name}.`,
+    );
   return { budget, subject: canonicalSubject(budget, subject) };
 }
 

@@ -5,7 +5,7 @@
  */
 import { isBlockedByHolds } from '../../../client/hold-plan.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import { hasRoom, requireRoom } from './capacity.js';
 import {
   type BatchedHoldResult,
@@ -39,17 +39,17 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   const before = stored.hold;
   if (before !== undefined) {
     if (before.items.length === 0) {
-      throw refused(budgetProblems.hold_mismatch, 'This hold ended before it was created.');
+      throw problemError(budgetProblems.hold_mismatch, 'This hold ended before it was created.');
     }
     // A settled hold has paid for its call. Allowing it again would admit another for free.
     if (before.items.some(({ isSettled }) => isSettled)) {
-      throw refused(budgetProblems.hold_mismatch, ENDED);
+      throw problemError(budgetProblems.hold_mismatch, ENDED);
     }
     if (!matchesStoredHold(draft, request.items, before))
-      throw refused(budgetProblems.hold_mismatch);
+      throw problemError(budgetProblems.hold_mismatch);
     return { allowed: true, expiresAtMs: before.expiresAtMs };
   }
-  if (draft.finished.has(holdKey(request))) throw refused(budgetProblems.hold_mismatch, ENDED);
+  if (draft.finished.has(holdKey(request))) throw problemError(budgetProblems.hold_mismatch, ENDED);
   const items = mergeItems(draft, request.items);
   const metered = request.metered ?? undefined;
   const full = items.filter(({ use, amount }) => !use.admits(amount, metered));
@@ -180,7 +180,7 @@ function mergeItems(draft: BudgetsDraft, items: CreateHold['items']): WantedItem
     const { budget, subject } = resolveSubject(draft.known, item);
     if ((item.unit ?? budget.unit) !== budget.unit) {
       const detail = `The budget counts ${budget.unit}, not ${item.unit}.`;
-      throw refused(budgetProblems.unit_mismatch, detail);
+      throw problemError(budgetProblems.unit_mismatch, detail);
     }
     const use = draft.use(budget, subject);
     const same = wanted.find((one) => one.use === use);

@@ -1,7 +1,7 @@
 /** Usage reported after the fact. It is counted exactly once, even beyond the limit. */
 
 import { digestOf } from '../../../credentials/secrets.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import { requireRoom } from './capacity.js';
 import type {
@@ -63,7 +63,7 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
     const counted = JSON.parse(before) as CountedBatch;
     const isSame =
       counted.digest === digest || (counted.ordered ?? counted.digest) === (ordered ?? digest);
-    if (!isSame) throw refused(budgetProblems.usage_mismatch);
+    if (!isSame) throw problemError(budgetProblems.usage_mismatch);
     return { applied: false, late: counted.late, refused: counted.refused };
   }
   if (draft.finished.has(key)) return { applied: false, late: [], refused: [] };

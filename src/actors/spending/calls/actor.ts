@@ -15,7 +15,7 @@ import {
   type WriteAsk,
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf } from '../../../runtime/actors/contract.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import { type CallStore, DAY_MS } from '../../../storage/call-store.js';
 import type { Store } from '../../../storage/store.js';
@@ -77,14 +77,14 @@ class CallsActor implements ActorHandlers {
   }
 
   refresh(): void {
-    if (this.environment.settings.isAwaited) throw refused(httpProblems.stale);
+    if (this.environment.settings.isAwaited) throw problemError(httpProblems.stale);
   }
 
   read(kind: string, payload: unknown): Promise<unknown> {
-    if (this.waiting >= WAITING_MAX) throw refused(httpProblems.overloaded);
+    if (this.waiting >= WAITING_MAX) throw problemError(httpProblems.overloaded);
     const deadlineMs = this.clock.monotonicMs() + READ_DEADLINE_MS;
     return this.enqueue(async () => {
-      if (this.clock.monotonicMs() > deadlineMs) throw refused(httpProblems.deadline_exceeded);
+      if (this.clock.monotonicMs() > deadlineMs) throw problemError(httpProblems.deadline_exceeded);
       if (kind === 'spend') {
         const today = this.days.at(this.clock.wallMs());
         const report = await spendReport(this.store, payload as ReportRequest, today);

@@ -1,7 +1,7 @@
 /** Sums calls into daily totals, and daily totals into reports. */
 import { hash } from 'node:crypto';
 import { isBilled } from '../../../client/call-record.js';
-import { refused } from '../../../runtime/problem.js';
+import { problemError } from '../../../runtime/problem.js';
 import {
   addMeasures,
   type CallStore,
@@ -76,7 +76,7 @@ export async function spendReport(
 }
 
 function rangeOf(request: ReportRequest, today: string): { from: string; to: string } {
-  const invalid = (detail: string) => refused(callProblems.range_invalid, detail);
+  const invalid = (detail: string) => problemError(callProblems.range_invalid, detail);
   for (const name of ['from', 'to'] as const) {
     if (!isDay(request[name] ?? today)) throw invalid(`The day in "${name}" does not exist.`);
   }
@@ -104,7 +104,7 @@ async function topRows(store: CallStore, query: SpendQuery, top?: number): Promi
 
 async function sortedRows(store: CallStore, query: SpendQuery): Promise<SpendRow[]> {
   const rows = await store.spend(query);
-  if (rows.length > query.limit) throw refused(callProblems.report_too_large);
+  if (rows.length > query.limit) throw problemError(callProblems.report_too_large);
   const dayAt = query.by.indexOf('day');
   const order = (one: string, other: string): number => Number(one > other) - Number(one < other);
   return rows.sort(

@@ -58,7 +58,7 @@ const remove = ({ id, name }: Gateway): Action => ({
   isDestructive: true,
   target: [name, id],
   effect: 'Its token stops working and it receives no more kills. This cannot be undone.',
-  asksForName: true,
+  requiresTypedName: true,
   request: () => ({ method: 'DELETE', url: path`/gateways/${id}` }),
   done: `Removed gateway ${name}`,
 });

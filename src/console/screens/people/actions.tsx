@@ -81,7 +81,7 @@ export function deprovision(user: string): Action<UserStatus> {
       'Their devices, sessions and temporary access end immediately, and they cannot sign in. ' +
       'Reinstating them does not bring any of it back.',
     fields: [REASON],
-    asksForName: true,
+    requiresTypedName: true,
     request: ({ reason }) => ({
       method: 'POST',
       url: path`/users/${user}/deprovision`,

@@ -28,7 +28,7 @@ t.test('a data directory can be read while no server is using it', async (t) => 
   const file = join(installation.directory, 'chain.jsonl');
   const server = await HaloServer.start(installation, place);
   t.teardown(() => server.stop('SIGKILL'));
-  await server.enrol();
+  await server.enroll();
   for (const command of [['tail'], ['export', file]]) {
     const { code, err } = await halo(...command, ...place);
     t.equal(code, 3, 'rejected while a server runs');
@@ -86,14 +86,14 @@ t.test('a database can be read with or without running servers', async (t) => {
   const file = path('out/chain.jsonl');
 
   const following = halo('tail', '-n', '1', '--follow', '--for', '6s', '--json', ...place);
-  await servers[0]?.enrol();
+  await servers[0]?.enroll();
   t.match((await following).out, /"kind":"device.enrolled"/, 'new records are followed');
   const beside = await halo('export', file, ...place, ...key);
   t.equal(beside.code, 0, beside.err);
   t.equal((await verdict(file)).status, 'verified');
 
   const release = await holdDrains(t, database.url);
-  await servers[0]?.enrol('bea');
+  await servers[0]?.enroll('bea');
   await Promise.all(servers.map((server) => server.stop('SIGKILL')));
   const waiting = await halo('export', file, ...place);
   t.match(waiting.err, /halo: 2 more events are waiting to be chained\n/);

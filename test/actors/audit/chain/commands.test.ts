@@ -105,7 +105,7 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
   );
   const filters = ['--principal', 'User::"Ann"', '--decision', 'deny', '--since', '2026-01-31'];
   await halo(['audit', 'tail', ...filters, '--until', '2026-02-01T00:00:00+01:00']);
-  t.same(front.audit.asked.find(({ payload }) => 'decision' in (payload as object))?.payload, {
+  t.same(front.audit.calls.find(({ payload }) => 'decision' in (payload as object))?.payload, {
     limit: 10,
     principal: { type: 'User', id: 'ann' },
     decision: 'deny',

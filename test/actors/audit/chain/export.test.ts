@@ -37,7 +37,7 @@ function longChain(records: number): (call: MockCall) => { answer: unknown } {
 }
 
 function pagesRequested(front: Front): number {
-  return front.audit.asked.filter(({ kind }) => kind === 'records').length;
+  return front.audit.calls.filter(({ kind }) => kind === 'records').length;
 }
 
 /** The drain timeout, which a drain would reach if it waited for a client that does not read. */
@@ -88,7 +88,7 @@ t.test('exporting requires permission to read the audit log', async (t) => {
   const front = await open(t);
   t.equal((await call(front.url, 'GET', PATH)).status, 401);
   t.equal((await call(front.url, 'GET', PATH, { bearer: 'x'.repeat(40) })).status, 401);
-  t.equal(front.audit.asked.length, 0);
+  t.equal(front.audit.calls.length, 0);
 });
 
 t.test('HEAD returns the headers and writes no checkpoint', async (t) => {
@@ -97,7 +97,7 @@ t.test('HEAD returns the headers and writes no checkpoint', async (t) => {
   t.equal(response.status, 200);
   t.equal(response.headers['content-type'], 'application/x-ndjson');
   t.notOk('content-length' in response.headers);
-  t.equal(front.audit.asked.length, 0);
+  t.equal(front.audit.calls.length, 0);
 });
 
 t.test('a client that does not read blocks no other request', async (t) => {
@@ -201,5 +201,5 @@ t.test('at most two exports run concurrently', async (t) => {
   });
   t.equal(answer.statusCode, 200, 'a slot was freed');
   answer.destroy();
-  t.equal(front.audit.asked.length > 0, true);
+  t.equal(front.audit.calls.length > 0, true);
 });

@@ -41,9 +41,9 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     return { code, out, err };
   };
   const [lost, kept, carls] = [
-    await server.enrol('ann'),
-    await server.enrol('bob'),
-    await server.enrol('carl'),
+    await server.enroll('ann'),
+    await server.enroll('bob'),
+    await server.enroll('carl'),
   ];
   await halo('kill', 'agent', 'old', '--reason', 'r', '--yes');
   const request = await giveRole(server, 'ann');
@@ -57,7 +57,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   await halo('kill', 'agent', 'over', '--reason', 'r', '--expires-in', '1s', '--yes');
   await halo('lift', 'agent', 'old');
   await halo('request', 'end', request, '--reason', 'a mistake');
-  const late = await server.enrol('dora');
+  const late = await server.enroll('dora');
   await halo('audit', 'export', file);
   await server.stop();
   rmSync(dataDir, { recursive: true });

@@ -80,7 +80,7 @@ for (const [name, open] of [
     const writers = servers.map(async (server) => {
       // Each enrollment adds two records, and the chain must exceed 50 however slow they are.
       for (; writing || enrolled < 25; await pause(5)) {
-        await server.enrol('ann');
+        await server.enroll('ann');
         enrolled += 1;
       }
     });

@@ -105,7 +105,7 @@ t.test('a term ends immediately even if a sink hangs, leaving no leader', async 
   await world.chain(3);
   const one = world.replica('one', [receiver.sink('siem')]);
   const two = world.replica('two', [receiver.sink('siem')]);
-  await world.until('a delivery is under way', () => receiver.underWay === 1);
+  await world.until('a delivery is under way', () => receiver.inFlight === 1);
   await Promise.all([one.stop(), two.stop()]);
   t.pass('no time had to pass');
   const statuses = await sinkStatuses(world.store, world.clock, [receiver.sink('siem')]);
@@ -133,7 +133,7 @@ t.test('a cursor restored during a delivery is not overwritten', async (t) => {
       respond = resolve;
     });
   await world.chain(3);
-  await world.until('a delivery is under way', () => receiver.underWay === 1);
+  await world.until('a delivery is under way', () => receiver.inFlight === 1);
   world.database.tables = earlier;
   receiver.behave = async () => undefined;
   respond();
@@ -172,10 +172,10 @@ t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) =>
     t.strictSame(healthy.seqs, upTo(6 + round), 'the healthy sink gets new records');
   }
   t.equal(world.clock.monotonicMs() - beganMs, 20_000);
-  t.equal(hanging.underWay, 1, 'one delivery is in flight');
+  t.equal(hanging.inFlight, 1, 'one delivery is in flight');
   await world.until('the failure is counted', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
   t.match(await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
-  t.equal(hanging.underWay, 1, 'no second delivery starts');
+  t.equal(hanging.inFlight, 1, 'no second delivery starts');
   await one.stop();
   t.pass('stops despite the hanging sink');
 });
@@ -269,7 +269,7 @@ t.test('a deposed forwarder cannot move the cursor, and its successor redelivers
       respond = resolve;
     });
   await world.chain(4);
-  await world.until('a delivery is under way', () => receiver.underWay === 1);
+  await world.until('a delivery is under way', () => receiver.inFlight === 1);
   const held = world.database.leases.list(world.database.nowMs())[0];
   world.database.leases.forget('audit-export-siem');
   world.database.leases.claim(

@@ -15,13 +15,13 @@ t.test('hashicorp/vault#5361: decisions do not wait for a sink that never respon
   const [first] = servers as [HaloServer];
   receiver.responseMode = 'swallow';
   await act(first, 1);
-  await eventually(() => receiver.underWay === 1, 30_000, 'a hanging delivery');
+  await eventually(() => receiver.inFlight === 1, 30_000, 'a hanging delivery');
   const { token } = (await first.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
   const before = [1, receiver.calls.length];
   for (let index = 0; index < 50; index += 1) {
     const server = servers[index % 2]!;
     const response = await server.call('POST', '/api/v1/decisions', { token, body: REQUEST });
     t.equal(response.status, 200, response.text);
-    t.same([receiver.underWay, receiver.calls.length], before, 'the delivery still hangs');
+    t.same([receiver.inFlight, receiver.calls.length], before, 'the delivery still hangs');
   }
 });

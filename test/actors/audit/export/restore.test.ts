@@ -81,7 +81,7 @@ t.test('export resumes without gaps after a restore that includes the cursors', 
   await world.chain(9);
   const one = world.replica('one', [receiver.sink('siem')]);
   await world.until('all is delivered', () => receiver.seqs.length === 10);
-  const backup = world.database.remember();
+  const backup = world.database.takeBackup();
   await world.chain(20);
   await world.until('all is delivered', () => receiver.seqs.length === 30);
   world.database.restore(backup);
@@ -99,7 +99,7 @@ t.test('a new epoch is reported and sent with later batches', async (t) => {
   await world.until('all is delivered', () => receiver.seqs.length === 4);
   await one.stop();
   const [before] = receiver.batches;
-  const backup = { ...world.database.remember(), epoch: 'fedcba9876543210' };
+  const backup = { ...world.database.takeBackup(), epoch: 'fedcba9876543210' };
   world.database.restore(backup);
   const two = world.replica('two', [receiver.sink('siem')]);
   await world.chain(3);

@@ -61,7 +61,7 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   // Pause the leader during a delivery that completes long after it has lost the lease.
   receiver.holds = true;
   await act(other, 5, 50);
-  await eventually(() => receiver.underWay === 1, 20_000, 'a delivery in flight');
+  await eventually(() => receiver.inFlight === 1, 20_000, 'a delivery in flight');
   const before = await cursor();
   leader.signal('SIGSTOP');
   receiver.holds = false;
@@ -98,8 +98,8 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   const [a, b] = servers as [HaloServer, HaloServer];
   receiver.responseMode = 'swallow';
   await act(a, 1);
-  await eventually(() => receiver.underWay === 1, 30_000, 'a delivery hangs');
-  t.equal(receiver.taken.length, 0);
+  await eventually(() => receiver.inFlight === 1, 30_000, 'a delivery hangs');
+  t.equal(receiver.accepted.length, 0);
   for (const server of servers) t.equal((await server.call('GET', '/readyz')).status, 200);
   const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
   await eventually(failed, 30_000, 'the error on every replica');
@@ -127,7 +127,7 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     await act(a, 10, from);
     await eventually(() => bad.calls.length > before, 90_000, 'a delivery attempt');
     await allDelivered(t, site, good);
-    t.equal(bad.taken.length, 0);
+    t.equal(bad.accepted.length, 0);
   }
   const [failing, healthy] = await sinksOf(b);
   t.match(failing, { name: 'bad', cursor: -1 });
@@ -153,7 +153,7 @@ t.test('deliveries are signed JSON lines with headers that identify the batch', 
   await act(servers[0] as HaloServer, 3);
   await allDelivered(t, site, receiver);
   const { epoch } = (await (servers[0] as HaloServer).admin('GET', '/v1/status')).json;
-  for (const { headers, body } of receiver.taken) {
+  for (const { headers, body } of receiver.accepted) {
     t.match(headers, { 'content-type': 'application/x-ndjson' });
     const lines = body.split('\n').slice(0, -1);
     const [first, last] = [lines[0], lines.at(-1)].map((line) => JSON.parse(line ?? '').seq);

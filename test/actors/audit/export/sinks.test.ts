@@ -173,7 +173,7 @@ t.test('a rotated secret signs the next delivery', async (t) => {
   for (const content of [rotated, 'half written']) {
     writeFileSync(secret, content);
     await sink.deliver(batch(0, 0), open);
-    const { headers, body } = received.taken.at(-1)!;
+    const { headers, body } = received.accepted.at(-1)!;
     const hmac = createHmac('sha256', rotated).update(`${headers['x-halo-timestamp']}.${body}`);
     t.equal(headers['x-halo-signature'], `v1=${hmac.digest('hex')}`, content);
   }
@@ -183,7 +183,7 @@ t.test('the signature covers timestamp and body, with both secrets in a rotation
   const received = await receiver(t);
   await webhook(received.url).deliver(batch(0, 2), open);
   await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(3, 3), open);
-  const [first, second] = received.taken;
+  const [first, second] = received.accepted;
   t.equal(first?.body, text(0, 2));
   t.match(first?.headers, {
     'content-type': 'application/x-ndjson',
@@ -245,7 +245,7 @@ t.test('the host’s next address is tried when the first is unreachable', async
     { address: '127.0.0.1', family: 4 },
   ];
   await webhook(url.href, {}, both).deliver(batch(0, 1), open);
-  t.equal(received.taken[0]?.headers.host, url.host);
+  t.equal(received.accepted[0]?.headers.host, url.host);
 });
 
 t.test('an aborted delivery closes its connection', async (t) => {
@@ -253,10 +253,10 @@ t.test('an aborted delivery closes its connection', async (t) => {
   received.responseMode = 'swallow';
   const stop = new AbortController();
   const delivering = webhook(received.url).deliver(batch(0, 1), stop.signal);
-  await eventually(() => received.underWay === 1, 10_000, 'it was sent');
+  await eventually(() => received.inFlight === 1, 10_000, 'it was sent');
   stop.abort();
   await t.rejects(delivering, { code: 'webhook_unreachable' });
-  await eventually(() => received.underWay === 0, 10_000, 'the connection is closed');
+  await eventually(() => received.inFlight === 0, 10_000, 'the connection is closed');
 });
 
 t.test('a refused connection and an unknown host have different messages', async (t) => {
@@ -302,7 +302,7 @@ t.test('a host is resolved once, so DNS rebinding has no effect', async (t) => {
   url.hostname = 'rebound.example';
   await webhook(url.href, {}, rebinding).deliver(batch(0, 1), open);
   t.equal(callCount, 1);
-  t.equal(good.taken[0]?.headers.host, url.host, 'Host keeps the host name');
+  t.equal(good.accepted[0]?.headers.host, url.host, 'Host keeps the host name');
   t.equal(bad.calls.length, 0);
 });
 
@@ -342,7 +342,7 @@ t.test('the documented signature check accepts only genuine deliveries', async (
   };
   const received = await receiver(t);
   await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(0, 2), open);
-  const { headers, body } = received.taken[0] ?? { headers: {}, body: '' };
+  const { headers, body } = received.accepted[0] ?? { headers: {}, body: '' };
   t.ok(isFromHalos(headers, body, 'new-secret'));
   t.ok(isFromHalos(headers, body, 'old-secret'));
   t.notOk(isFromHalos(headers, body, 'another'));

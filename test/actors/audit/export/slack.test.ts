@@ -117,9 +117,9 @@ t.test('a server posts a pending approval, and retries until Slack accepts it', 
   });
   await eventually(async () => receiver.calls.length > 0, 30_000, 'the first attempt');
   receiver.responseMode = 200;
-  await eventually(async () => receiver.taken.length > 0, 30_000, 'the retry');
-  t.match(receiver.taken, [{ headers: { 'content-type': 'application/json' } }]);
-  t.match(JSON.parse(receiver.taken[0]!.body), {
+  await eventually(async () => receiver.accepted.length > 0, 30_000, 'the retry');
+  t.match(receiver.accepted, [{ headers: { 'content-type': 'application/json' } }]);
+  t.match(JSON.parse(receiver.accepted[0]!.body), {
     text: `<${URL}/console/approvals|An agent is waiting for approval>`,
     blocks: [{}, { text: { text: 'bot: shell:run on kubectl' } }],
   });

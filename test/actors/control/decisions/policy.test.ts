@@ -22,7 +22,7 @@ import { ModelStore } from '../../../simulation/model/model-store.js';
 keepAlive(t);
 
 t.test('the last valid policy stays active whatever happens to its directory', async (t) => {
-  const { one, two, swap, spoil, restore } = await openDecidingReplicas(t);
+  const { one, two, swap, swapInvalid: spoil, restore } = await openDecidingReplicas(t);
   const assertStillDecides = async (what: string): Promise<void> => {
     t.equal((await one.decisions.decide(decisionCall())).decision, 'allow', what);
     const rejected = await two.decisions.decide(

@@ -317,7 +317,7 @@ t.test('watch exits with code 1 on a version gap or an invalid token', async (t)
       .map((line) => JSON.parse(line).type),
     ['list', 'gap'],
   );
-  server.refusal = { status: 401 };
+  server.upgradeError = { status: 401 };
   t.match(await halo('gateway', 'watch'), {
     exitCode: 1,
     err: /\/token is not a gateway token.*`halo gateway create`/,

@@ -43,7 +43,7 @@ t.test('a gateway and a viewer get the list under its version as the entity tag'
 t.test('a poll with the current ETag gets 304 without reading the list', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  const lists = () => front.kills.asked.filter(({ kind }) => kind === 'list').length;
+  const lists = () => front.kills.calls.filter(({ kind }) => kind === 'list').length;
   await call(front.url, 'GET', LIST, gateway);
   const before = lists();
   for (const tag of [TAG, `W/${TAG}`, `"x", ${TAG}`, '*']) {
@@ -80,7 +80,7 @@ t.test('a gateway token grants access to the list only', async (t) => {
       path,
     );
   }
-  t.equal(front.gateways.asked.length, 0);
+  t.equal(front.gateways.calls.length, 0);
   t.match(await call(front.url, 'GET', LIST, { bearer: CREDENTIAL }), {
     status: 401,
     json: { code: 'token_unknown' },
@@ -91,18 +91,18 @@ t.test('an unknown gateway token counts as a gateway failure and reads no list',
   const front = await startFront();
   t.teardown(() => front.close());
   await call(front.url, 'GET', '/healthz');
-  const before = front.kills.asked.length;
+  const before = front.kills.calls.length;
   const wrong = [freshSecret('gateway'), `${GATEWAY_TOKEN.slice(0, -1)}?`, 'halo_gateway_x'];
   for (const bearer of wrong) {
     const response = await call(front.url, 'GET', LIST, { bearer });
     t.match(response, { status: 401, json: { code: 'token_unknown' } });
   }
   t.same(
-    front.limiter.asked.map(({ payload }) => (payload as { class: string }).class),
+    front.limiter.calls.map(({ payload }) => (payload as { class: string }).class),
     ['gateway', 'gateway', 'gateway'],
   );
-  t.equal(front.gateways.asked.length, 1, 'a token with a wrong checksum is not looked up');
-  t.equal(front.kills.asked.length, before);
+  t.equal(front.gateways.calls.length, 1, 'a token with a wrong checksum is not looked up');
+  t.equal(front.kills.calls.length, before);
   await call(front.url, 'GET', LIST, { bearer: freshSecret('admin') });
   t.match(front.limiter.last('failed')?.payload, { class: 'admin' });
 });
@@ -123,7 +123,7 @@ t.test('a gateway gets 503 and Retry-After while its token cannot be checked', a
     const headers = { 'retry-after': fault === 'stale' ? '1' : '3' };
     t.match(response, { status: 503, json: { code: fault }, headers });
   }
-  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
+  t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
 });
 
 t.test('a kill carries its caller and accepts an expiry in any UTC offset', async (t) => {
@@ -223,7 +223,7 @@ t.test('a retried mutation carries its key to the actor', async (t) => {
   await call(front.url, 'POST', '/api/v1/gateways', keyed({ name: 'edge' }));
   await call(front.url, 'POST', `/api/v1/gateways/${GATEWAY_ID}/rotate`, keyed());
   await call(front.url, 'DELETE', `/api/v1/gateways/${GATEWAY_ID}`, keyed());
-  const calls = [...front.kills.asked, ...front.gateways.asked].flatMap(({ payload }) => {
+  const calls = [...front.kills.calls, ...front.gateways.calls].flatMap(({ payload }) => {
     const { idempotency } = (payload ?? {}) as {
       idempotency?: { principal: string; call: string };
     };
@@ -306,21 +306,21 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   const first = await poll();
   t.equal(first.json.entries.length, 9_000);
   const startedMs = Date.now();
-  push.asked.length = 0;
+  push.calls.length = 0;
   const polls = await Promise.all(Array.from({ length: 20 }, poll));
   for (const { json, headers } of polls) {
     t.same([json.version, json.entries.length], [9_000, 9_000]);
     t.ok(Date.parse(json.asOf) >= startedMs, 'current as of the request');
     t.equal(headers['etag'], first.headers['etag']);
   }
-  t.same([...new Set(push.asked)], ['version'], 'only the version is requested');
+  t.same([...new Set(push.calls)], ['version'], 'only the version is requested');
   push.isBroadcasting = false;
   push.lift('a0');
   push.kill('new');
   const { json } = await poll();
   t.same([json.version, json.entries.length], [9_002, 9_000], 'a stale mirror is reloaded');
   t.ok(json.entries.some(({ id }: { id: string }) => id === 'new'));
-  t.equal(push.asked.filter((kind) => kind === 'list').length, 1);
+  t.equal(push.calls.filter((kind) => kind === 'list').length, 1);
   push.isBroadcasting = true;
   push.kill('newer');
   const { json: newer, headers } = await poll();

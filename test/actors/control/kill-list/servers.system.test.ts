@@ -83,7 +83,7 @@ async function makeGateway(
 }
 
 async function operate(t: Test, { a, b }: Site): Promise<void> {
-  const device = await a.enrol('carl');
+  const device = await a.enroll('carl');
   const gateway = await makeGateway(a, 'edge');
   const kill = (path: string, body: object) => a.admin('PUT', LIST + path, body);
   const first = await kill(`/device/${device.id}`, { reason: 'lost' });

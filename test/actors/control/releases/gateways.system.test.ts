@@ -57,7 +57,7 @@ t.test('a model that fails for three users is rolled back, whatever the metrics'
   const { gateway, callModel } = await startGateway(directory, { url: [server.url], token }, '');
   t.teardown(() => gateway.stop(0));
   const work = async (user: string): Promise<void> => {
-    const { credential } = await server.enrol(user);
+    const { credential } = await server.enroll(user);
     for (let unit = 0; unit < 50; unit += 1) await callModel(`${user}-${unit}`, credential);
     await gateway.releases?.flush();
   };

@@ -130,14 +130,14 @@ if (requirePrograms(t, 'gitea', 'git')) {
         .filter(({ body }) => body.includes('experiment.rolled-back'))
         .map(({ headers }) => headers['x-halo-event-id']);
     await eventually(
-      async () => receiver.taken.some(({ body }) => body.includes('rollout.rolled-back')),
+      async () => receiver.accepted.some(({ body }) => body.includes('rollout.rolled-back')),
       SOON_MS,
     );
     receiver.responseMode = 'swallow';
     const { gateway, callModel } = await startGateway(
       directory,
       access,
-      (await server().enrol()).credential,
+      (await server().enroll()).credential,
     );
     t.teardown(() => gateway.stop(0));
     let unit = 0;
@@ -152,7 +152,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
       break;
     }
     receiver.responseMode = 204;
-    await eventually(() => ids(receiver.taken).length > 0, SOON_MS);
+    await eventually(() => ids(receiver.accepted).length > 0, SOON_MS);
     t.same([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
     await eventually(() => killList.find('experiment', run) !== undefined, SOON_MS);
     t.equal(client.variant('summarizer', 'unit-1')?.value, 'a');

@@ -50,7 +50,7 @@ async function rootToken(kind: RootKind): Promise<string> {
 }
 
 async function deviceHeaders(): Promise<Record<string, string>> {
-  return { authorization: `Bearer ${(await one.enrol('ann')).credential}` };
+  return { authorization: `Bearer ${(await one.enroll('ann')).credential}` };
 }
 
 function sessionHeaders(): Record<string, string> {

@@ -11,8 +11,8 @@ import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { Issuer, workloadEntry } from '../../../fixtures/agents/issuer.js';
 import {
-  answering,
   MockUpstream,
+  respondingWith,
   type UpstreamBehavior,
 } from '../../../fixtures/http/proxy-upstreams.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
@@ -39,14 +39,14 @@ async function served(t: Test) {
 t.test('a rotated key is loaded once, and no request is rejected', async (t) => {
   const { server, time, verify } = await served(t);
   t.equal(await verify(old), 'valid');
-  server.behaviour = publishing(old, next);
+  server.behavior = publishing(old, next);
   const verdicts = await Promise.all([next, old, next, next].map(verify));
   t.strictSame(verdicts, ['valid', 'valid', 'valid', 'valid']);
   t.equal(await verify(stranger), 'unavailable', 'refreshes are throttled');
-  t.equal(server.noted.length, 2);
+  t.equal(server.requests.length, 2);
   time.nowMs = 30_000;
   t.equal(await verify(stranger), 'invalid');
-  t.equal(server.noted.length, 3);
+  t.equal(server.requests.length, 3);
 });
 
 function verifierOf(sources: Record<string, object>) {
@@ -61,11 +61,11 @@ function verifierOf(sources: Record<string, object>) {
 
 t.test('a cluster’s tokens do not throttle the key rotation of another', async (t) => {
   const [east, west] = [await served(t), await served(t)];
-  west.server.behaviour = publishing(stranger);
+  west.server.behavior = publishing(stranger);
   const verify = verifierOf({ east: east.source, west: west.source });
   for (const _ of [1, 2]) t.match(await verify(stranger.token('a')), { workload: 'west' });
-  t.equal(east.server.noted.length, 1);
-  east.server.behaviour = publishing(old, next);
+  t.equal(east.server.requests.length, 1);
+  east.server.behavior = publishing(old, next);
   await t.resolveMatch(verify(next.token('a')), { workload: 'east' });
 });
 
@@ -74,10 +74,10 @@ t.test('an issuer without key IDs can rotate its key', async (t) => {
   const unnamed = () => new Issuer('ES256', null);
   t.equal(await verify(old), 'valid');
   const rotated = unnamed();
-  server.behaviour = publishing(old, rotated);
+  server.behavior = publishing(old, rotated);
   t.equal(await verify(rotated), 'valid');
   t.equal(await verify(unnamed()), 'invalid', 'forgeries still count as bad signatures');
-  t.equal(server.noted.length, 2);
+  t.equal(server.requests.length, 2);
 });
 
 t.test('tokens with an empty jti are not replays of each other', async (t) => {
@@ -91,20 +91,23 @@ t.test('keys are cached for max-age, and kept during an outage', async (t) => {
   await verify(old);
   time.nowMs = 599_000;
   await verify(old);
-  t.equal(server.noted.length, 1);
-  server.behaviour = answering(500);
+  t.equal(server.requests.length, 1);
+  server.behavior = respondingWith(500);
   time.nowMs = 601_000;
-  t.strictSame([await verify(old), await verify(old), server.noted.length], ['valid', 'valid', 2]);
-  server.behaviour = publishing(next);
+  t.strictSame(
+    [await verify(old), await verify(old), server.requests.length],
+    ['valid', 'valid', 2],
+  );
+  server.behavior = publishing(next);
   time.nowMs = 640_000;
   t.equal(await verify(old), 'invalid', 'a withdrawn key stops working');
 });
 
 t.test('redirects, large responses and files outside the directory are rejected', async (t) => {
   const { server, source } = await served(t);
-  server.behaviour = answering(302, { location: '/other' });
+  server.behavior = respondingWith(302, { location: '/other' });
   await t.rejects(loadKeys(source, null, systemClock), /status 302/);
-  server.behaviour = (response) => response.end(' '.repeat(1024 * 1024 + 1));
+  server.behavior = (response) => response.end(' '.repeat(1024 * 1024 + 1));
   await t.rejects(loadKeys(source, null, systemClock), /more than 1 MiB/);
   const base = t.testdir({ secret: 'x', files: { link: t.fixture('symlink', '../secret') } });
   const files = join(base, 'files');
@@ -112,8 +115,8 @@ t.test('redirects, large responses and files outside the directory are rejected'
     await t.rejects(loadKeys({ ...source, tokenFile }, files, systemClock), /outside/);
   }
   await t.rejects(loadKeys({ jwksFile: 'a' }, null, systemClock), /--workload-files-dir/);
-  t.equal(server.noted.length, 2, 'nothing was sent');
-  server.behaviour = publishing(old);
+  t.equal(server.requests.length, 2, 'nothing was sent');
+  server.behavior = publishing(old);
   writeFileSync(join(files, 'token'), 'abc\n');
   await loadKeys({ ...source, tokenFile: 'token' }, files, systemClock);
   t.strictSame(server.last('authorization'), ['Bearer abc']);

@@ -136,7 +136,7 @@ t.test('forward auth and introspection accept only a valid, matching token', asy
 });
 
 t.test('only the owner obtains a personal token', async (t) => {
-  const [ann, bob] = [await server.enrol('ann'), await server.enrol('bob')];
+  const [ann, bob] = [await server.enroll('ann'), await server.enroll('bob')];
   t.match(await personal(bob.credential), { status: 403, json: { code: 'principal_not_own' } });
   t.equal((await personal(bob.credential, 'reviewer')).status, 403, 'it has no personal entry');
   const { status, json } = await personal(ann.credential);
@@ -159,13 +159,13 @@ t.test('only the owner obtains a personal token', async (t) => {
 t.test('a group member obtains a token, which follows the user’s linked names', async (t) => {
   const scim = scimOf(server, SCIM_TOKEN);
   const { id } = (await scim('POST', '/Users', { userName: 'cy', externalId: '7' })).json;
-  const { credential } = await server.enrol('cy');
+  const { credential } = await server.enroll('cy');
   t.equal((await personal(credential)).status, 403);
   await scim('POST', '/Groups', { displayName: 'staff', members: [{ value: id }] });
   const before = (await personal(credential)).json.access_token;
   await scim('PUT', `/Users/${id}`, { userName: 'cyd', externalId: '7' });
   t.equal(await authenticated(server, before), '403 agent_token_revoked', 'a rename ends devices');
-  const token = (await personal((await server.enrol('cyd')).credential)).json.access_token;
+  const token = (await personal((await server.enroll('cyd')).credential)).json.access_token;
   t.equal(await authenticated(server, token), 'allowed');
   await server.admin('PUT', '/api/v1/kill-list/user/cy', { reason: 'Incident.' });
   t.equal(await authenticated(server, token), '403 agent_killed');
@@ -205,7 +205,7 @@ t.test('policies see the verified chain, never one that the caller supplies', as
 });
 
 t.test('an approval survives renewal, and the root user cannot give it', async (t) => {
-  const { credential: device } = await server.enrol('ann');
+  const { credential: device } = await server.enroll('ann');
   const child = async (parent: string) => ({
     credential: await exchanged(server, delegationForm(parent, await site.cluster.token('coder'))),
     audience: TOOLS,
@@ -262,7 +262,7 @@ t.test('halo token exchanges, renews, issues, explains and revokes', async (t) =
   t.match(await halo('revoke', jti, '--reason', 'Leaked.', ...admin), { code: 0 });
   t.match(await halo('explain', child, ...admin), { code: 1, out: /was revoked.*planner.*coder/s });
   t.match(await halo(...exchange), { code: 1, err: /was revoked.*exchange_rejected/ });
-  const device = ['--token-file', file('device', (await server.enrol('ann')).credential)];
+  const device = ['--token-file', file('device', (await server.enroll('ann')).credential)];
   const issued = await halo('issue', 'assistant', '--audience', TOOLS, ...device);
   t.equal(await authenticated(server, issued.out.trim()), 'allowed');
 });

@@ -27,7 +27,7 @@ t.test(
       issued('second'),
     ] as const;
     const server = await MockUpstream.start((response) => {
-      const [status, body] = script[server.noted.length - 1] ?? [
+      const [status, body] = script[server.requests.length - 1] ?? [
         400,
         { error_description: 'Revoked.' },
       ];

@@ -82,7 +82,7 @@ t.test('missing and wrong credentials have different errors', async (t) => {
     t.equal(response.headers['www-authenticate'], 'Bearer');
     t.equal(response.headers['content-type'], 'application/problem+json');
   }
-  t.equal(front.actor.asked.length, 0, 'no actor call');
+  t.equal(front.actor.calls.length, 0, 'no actor call');
 });
 
 t.test('other schemes, other secret kinds and truncated credentials are unknown', async (t) => {
@@ -113,7 +113,7 @@ t.test('other schemes, other secret kinds and truncated credentials are unknown'
     t.equal(response.json.code, 'device_unknown');
     t.notOk(response.text.includes(authorization.slice(7)), 'the value is not echoed');
   }
-  t.equal(front.actor.asked.length, 1, 'only a valid length is looked up');
+  t.equal(front.actor.calls.length, 1, 'only a valid length is looked up');
 });
 
 t.test('only a credential with a bad checksum is reported as mistyped', async (t) => {
@@ -146,8 +146,8 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
     t.match(response.text, '"credential_missing"');
     t.match(response.text, 'must appear exactly once');
   }
-  t.equal(front.actor.asked.length, 0);
-  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
+  t.equal(front.actor.calls.length, 0);
+  t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
 });
 
 t.test('a revoked device gets 403 without a challenge', async (t) => {
@@ -341,12 +341,12 @@ t.test('a client that disconnects before the response affects no other', async (
   const socket = connect(front.port, '127.0.0.1');
   socket.on('error', () => undefined);
   socket.write(`GET ${PATH} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${CREDENTIAL}\r\n\r\n`);
-  await until(() => front.actor.asked.length === 1);
+  await until(() => front.actor.calls.length === 1);
   t.equal(front.server.snapshot().inFlight, 1);
   socket.destroy();
   await until(() => front.server.snapshot().inFlight === 0);
-  front.actor.asked[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
-  front.actor.asked[0]?.sink.answered(failure('overloaded'), 0);
+  front.actor.calls[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
+  front.actor.calls[0]?.sink.answered(failure('overloaded'), 0);
   t.match(front.server.snapshot(), { aborted: 1, inFlight: 0 });
   front.actor.respond = () => ({ answer: packAllowed(DEVICE_ID, 'ann') });
   t.equal((await call(front.url, 'GET', PATH, { bearer: CREDENTIAL })).status, 200);

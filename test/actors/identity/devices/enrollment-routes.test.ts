@@ -106,11 +106,11 @@ t.test('a malformed token is rejected without calling the actor', async (t) => {
     t.equal(rejected.headers['www-authenticate'], 'Bearer');
     t.notOk(rejected.text.includes(`"${token}"`), 'the token is not echoed');
   }
-  t.equal(front.actor.asked.length, 0);
+  t.equal(front.actor.calls.length, 0);
   const unknown = await enroll(front, { token: freshSecret('enroll') });
   t.match(unknown, { status: 401, json: { code: 'enrollment_token_invalid' } });
   t.same(
-    front.actor.asked.map(({ kind }) => kind),
+    front.actor.calls.map(({ kind }) => kind),
     ['mayEnroll'],
     'a well-formed one is looked up',
   );
@@ -123,7 +123,7 @@ t.test('a device key is passed on only with a proof that it signed this token', 
   const good = { deviceKey: key.deviceKey, proof: key.proofOf(ENROLLMENT_TOKEN) };
   t.equal((await enroll(front, good)).status, 201);
   t.match(front.actor.last('enroll')?.payload, { deviceKey: key.deviceKey });
-  const callCounts = () => front.actor.asked.filter(({ kind }) => kind === 'enroll').length;
+  const callCounts = () => front.actor.calls.filter(({ kind }) => kind === 'enroll').length;
   t.equal(callCounts(), 1);
   const wrong: [Record<string, unknown>, string][] = [
     [{ deviceKey: key.deviceKey }, '/proof'],
@@ -141,10 +141,10 @@ t.test('a device key is passed on only with a proof that it signed this token', 
     t.match(rejected, { status: 422, json: { code: 'validation_failed', errors: [{ pointer }] } });
   }
   t.equal(callCounts(), 1, 'no enrollment call');
-  t.equal(front.limiter.asked.length, 0, 'not a failed attempt');
+  t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
   const guessed = { ...good, token: freshSecret('enroll') };
   t.match(await enroll(front, guessed), { json: { code: 'enrollment_token_invalid' } });
-  t.equal(front.limiter.asked.length, 1, 'the token is checked before the proof');
+  t.equal(front.limiter.calls.length, 1, 'the token is checked before the proof');
 });
 
 t.test('a non-canonical encoding of a device key is rejected', async (t) => {

@@ -248,10 +248,10 @@ t.test('a rotation with an invalid credential causes no write', async (t) => {
     t.equal(await code(bearer), 'device_unknown');
     t.match(front.limiter.last('failed')?.payload, { class: 'device' });
   }
-  t.equal(front.actor.asked.length, 0, 'a bad checksum needs no actor call');
+  t.equal(front.actor.calls.length, 0, 'a bad checksum needs no actor call');
   t.equal(await code(freshSecret('device')), 'device_unknown');
-  t.equal(front.limiter.asked.length, 3, 'each is a failed attempt');
+  t.equal(front.limiter.calls.length, 3, 'each is a failed attempt');
   t.equal(await code(REVOKED_CREDENTIAL), 'device_revoked');
   t.equal(await code(CREDENTIAL, path.replace(DEVICE_ID, 'dev_x')), 'not_own_device');
-  t.same([...new Set(front.actor.asked.map(({ kind }) => kind))], ['mayRotate']);
+  t.same([...new Set(front.actor.calls.map(({ kind }) => kind))], ['mayRotate']);
 });

@@ -47,7 +47,7 @@ t.test(
     const older = await HaloServer.start(installation, halo.storage(), [], program);
     t.teardown(() => older.stop('SIGKILL'));
     const user = 'carl';
-    const devices = [await newer.enrol(user), await older.enrol(user)];
+    const devices = [await newer.enroll(user), await older.enroll(user)];
     const mint = () => older.admin('POST', '/api/v1/enrollment-tokens', { user });
     const enrollWith = ({ json }: { json: any }) =>
       older.call('POST', '/api/v1/enroll', {
@@ -71,8 +71,8 @@ t.test(
     }, SOON_MS);
 
     await act(newer, 'reinstate', user);
-    const renewed = await older.enrol(user);
-    const rotated = await newer.enrol(user);
+    const renewed = await older.enroll(user);
+    const rotated = await newer.enroll(user);
     const { json } = await older.admin('POST', `/api/v1/devices/${rotated.id}/rotate`, {});
     const fresh = await halo.add();
     for (const { credential } of [renewed, rotated, json]) {
@@ -169,7 +169,7 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
     t.equal(ended.devices + ended.sessions, got.length);
     t.equal((await act(ahead, 'reinstate', user)).json.active, true);
     await assertNoneAllowed('reinstated');
-    t.equal(await ahead.authenticate((await first.enrol(user)).credential), 'in');
+    t.equal(await ahead.authenticate((await first.enroll(user)).credential), 'in');
     const [again] = await signIns(ahead, user);
     t.equal(await (await again?.(first))?.(ahead), 'in');
   }
@@ -227,7 +227,7 @@ for (const backend of ['files', 'PostgreSQL']) {
       const user = `dora-${round}`;
       const killed = await HaloServer.start(installation, storage);
       t.teardown(() => killed.stop('SIGKILL'));
-      const device = await killed.enrol(user);
+      const device = await killed.enroll(user);
       // Repeated, so that the HTTP thread caches the device.
       for (let time = 0; time < 3; time += 1) {
         t.equal(await killed.authenticate(device.credential), 'in');

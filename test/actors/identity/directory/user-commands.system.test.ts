@@ -24,7 +24,7 @@ t.before(async () => {
   writeFileSync(path('scim'), `okta:${SCIM_TOKEN}\n`);
   const options = ['--policy-dir', path('policy'), '--scim-token-file', path('scim')];
   server = await HaloServer.start(installation, ['--data-dir', path('data')], options);
-  await server.enrol('ann');
+  await server.enroll('ann');
 });
 t.teardown(() => server.stop());
 

@@ -50,7 +50,7 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   };
   const problems = async (): Promise<string[]> =>
     (await get(before, '/overview')).problems.map(({ code }: { code: string }) => code);
-  const [{ id, credential }, silent] = [await before.enrol(), await before.enrol('bob')];
+  const [{ id, credential }, silent] = [await before.enroll(), await before.enroll('bob')];
   const data = { releaseDigest: 'release-5', halodVersion: '0.9.1' };
   const body = { kind: 'device', at: new Date().toISOString(), data };
   await before.call('POST', '/api/v1/fleet/reports', { token: credential, body });

@@ -68,7 +68,7 @@ async function signIn(user: string): Promise<CallOptions> {
 }
 
 t.test('a cached authentication ends with a failing report, a kill or a revocation', async (t) => {
-  const { id, credential } = await server.enrol();
+  const { id, credential } = await server.enroll();
   const assertAllowed = async () => {
     for (let n = 0; n < 3; n += 1) t.equal(await enforced(server, credential), 'admitted');
   };
@@ -94,7 +94,7 @@ t.test('a cached authentication ends with a failing report, a kill or a revocati
 });
 
 t.test('reports are limited and masked', async (t) => {
-  const { id, credential } = await server.enrol();
+  const { id, credential } = await server.enroll();
   const statusOf = async (data: unknown, more = {}) =>
     (await sendReport(server, credential, data, more)).status;
   const facts = (n: number) =>
@@ -125,7 +125,7 @@ t.test('reports are limited and masked', async (t) => {
 });
 
 t.test('gateways and agents report under their own names', async (t) => {
-  const { credential } = await server.enrol('dan');
+  const { credential } = await server.enroll('dan');
   const tokens = [
     gateway.token,
     await workloadToken(REPORTS),
@@ -148,7 +148,7 @@ t.test('gateways and agents report under their own names', async (t) => {
 });
 
 t.test('owners and devices see only their own posture', async (t) => {
-  const [own, other] = [await server.enrol('eve'), await server.enrol('bob')];
+  const [own, other] = [await server.enroll('eve'), await server.enroll('bob')];
   await sendReport(server, own.credential, BAD);
   const eve = await signIn('eve');
   for (const caller of [eve, { token: own.credential }]) {
@@ -188,7 +188,7 @@ t.test(
       const { text } = await get(`/evidence/by-ref/${json.ref}`);
       return `${json.decision} ${text.match(/"posture":"(\w+)"/)?.[1]}`;
     };
-    const [good, bad] = [await server.enrol('dan'), await server.enrol('dan')];
+    const [good, bad] = [await server.enroll('dan'), await server.enroll('dan')];
     await sendReport(server, good.credential, GOOD);
     await sendReport(server, bad.credential, BAD);
     compliantId = good.id;
@@ -211,7 +211,7 @@ t.test(
 );
 
 t.test('a policy change invalidates cached authentications immediately', async (t) => {
-  const { id, credential } = await server.enrol();
+  const { id, credential } = await server.enroll();
   await sendReport(server, credential, { ...GOOD, firewall: false });
   const strict = `${POSTURE_YAML}  - {fact: firewall, op: eq, value: true}\n`;
   writeFileSync(join(site.policyDir, 'posture.yaml'), strict);

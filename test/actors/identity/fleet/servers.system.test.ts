@@ -63,7 +63,7 @@ let device: { id: string; credential: string };
 t.test('an import keeps reports with their receipt times', async (t) => {
   const dataDir = join(directory, 'data');
   const onFiles = await start(['--data-dir', dataDir]);
-  device = await onFiles.enrol();
+  device = await onFiles.enroll();
   await sendReport(onFiles, device.credential, BAD);
   const { receivedAt } = (await sendReport(onFiles, device.credential, GOOD)).json;
   await onFiles.stop();
@@ -79,7 +79,7 @@ t.test('an import keeps reports with their receipt times', async (t) => {
 });
 
 t.test('a report on one replica applies immediately to the other’s cache', async (t) => {
-  const { credential } = await one.enrol('bob');
+  const { credential } = await one.enroll('bob');
   for (let round = 0; round < 2; round += 1) {
     await sendReport(one, credential, GOOD);
     for (let n = 0; n < 3; n += 1) t.equal(await enforced(two, credential), 'admitted');
@@ -96,7 +96,7 @@ testWithRelease(
   'each version enforces the other’s reports',
   async (t, program) => {
     const old = await start(onDatabase, program);
-    const { credential } = await old.enrol('dan');
+    const { credential } = await old.enroll('dan');
     for (const [reporting, enforcing] of [
       [old, one],
       [one, old],

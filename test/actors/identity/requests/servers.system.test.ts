@@ -86,8 +86,8 @@ t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) 
       if (code !== 200)
         t.match(json, { code: 'already_decided', decision: { status, by: 'boss' } });
     }
-    await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS);
-    const { headers, body } = receiver.taken.at(-1) ?? { headers: {}, body: '' };
+    await eventually(() => eventsOf(receiver.accepted, id).length === 1, SOON_MS);
+    const { headers, body } = receiver.accepted.at(-1) ?? { headers: {}, body: '' };
     t.equal(headers['x-halo-event-id'], `${id}.${status}`);
     t.match(JSON.parse(body), { event: `access-request.${status}`, request: { id, item, status } });
     const signed = `${String(headers['x-halo-timestamp'])}.${body}`;
@@ -98,7 +98,7 @@ t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) 
 
 t.test('a device requests access for its user, and sees no other requests', async (t) => {
   const [one, two] = halo.servers as [HaloServer, HaloServer];
-  const { id: device, credential: token } = await one.enrol('carl');
+  const { id: device, credential: token } = await one.enroll('carl');
   const body = { kind: 'repository', item: 'payments', reason: 'a nightly build' };
   const created = await two.call('POST', '/api/v1/requests', { token, body });
   t.match(created, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
@@ -152,7 +152,7 @@ t.test('a role applies on every replica from its approval to its end', async (t)
   t.equal(await rolesAt(one), 'viewer');
   await eventually(async () => (await rolesAt(one)) === '', SOON_MS);
   t.ok(Date.now() - approvedMs >= 3_000);
-  await eventually(() => eventsOf(receiver.taken, short).length === 2, SOON_MS, 'the end event');
+  await eventually(() => eventsOf(receiver.accepted, short).length === 2, SOON_MS, 'the end event');
   await assertEverywhere('');
 });
 
@@ -166,7 +166,7 @@ t.test('an ended event names another grant that continues the access', async (t)
   const end = async (id = ''): Promise<Record<string, unknown>> => {
     await decide(one, id, 'end');
     const find = () =>
-      receiver.taken.find(({ headers }) => headers['x-halo-event-id'] === `${id}.ended`);
+      receiver.accepted.find(({ headers }) => headers['x-halo-event-id'] === `${id}.ended`);
     await eventually(() => find() !== undefined, SOON_MS);
     return JSON.parse(find()?.body ?? '');
   };
@@ -211,13 +211,13 @@ t.test('the next leader delivers a notification after the leader is killed', asy
   await eventually(() => eventsOf(receiver.calls, id).length === 1, SOON_MS, 'the first attempt');
   await leader.stop('SIGKILL');
   receiver.responseMode = 204;
-  await eventually(() => eventsOf(receiver.taken, id).length === 1, SOON_MS, 'the second one');
+  await eventually(() => eventsOf(receiver.accepted, id).length === 1, SOON_MS, 'the second one');
   t.same(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
   t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same body');
   receiver.responseMode = 503;
   t.equal((await decide(other, id, 'end')).status, 200);
   await eventually(() => eventsOf(receiver.calls, id).length === 3, SOON_MS, 'a failed attempt');
   receiver.responseMode = 204;
-  await eventually(() => eventsOf(receiver.taken, id).length === 2, SOON_MS, 'another attempt');
-  t.equal(eventsOf(receiver.taken, id).at(-1), `${id}.ended`);
+  await eventually(() => eventsOf(receiver.accepted, id).length === 2, SOON_MS, 'another attempt');
+  t.equal(eventsOf(receiver.accepted, id).at(-1), `${id}.ended`);
 });

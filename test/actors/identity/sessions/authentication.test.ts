@@ -129,13 +129,13 @@ t.test('an unknown, malformed or ended session gets 401 but is not rate limited'
   const unknown = await get(`__Host-halo_session=${freshSecret('session')}`);
   t.match(unknown, { status: 401, json: { code: 'session_over' } });
   t.equal(unknown.headers['set-cookie'], undefined);
-  t.same(front.limiter.asked, []);
+  t.same(front.limiter.calls, []);
 });
 
 t.test('a killed user gets 403, unless another cookie is valid', async (t) => {
   const { sessions, get } = await open(t);
   const killed = freshSecret('session');
-  sessions.refuse(killed, 'user_killed');
+  sessions.reject(killed, 'user_killed');
   t.match(await get(`halo_session=${killed}`), { status: 403, json: { code: 'user_killed' } });
   const over = `halo_session=${killed}; halo_session=${freshSecret('session')}`;
   t.match(await get(over), { status: 403, json: { code: 'user_killed' } });
@@ -147,15 +147,15 @@ t.test('a storage outage returns 503, never 401, and changes no cookie', async (
   const secret = sessions.signIn();
   const navigating = { 'sec-fetch-mode': 'navigate' };
   for (const code of ['store_unavailable', 'overloaded', 'deadline_exceeded', 'actor_restarted']) {
-    sessions.away = failure(code, 'connect ECONNREFUSED', 3);
+    sessions.outage = failure(code, 'connect ECONNREFUSED', 3);
     const cookies = `halo_session=${freshSecret('session')}; halo_session=${secret}`;
     const response = await get(cookies, '?login=redirect', navigating);
     t.match(response, { status: 503, json: { code }, headers: { 'retry-after': '3' } });
     t.equal(response.headers['set-cookie'], undefined);
   }
-  sessions.away = undefined;
+  sessions.outage = undefined;
   const unclear = freshSecret('session');
-  sessions.refuse(unclear, 'store_unavailable');
+  sessions.reject(unclear, 'store_unavailable');
   const cookies = `halo_session=${unclear}; halo_session=${freshSecret('session')}`;
   t.equal((await get(cookies)).status, 503, 'an ended session does not mask the outage');
 });
@@ -282,7 +282,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
   t.equal(text.split(`content-length: ${length}\r\n`).length, 4);
   t.notMatch(text, '{', 'no body');
   t.same(sessions.kinds(), []);
-  sessions.refuse(secret, 'session_over');
+  sessions.reject(secret, 'session_over');
   front.server.onBroadcast('sessions', { credentials: [digestOf(secret)] });
   t.equal((await get(cookie)).status, 401, 'the actor invalidated the entry');
 });

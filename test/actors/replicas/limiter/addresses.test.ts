@@ -14,7 +14,7 @@ async function failFrom(front: Front, headers: Record<string, string>): Promise<
 }
 
 function lastAddress(front: Front): string {
-  return (front.limiter.asked.at(-1)!.payload as FailedAttempt).address;
+  return (front.limiter.calls.at(-1)!.payload as FailedAttempt).address;
 }
 
 t.test('an IPv6 /64 counts as one address, as do all spellings of an IPv4 address', (t) => {

@@ -42,7 +42,7 @@ async function fail(front: Front, failureClass: string, times: number): Promise<
 
 /** The classes and addresses sent to the limiter. */
 function counted(front: Front): FailedAttempt[] {
-  return front.limiter.asked.map(({ payload }) => payload as FailedAttempt);
+  return front.limiter.calls.map(({ payload }) => payload as FailedAttempt);
 }
 
 for (const failureClass of Object.keys(FAILING)) {
@@ -86,7 +86,7 @@ t.test('valid requests pass from an address that is blocked in every class', asy
   for (const failureClass of Object.keys(FAILING)) {
     t.equal((await fail(front, failureClass, 11)).at(-1), 429, failureClass);
   }
-  const callCount = front.limiter.asked.length;
+  const callCount = front.limiter.calls.length;
   t.equal((await call(url, 'GET', AUTH, { bearer: CREDENTIAL })).status, 200);
   t.equal((await call(url, 'POST', ENROLL, enrollment(ENROLLMENT_TOKEN))).status, 201);
   t.equal((await call(url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN })).status, 200);
@@ -95,7 +95,7 @@ t.test('valid requests pass from an address that is blocked in every class', asy
   t.equal((await call(url, 'GET', AUTH, { bearer: REVOKED_CREDENTIAL })).status, 403);
   t.equal((await call(url, 'GET', AUTH)).json.code, 'credential_missing');
   t.equal((await call(url, 'GET', '/api/v1/devices')).json.code, 'credential_missing');
-  t.equal(front.limiter.asked.length, callCount, 'no limiter call');
+  t.equal(front.limiter.calls.length, callCount, 'no limiter call');
 });
 
 t.test('errors other than failed attempts are not counted', async (t) => {
@@ -140,20 +140,20 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   const basic = { headers: { authorization: 'Basic YTpi' } };
   t.equal((await call(url, 'GET', AUTH, basic)).json.code, 'device_unknown');
   t.same(counted(front), Array(8).fill({ class: 'device', address: '127.0.0.1' }));
-  front.limiter.asked.length = 0;
+  front.limiter.calls.length = 0;
   for (const token of [freshSecret('enroll'), ENROLLMENT_TOKEN.slice(0, -1), CREDENTIAL]) {
     const rejected = await call(url, 'POST', ENROLL, enrollment(token));
     t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
   }
   t.same(counted(front), Array(3).fill({ class: 'enrolment', address: '127.0.0.1' }));
-  front.limiter.asked.length = 0;
+  front.limiter.calls.length = 0;
   for (const path of ['/api/v1/devices', `/api/v1/devices/${DEVICE_ID}`, '/v1/status']) {
     t.equal((await call(url, 'GET', path, { bearer: CREDENTIAL })).json.code, 'token_unknown');
   }
   const rotate = `/api/v1/devices/${DEVICE_ID}/rotate`;
   t.equal((await call(url, 'POST', rotate, { bearer: 'x' })).json.code, 'token_unknown');
   t.same(counted(front), Array(4).fill({ class: 'admin', address: '127.0.0.1' }));
-  front.limiter.asked.length = 0;
+  front.limiter.calls.length = 0;
   front.actor.respond = () => ({ answer: failure('device_unknown') });
   const unknown = await call(url, 'POST', rotate, { bearer: freshSecret('device') });
   t.equal(unknown.json.code, 'device_unknown');
@@ -219,10 +219,10 @@ t.test('a client that disconnects while its failure is counted affects no other'
     const socket = connect(front.port, '127.0.0.1');
     socket.on('error', () => undefined);
     socket.write(request);
-    await until(() => front.limiter.asked.length === index + 1);
+    await until(() => front.limiter.calls.length === index + 1);
     socket.destroy();
     await until(() => front.server.snapshot().inFlight === 0);
-    front.limiter.asked[index]!.sink.answered(failure('too_many_failures', 'x', 60), 0);
+    front.limiter.calls[index]!.sink.answered(failure('too_many_failures', 'x', 60), 0);
   }
   t.match(front.server.snapshot(), { aborted: 2, inFlight: 0, failures: [] });
   t.notOk(front.log.lines.some(({ level }) => level === 'error'));

@@ -69,7 +69,7 @@ t.test('one address that brute-forces three replicas gets one budget', async (t)
 t.test('a device, a token and an administrator work from a blocked address', async (t) => {
   const [server] = halo.servers as [HaloServer];
   const headers = fromAnotherAddress();
-  const device = await server.enrol();
+  const device = await server.enroll();
   const minted = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
   for (let i = 0; i < 11; i += 1) {
     await failedAttempt(server, headers);
@@ -86,7 +86,7 @@ t.test('a device, a token and an administrator work from a blocked address', asy
 
 t.test('brute force from 10,000 addresses blocks no device', async (t) => {
   const [server] = halo.servers as [HaloServer];
-  const device = await server.enrol();
+  const device = await server.enroll();
   const agent = new Agent({ keepAlive: true, maxSockets: 64 });
   t.teardown(() => agent.destroy());
   const status = (token: string): Promise<number> =>

@@ -2,8 +2,8 @@ import type { Json, JsonObject } from '../../../../audit-format/canonical-json.j
 import type { Party } from '../../../../audit-format/event.js';
 import type { View } from '../../../../http/schema/view.js';
 import type { PolicyRequest } from '../../../../policy/request/request.js';
-import { refused } from '../../../../runtime/problem.js';
-import { actTime } from '../../../../writes/audit-event-kinds.js';
+import { problemError } from '../../../../runtime/problem.js';
+import { eventTime } from '../../../../writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
 import { userIn } from '../../../identity/directory/state.js';
 import type { MandateCaller, MandateView, RegisterMandate, RevokeMandate } from './contract.js';
@@ -59,11 +59,11 @@ export class MandatesDraft {
     this.requireOwn(input, signer);
     const before = this.find(id);
     if (before?.digest === terms.digest) return { id, ref: before.ref };
-    if (before !== undefined) throw refused(mandateProblems.mandate_conflict);
+    if (before !== undefined) throw problemError(mandateProblems.mandate_conflict);
     const { generation } = userIn(state.directory, signer);
     const mandate = { ...terms, registeredAtMs: nowMs, generation, used: 0, spent: 0 };
     const fault = this.faultOf(mandate);
-    if (fault !== undefined) throw refused(mandateProblems.mandate_invalid, fault);
+    if (fault !== undefined) throw problemError(mandateProblems.mandate_invalid, fault);
     const ref = this.unit.evidence.record({
       kind: 'mandate.registered',
       by,
@@ -78,7 +78,7 @@ export class MandatesDraft {
         resources: terms.resources.map((resource) => ({ ...resource })),
         uses: terms.uses,
         budget: budget ?? null,
-        expiresAt: actTime(terms.expiresAtMs),
+        expiresAt: eventTime(terms.expiresAtMs),
       },
     });
     this.changed.set(id, { ...mandate, ref });
@@ -89,7 +89,7 @@ export class MandatesDraft {
   revoke(input: RevokeMandate): MandateView {
     const { id, reason, by } = input;
     const mandate = this.find(id);
-    if (mandate === undefined) throw refused(mandateProblems.mandate_unknown);
+    if (mandate === undefined) throw problemError(mandateProblems.mandate_unknown);
     this.requireOwn(input, mandate.signer);
     if (mandate.revoked !== undefined) return mandateView(mandate, this.at);
     const { evidence } = this.unit;
@@ -166,7 +166,7 @@ export class MandatesDraft {
   private requireOwn({ onlySigner }: MandateCaller, signer: string): void {
     if (onlySigner === undefined || this.at.state.links.namesOf(signer).includes(onlySigner))
       return;
-    throw refused(mandateProblems.mandate_not_own);
+    throw problemError(mandateProblems.mandate_not_own);
   }
 
   private find(id: string): Mandate | undefined {

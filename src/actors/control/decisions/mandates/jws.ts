@@ -9,7 +9,7 @@ import { entityNamed } from '../../../../policy/request/entity-name.js';
 import { canonicalEntity, canonicalUser } from '../../../../policy/request/user-name.js';
 import type { CodedError } from '../../../../runtime/failure.js';
 import { isRecord } from '../../../../runtime/is-record.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { MandateTerms } from './contract.js';
 import { mandateProblems } from './problems.js';
 import { LIFETIME_MAX_MS, MANDATE_BYTES_MAX, MANDATE_TYPE, mandateClaims } from './schemas.js';
@@ -115,5 +115,5 @@ function entityOf(claim: string, text: string): Party {
 }
 
 function invalid(detail: string): CodedError {
-  return refused(mandateProblems.mandate_invalid, detail);
+  return problemError(mandateProblems.mandate_invalid, detail);
 }

@@ -1,6 +1,6 @@
 import { KIND_CHECKPOINT } from '../../../../audit-format/format.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { EvidenceStore } from '../../../../storage/evidence-store.js';
 import type { Store } from '../../../../storage/store.js';
 import type { FindMandates } from '../hooks/contract.js';
@@ -16,7 +16,7 @@ const FOUND_MAX = 16;
 
 export async function readMandate(store: Store, id: string, at: Standing): Promise<MandateView> {
   const [document] = await store.documents([mandateKey(id)]);
-  if (document === undefined) throw refused(mandateProblems.mandate_unknown);
+  if (document === undefined) throw problemError(mandateProblems.mandate_unknown);
   return mandateView(mandateOf(document.body), at);
 }
 
@@ -72,5 +72,5 @@ export async function chainIdOf(evidence: EvidenceStore): Promise<string> {
     return (JSON.parse(checkpoint.text) as { data: { chain: string } }).data.chain;
   }
   const detail = 'The audit log’s chain ID is not known yet. Retry, or run halo audit checkpoint.';
-  throw refused(httpProblems.store_unavailable, detail);
+  throw problemError(httpProblems.store_unavailable, detail);
 }

@@ -16,7 +16,7 @@ export const CLOSE = {
   /** This replica has no current list, or is behind the client. Try another one. */
   tryLater: 1013,
   /** The token is no longer valid. */
-  shutOut: 4403,
+  revoked: 4403,
   /** The client reads too slowly. */
   slow: 4408,
 } as const;

@@ -4,7 +4,7 @@
  * thousands of authentications.
  */
 import { httpProblems } from '../../../../http/problems/problems.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { entryOnTheWire } from '../../kill-list/wire-entry.js';
 import type { KillListFeed } from './kill-list-feed.js';
 
@@ -36,7 +36,7 @@ export class KillListDocument {
     const { mirror } = this.feed;
     const { position, asOfMs } = mirror;
     if (position === undefined) {
-      throw refused(httpProblems.store_unavailable, 'The kill list is not fully loaded yet.');
+      throw problemError(httpProblems.store_unavailable, 'The kill list is not fully loaded yet.');
     }
     const { epoch, version } = position;
     const entityTag = `"${epoch}.${version}"`;

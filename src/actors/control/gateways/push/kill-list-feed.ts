@@ -4,7 +4,7 @@
  */
 
 import { httpProblems } from '../../../../http/problems/problems.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { type Clock, delay } from '../../../../runtime/time/clock.js';
 import type { KillListBroadcast, KillListClient } from '../../kill-list/contract.js';
 import { KillListMirror, type MirrorOutcome } from './kill-list-mirror.js';
@@ -86,7 +86,7 @@ export class KillListFeed {
       if (tries === LIST_REQUESTS_MAX) break;
       await this.requestList();
     }
-    throw refused(httpProblems.store_unavailable, 'The kill list is not fully loaded yet.');
+    throw problemError(httpProblems.store_unavailable, 'The kill list is not fully loaded yet.');
   }
 
   /** Concurrent callers share one request. */

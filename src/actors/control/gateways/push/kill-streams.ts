@@ -186,7 +186,7 @@ export class PushConnections {
   endCredentials(credentials: readonly string[]): void {
     for (const credential of credentials) {
       for (const stream of [...this.gateways.withCredential(credential)]) {
-        this.end(stream, CLOSE.shutOut, 'the token does not work any more');
+        this.end(stream, CLOSE.revoked, 'the token is no longer valid');
       }
     }
   }

@@ -23,7 +23,7 @@ import { decodedQuery } from '../../../../http/request/url.js';
 import { Exchange, type ExchangeHost, problemOf } from '../../../../http/routes/exchange.js';
 import { fieldProblem } from '../../../../http/schema/validation.js';
 import { describe, isFailure, toError } from '../../../../runtime/failure.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { isStale } from '../../../../runtime/streams/freshness.js';
 import type { GatewaysClient } from '../contract.js';
 import { parseSince, requestsSubprotocol, SUBPROTOCOL } from './frames.js';
@@ -116,9 +116,10 @@ export class WebSocketUpgrade {
 
   private checkOpen(): void {
     const { streams, isRejecting, streamsMax = STREAMS_MAX } = this.services;
-    if (isRejecting()) throw refused(httpProblems.store_unavailable, 'The kill list is stale.');
+    if (isRejecting())
+      throw problemError(httpProblems.store_unavailable, 'The kill list is stale.');
     if (streams.size + this.upgrades.size >= Math.min(streamsMax, STREAMS_MAX))
-      throw refused(httpProblems.overloaded, 'Too many WebSocket connections.');
+      throw problemError(httpProblems.overloaded, 'Too many WebSocket connections.');
   }
 
   /** Returns the gateway ID, or undefined if the request was rejected or the client left. */
@@ -136,11 +137,11 @@ export class WebSocketUpgrade {
         throw toError(answer);
       }
       if (isStale(freshSinceMs, host.clock.monotonicMs())) {
-        throw refused(httpProblems.stale, 'The token was verified too long ago.');
+        throw problemError(httpProblems.stale, 'The token was verified too long ago.');
       }
       this.checkOpen();
       if (feed.mirror.position === undefined) {
-        throw refused(httpProblems.store_unavailable, 'The kill list is not fully loaded.');
+        throw problemError(httpProblems.store_unavailable, 'The kill list is not fully loaded.');
       }
       const own = streams.gateways.withCredential(digest).size + this.upgrades.sizeOf(digest);
       if (own >= STREAMS_PER_TOKEN_MAX) {

@@ -15,7 +15,7 @@ import { httpProblems } from '../../../../http/problems/problems.js';
 import { headerEncoded } from '../../../../http/response/header-encoding.js';
 import type { Client } from '../../../../runtime/actors/contract.js';
 import { isFailure, toFailure } from '../../../../runtime/failure.js';
-import { type Problem, refusal } from '../../../../runtime/problem.js';
+import { type Problem, problemFailure } from '../../../../runtime/problem.js';
 import { type Claims, isFor, TOKEN_BYTES_MAX, userOf, words } from '../claims.js';
 import type { agents } from '../contract.js';
 import { agentProblems } from '../problems.js';
@@ -52,7 +52,7 @@ export function agentAuthenticatingActor(
     authenticate: (token, sink) => {
       const check = (claims: Claims | undefined): void => {
         if (claims === undefined) {
-          sink.answered(refusal(agentProblems.agent_token_invalid), 0);
+          sink.answered(problemFailure(agentProblems.agent_token_invalid), 0);
           return;
         }
         // No promise in between: the result must stay in order with the actor's evictions.

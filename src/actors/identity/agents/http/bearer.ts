@@ -1,6 +1,6 @@
 import type { BearerAuthenticator } from '../../../../http/callers/authenticators.js';
 import { CodedError } from '../../../../runtime/failure.js';
-import { type Problem, refused } from '../../../../runtime/problem.js';
+import { type Problem, problemError } from '../../../../runtime/problem.js';
 import { isFor, userOf } from '../claims.js';
 import { agentProblems } from '../problems.js';
 import type { AgentTokens } from '../tokens/agent-tokens.js';
@@ -22,7 +22,7 @@ export function agentAuthenticator(tokens: Pick<AgentTokens, 'inspect'>): Bearer
       return async () => {
         const { claims, reason, detail } = await tokens.inspect(credential);
         if (reason !== undefined) throw new CodedError(reason, detail);
-        if (!isFor(claims, agentAudience)) throw refused(agentProblems.audience_mismatch);
+        if (!isFor(claims, agentAudience)) throw problemError(agentProblems.audience_mismatch);
         const caller = { kind: 'agent', name: claims.client_id, user: userOf(claims) } as const;
         return { caller, freshSinceMs: 0 };
       };

@@ -2,7 +2,7 @@ import { array, optional, string } from 'superstruct';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import { count, fields, jsonObject, opaque, yesOrNo } from '../../../../http/schema/schema.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { ACTOR_AUDIENCE, userOf } from '../claims.js';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '../oauth-names.js';
 import { agentProblems } from '../problems.js';
@@ -125,7 +125,7 @@ const authorize = defineRoute({
   answers: [],
   problems: [agentProblems.response_type_unsupported],
   handle: () => {
-    throw refused(agentProblems.response_type_unsupported);
+    throw problemError(agentProblems.response_type_unsupported);
   },
 });
 

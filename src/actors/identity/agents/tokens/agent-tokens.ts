@@ -5,7 +5,7 @@ import { httpProblems } from '../../../../http/problems/problems.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { AcceptedSettings } from '../../../../writes/accepted-settings.js';
 import type { AgentCredential } from '../../../control/decisions/credential.js';
@@ -126,11 +126,11 @@ export class AgentTokens {
     const token = sent.trim();
     if (type === ACCESS_TOKEN_TYPE) {
       const claims = await this.keys.verify(token);
-      if (claims === undefined) throw refused(agentProblems.delegation_signature_invalid);
+      if (claims === undefined) throw problemError(agentProblems.delegation_signature_invalid);
       return claims;
     }
     const { settings } = this.services;
-    if (settings.isAwaited) throw refused(httpProblems.stale);
+    if (settings.isAwaited) throw problemError(httpProblems.stale);
     const workload = await this.workloads.verify(token, settings.of(workloadsFile).workloads);
     if (key === undefined || proof === undefined) return workload;
     const { issuer } = this.keys;
@@ -151,7 +151,7 @@ export class AgentTokens {
 
 function checkForm(form: ExchangeForm): void {
   if (form.grant_type === undefined) throw rejected('grant_type is required.');
-  if (form.grant_type !== EXCHANGE_GRANT) throw refused(agentProblems.grant_type_unsupported);
+  if (form.grant_type !== EXCHANGE_GRANT) throw problemError(agentProblems.grant_type_unsupported);
   if (form.subject_token === undefined) throw rejected('subject_token is required.');
   for (const [one, other] of [
     ['subject_token', 'subject_token_type'],

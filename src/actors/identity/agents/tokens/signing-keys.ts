@@ -5,7 +5,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { CompactSign, compactVerify, type JWK } from 'jose';
 import { digestOf } from '../../../../credentials/secrets.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { type Claims, TOKEN_BYTES_MAX } from '../claims.js';
 import type { AgentSettings } from '../options.js';
 import { agentProblems } from '../problems.js';
@@ -60,7 +60,7 @@ export class SigningKeys {
   }
 
   requireEnabled(): void {
-    if (this.keys.length === 0) throw refused(agentProblems.agent_identity_disabled);
+    if (this.keys.length === 0) throw problemError(agentProblems.agent_identity_disabled);
   }
 
   sign(claims: Claims): Promise<string> {

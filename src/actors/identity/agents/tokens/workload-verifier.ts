@@ -2,7 +2,7 @@
 import { calculateJwkThumbprint, compactVerify, type JWK } from 'jose';
 import { digestOf } from '../../../../credentials/secrets.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { Holder, WorkloadToken } from '../contract.js';
 import { agentProblems } from '../problems.js';
@@ -68,8 +68,9 @@ export class WorkloadVerifier {
       throw rejected(`Both ${entry.name} and ${another.name} in workloads.yaml match the token.`);
     }
     if (entry !== undefined) return entry;
-    if (verdicts.includes('unavailable')) throw refused(agentProblems.workload_keys_unavailable);
-    throw refused(agentProblems.workload_signature_invalid);
+    if (verdicts.includes('unavailable'))
+      throw problemError(agentProblems.workload_keys_unavailable);
+    throw problemError(agentProblems.workload_signature_invalid);
   }
 
   private keysOf(entry: Workload): IssuerKeys {
@@ -154,7 +155,10 @@ export async function verifyHolder(
     throw rejected('The ath of holder_proof must be the base64url SHA-256 of the workload token.');
   }
   await compactVerify(sent.proof, jwk, { algorithms: EXTERNAL_ALGORITHMS }).catch(() => {
-    throw refused(agentProblems.workload_signature_invalid, 'holder_key did not sign the proof.');
+    throw problemError(
+      agentProblems.workload_signature_invalid,
+      'holder_key did not sign the proof.',
+    );
   });
   return { key, proofId: digestOf(JSON.stringify(['proof', key, jti])), issuedAtMs };
 }

@@ -1,6 +1,6 @@
 import type { Party } from '../../../../audit-format/event.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import type { ChangeGroup, CreateGroup, DeleteEntry, GroupView } from './calls.js';
 import type { GroupChange, MembersEdit } from './http/parse-group.js';
@@ -20,7 +20,7 @@ export function createGroup(
 ): GroupView {
   const { scim, unit } = draft;
   const name = canonicalUser(group.displayName);
-  if (scim.groups.named(name) !== undefined) throw refused(scimProblems.group_name_taken);
+  if (scim.groups.named(name) !== undefined) throw problemError(scimProblems.group_name_taken);
   const edits = resolveMembers(draft, group.members, false);
   const { nowMs } = unit;
   const stored: KnownGroup = {
@@ -50,7 +50,7 @@ export function changeGroup(
   const { displayName: writtenName = before.writtenName, externalId = before.externalId } = change;
   const name = canonicalUser(writtenName);
   const holder = scim.groups.named(name);
-  if (holder !== undefined && holder.id !== id) throw refused(scimProblems.group_name_taken);
+  if (holder !== undefined && holder.id !== id) throw problemError(scimProblems.group_name_taken);
   const removes = change.members?.some(({ op }) => op !== 'add') ?? false;
   const edits = resolveMembers(draft, change.members, removes);
   const after = { ...before, name, writtenName, externalId, changedAtMs: unit.nowMs };
@@ -151,6 +151,6 @@ function changeMembers(
 }
 
 function requireGroup(group: KnownGroup | undefined): KnownGroup {
-  if (group === undefined) throw refused(scimProblems.directory_entry_not_found);
+  if (group === undefined) throw problemError(scimProblems.directory_entry_not_found);
   return group;
 }

@@ -1,6 +1,6 @@
 import type { Party } from '../../../../audit-format/event.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { deprovisionAll } from '../linked-users.js';
@@ -27,7 +27,7 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
   if (!isNew) {
     const user = users.get(name);
     const isReactivation = !user.active && !isByAdministrator(user) && person.active !== false;
-    if (!isReactivation) throw refused(scimProblems.user_name_taken);
+    if (!isReactivation) throw problemError(scimProblems.user_name_taken);
   }
   requireBounded(person.attributes);
   const { nowMs } = unit;
@@ -58,7 +58,7 @@ export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePer
   const writtenName = change.userName ?? before.writtenName;
   const name = canonicalUser(writtenName);
   const holder = scim.people.named(name);
-  if (holder !== undefined && holder.id !== id) throw refused(scimProblems.user_name_taken);
+  if (holder !== undefined && holder.id !== id) throw problemError(scimProblems.user_name_taken);
   const attributes = edited(change.attributes ?? before.attributes, change.edits ?? []);
   requireBounded(attributes);
   const { externalId = before.externalId } = change;
@@ -151,7 +151,7 @@ function withChangeTime(before: KnownPerson | undefined, after: KnownPerson): Kn
 }
 
 function requirePerson(person: KnownPerson | undefined): KnownPerson {
-  if (person === undefined) throw refused(scimProblems.directory_entry_not_found);
+  if (person === undefined) throw problemError(scimProblems.directory_entry_not_found);
   return person;
 }
 

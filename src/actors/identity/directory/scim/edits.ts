@@ -1,5 +1,5 @@
 /** Applies a PATCH to a user's stored attributes. Runs in the actor, which has the latest ones. */
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import { requireShortList } from './http/values.js';
 import { scimProblems } from './problems.js';
@@ -78,7 +78,8 @@ function editedList(members: readonly Member[], edit: Edit): readonly Member[] {
     return withOnePrimary(all, members.findLastIndex(isTarget)).filter((one) => !isEmpty(one));
   }
   // RFC 7644 §3.5.2.3: replacing in an attribute that does not exist yet is an add.
-  if (op === 'replace' && members.length > 0) throw refused(scimProblems.directory_target_missing);
+  if (op === 'replace' && members.length > 0)
+    throw problemError(scimProblems.directory_target_missing);
   if (value === undefined) return members;
   return withOnePrimary([...members, { ...where, ...changed({}) }], members.length);
 }

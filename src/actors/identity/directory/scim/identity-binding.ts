@@ -1,6 +1,6 @@
 /** Binds user names to SCIM identities (`id` and `externalId`). */
 import type { Party } from '../../../../audit-format/event.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { isKillActive } from '../../../control/kill-list/state.js';
 import { distinct, mergedNames } from '../../bindings/draft.js';
 import { type Binding, isClosed, NAMES_MAX, oidcKey } from '../../bindings/record.js';
@@ -29,7 +29,7 @@ function taken(): Error {
   const detail =
     'This userName is bound to another identity. An administrator can release it with ' +
     '`halo user relink`.';
-  return refused(scimProblems.user_name_taken, detail);
+  return problemError(scimProblems.user_name_taken, detail);
 }
 
 /**

@@ -3,7 +3,7 @@
 import { name } from '../../../../http/schema/schema.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { isRecord } from '../../../../runtime/is-record.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { ProviderOptions } from './options.js';
 import { signInProblems } from './problems.js';
 
@@ -58,11 +58,11 @@ export function personIn(claims: Claims, names: ClaimNames): Person {
   const user = typeof claimed === 'string' ? canonicalUser(claimed) : '';
   if (!NAME.is(user)) {
     const detail = `The identity provider sent no usable ${userClaim} claim for the user name.`;
-    throw refused(signInProblems.identity_incomplete, detail);
+    throw problemError(signInProblems.identity_incomplete, detail);
   }
   if (needsVerified(names) && !isVerified(claims)) {
     const detail = 'The identity provider did not mark the email address as verified.';
-    throw refused(signInProblems.identity_incomplete, detail);
+    throw problemError(signInProblems.identity_incomplete, detail);
   }
   const entries = groupEntries(claimAt(claims, groupsClaim));
   const groups = [...new Set(entries.filter((entry): entry is string => NAME.is(entry)))];

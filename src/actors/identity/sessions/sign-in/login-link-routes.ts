@@ -12,7 +12,7 @@ import {
   timeText,
   userName,
 } from '../../../../http/schema/schema.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { directoryProblems } from '../../directory/problems.js';
 import { sessionProblems } from '../problems.js';
 import { signedInCookies } from './cookies.js';
@@ -58,7 +58,7 @@ const createLink = defineRoute({
   handle: ({ body, caller }, { signIn, clock, random }) => {
     // A link can name any user and any group.
     requirePermanentAdmin(caller);
-    if (!signIn.settings.allowsLinks) throw refused(signInProblems.login_links_off);
+    if (!signIn.settings.allowsLinks) throw problemError(signInProblems.login_links_off);
     const secret = mintSecret('login', random);
     const expiresAtMs = clock.wallMs() + LINK_MS;
     const linked: LinkPayload = { user: body.user, groups: body.groups ?? [], expiresAtMs };
@@ -94,7 +94,7 @@ const openLink = defineRoute({
     directoryProblems.user_inactive,
   ],
   handle: async ({ query }, { signIn, clock, ask, status }) => {
-    if (!signIn.settings.allowsLinks) throw refused(signInProblems.login_links_off);
+    if (!signIn.settings.allowsLinks) throw problemError(signInProblems.login_links_off);
     const { secret } = query;
     const linked = isWellFormedSecret(secret, 'login')
       ? (signIn.seal.open(purposeOf(secret), query.for) as LinkPayload | undefined)
@@ -102,7 +102,7 @@ const openLink = defineRoute({
     if (linked === undefined || clock.wallMs() > linked.expiresAtMs) {
       const detail =
         'This link was truncated or has expired. Create a new one: halo login-link USER';
-      throw refused(sessionProblems.login_state_invalid, detail);
+      throw problemError(sessionProblems.login_state_invalid, detail);
     }
     const { user, groups } = linked;
     const signedIn = await signIn.createSession(ask, { user, groups, attempt: digestOf(secret) });

@@ -1,7 +1,7 @@
 /** Validates the provider's logout token (OIDC Back-Channel Logout 1.0 §2.6). */
 import { isRecord } from '../../../../runtime/is-record.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { SignOutByProvider } from '../contract.js';
 import { CLOCK_SKEW_SECONDS, type DiscoveredProvider } from './discovery.js';
 import { signInProblems } from './problems.js';
@@ -57,7 +57,7 @@ function isOutage(error: unknown, { errors }: DiscoveredProvider['jose']): boole
 
 function invalid(log: Log, reason: string): Error {
   log.warn({ reason }, 'A logout token was rejected.');
-  return refused(signInProblems.logout_token_invalid);
+  return problemError(signInProblems.logout_token_invalid);
 }
 
 function isText(value: unknown): value is string {

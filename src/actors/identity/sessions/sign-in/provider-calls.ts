@@ -1,6 +1,6 @@
 /** Timeouts and concurrency limits for requests to the identity provider. */
 
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import { signInProblems } from './problems.js';
 
@@ -12,7 +12,7 @@ export const CALL_SECONDS_MAX = 5;
 const CONCURRENCY_MAX = 64;
 
 export function unavailable(): Error {
-  return refused(signInProblems.identity_provider_unavailable);
+  return problemError(signInProblems.identity_provider_unavailable);
 }
 
 export class ProviderCalls {

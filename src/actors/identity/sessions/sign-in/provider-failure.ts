@@ -3,7 +3,7 @@
  */
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { sessionProblems } from '../problems.js';
 import { signInProblems } from './problems.js';
 import { unavailable } from './provider-calls.js';
@@ -18,13 +18,13 @@ export function oauthError(error: unknown): string | undefined {
 const TEMPORARY_ERRORS = new Set(['server_error', 'temporarily_unavailable']);
 
 /** Maps the callback's `error` parameter. It is untrusted, so only a well-formed one is logged. */
-export function refusedByProvider(error: string, log: Log): Error {
+export function callbackError(error: string, log: Log): Error {
   const isKnown = /^[a-z_]{1,64}$/.test(error);
   log.info(
     { error: isKnown ? error : 'unknown' },
     'The identity provider did not sign the user in.',
   );
-  return TEMPORARY_ERRORS.has(error) ? unavailable() : refused(signInProblems.sign_in_refused);
+  return TEMPORARY_ERRORS.has(error) ? unavailable() : problemError(signInProblems.sign_in_refused);
 }
 
 /** Maps any failed provider request to a client error, and logs the cause. */
@@ -33,7 +33,7 @@ export function failedAtProvider(error: unknown, log: Log): Error {
   if (oauthError(error) === 'invalid_grant') {
     // Usually a reused code. If it affects every user, the provider's log has the reason.
     log.info({}, 'The identity provider rejected an authorization code.');
-    return refused(sessionProblems.login_state_invalid);
+    return problemError(sessionProblems.login_state_invalid);
   }
   const rejection = rejectionBy(error, log);
   if (rejection !== undefined) return rejection;
@@ -46,7 +46,7 @@ export function rejectionBy(error: unknown, log: Log): Error | undefined {
   const status = httpStatusOf(error);
   if (status === undefined || status < 400 || status >= 500) return undefined;
   log.warn({ reason: causeOf(error), status }, 'The identity provider rejected a request.');
-  return refused(signInProblems.identity_provider_rejected);
+  return problemError(signInProblems.identity_provider_rejected);
 }
 
 /** The libraries put the status on the error itself, or attach the response as a cause. */

@@ -1,7 +1,7 @@
 /** The OIDC client for the identity provider: OpenID Connect Core 1.0 with PKCE. */
 import type * as openid from 'openid-client';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { SignOutByProvider } from '../contract.js';
 import { sessionProblems } from '../problems.js';
@@ -206,7 +206,7 @@ export class Provider {
 function requireIssuer({ metadata }: DiscoveredProvider, { iss }: ProviderResponse): void {
   const isExpected = metadata['authorization_response_iss_parameter_supported'] === true;
   if (iss === undefined ? isExpected : iss !== metadata.issuer) {
-    throw refused(sessionProblems.login_state_invalid);
+    throw problemError(sessionProblems.login_state_invalid);
   }
 }
 

@@ -5,7 +5,7 @@ import { isSameOrigin } from '../../../../http/request/same-origin.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import { fields, textLike } from '../../../../http/schema/schema.js';
 import { CodedError } from '../../../../runtime/failure.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import { bindingProblems } from '../../directory/binding-problems.js';
 import { directoryProblems } from '../../directory/problems.js';
 import { sessionProblems } from '../problems.js';
@@ -176,7 +176,7 @@ const backChannelLogout = defineRoute({
   ],
   problems: [...PROVIDER_PROBLEMS, signInProblems.logout_token_invalid],
   handle: async ({ body }, { signIn, ask }) => {
-    if (body.logout_token === undefined) throw refused(signInProblems.logout_token_invalid);
+    if (body.logout_token === undefined) throw problemError(signInProblems.logout_token_invalid);
     await signIn.endedByProvider(body.logout_token, ask);
     return { status: 200 };
   },

@@ -7,7 +7,7 @@ import { digestOf } from '../../../../credentials/secrets.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Random } from '../../../../runtime/random.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import { COOKIE_NAMES } from '../authentication-cookies.js';
@@ -25,7 +25,7 @@ import { type LoginState, LoginStates, type OpenedState } from './login-state.js
 import type { SignInOptions } from './options.js';
 import { signInProblems } from './problems.js';
 import { Provider, type ProviderResponse } from './provider.js';
-import { refusedByProvider } from './provider-failure.js';
+import { callbackError } from './provider-failure.js';
 import { returnAddress } from './return-address.js';
 import { Seal } from './seal.js';
 
@@ -117,7 +117,7 @@ export class SignIn {
     const sealed = callback.state ?? '';
     try {
       const state = this.states.finish(sealed, cookies);
-      if (state === undefined) throw refused(sessionProblems.login_state_invalid);
+      if (state === undefined) throw problemError(sessionProblems.login_state_invalid);
       return await this.finishOnce(provider, callback, state, ask);
     } catch (error) {
       // Some providers report a used code as `unauthorized_client` instead of `invalid_grant`.
@@ -197,9 +197,9 @@ export class SignIn {
     state: OpenedState,
     { attempt, ask }: { readonly attempt: string; readonly ask: Ask },
   ): Promise<Finished> {
-    if (state.isExpired) throw refused(sessionProblems.login_state_invalid);
-    if (error !== undefined) throw refusedByProvider(error, this.parts.log);
-    if (code === undefined) throw refused(sessionProblems.login_state_invalid);
+    if (state.isExpired) throw problemError(sessionProblems.login_state_invalid);
+    if (error !== undefined) throw callbackError(error, this.parts.log);
+    if (code === undefined) throw problemError(sessionProblems.login_state_invalid);
     const signedIn = await this.provenSession(provider, { code, iss }, state, { attempt, ask });
     return { location: state.returnTo, signedIn };
   }
@@ -231,9 +231,9 @@ export class SignIn {
 
   private requireProvider(): Provider {
     if (this.provider !== undefined) return this.provider;
-    if (!this.settings.allowsLinks) throw refused(signInProblems.identity_provider_missing);
+    if (!this.settings.allowsLinks) throw problemError(signInProblems.identity_provider_missing);
     const detail = 'No identity provider is configured. Run: halo login-link YOUR-NAME';
-    throw refused(signInProblems.identity_provider_missing, detail);
+    throw problemError(signInProblems.identity_provider_missing, detail);
   }
 }
 

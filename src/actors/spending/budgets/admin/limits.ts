@@ -1,7 +1,7 @@
 /** Administrative changes for one subject: limit overrides and usage adjustments. */
 
-import { refused } from '../../../../runtime/problem.js';
-import { actTime } from '../../../../writes/audit-event-kinds.js';
+import { problemError } from '../../../../runtime/problem.js';
+import { eventTime } from '../../../../writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
 import { type BudgetsDraft, resolveSubject } from '../draft.js';
 import { budgetProblems } from '../problems.js';
@@ -13,7 +13,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   const { limit, untilMs = null, by } = request;
   const { budget, subject } = resolveSubject(known, request);
   if (untilMs !== null && untilMs <= unit.nowMs) {
-    throw refused(budgetProblems.limit_already_expired);
+    throw problemError(budgetProblems.limit_already_expired);
   }
   const row = draft.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
@@ -26,7 +26,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
         budget: budget.name,
         subject,
         limit,
-        until: actTime(untilMs ?? undefined),
+        until: eventTime(untilMs ?? undefined),
         reason: request.reason,
         replaced: replacedLimit(replaced),
       },
@@ -86,5 +86,7 @@ export function adjustUse(
 function replacedLimit(
   own: LimitOverride | undefined,
 ): { limit: number; until: string | null } | null {
-  return own === undefined ? null : { limit: own.limit, until: actTime(own.untilMs ?? undefined) };
+  return own === undefined
+    ? null
+    : { limit: own.limit, until: eventTime(own.untilMs ?? undefined) };
 }

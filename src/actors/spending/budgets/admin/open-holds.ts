@@ -1,5 +1,5 @@
 /** Lists and releases open holds for administrators. */
-import { refused } from '../../../../runtime/problem.js';
+import { problemError } from '../../../../runtime/problem.js';
 import type { Store } from '../../../../storage/store.js';
 import type { GatewaysState } from '../../../control/gateways/state.js';
 import type { HoldPage, ListHolds, OpenHold, ReleaseAsAdmin } from '../contract.js';
@@ -55,7 +55,8 @@ export async function listHolds(sources: HoldSources, request: ListHolds): Promi
 export function releaseAsAdmin(draft: BudgetsDraft, request: ReleaseAsAdmin): OpenHold['items'] {
   const { gateway, id, reason, by } = request;
   const { hold } = draft.holds.of(request);
-  if (hold === undefined || request.items.length === 0) throw refused(budgetProblems.hold_unknown);
+  if (hold === undefined || request.items.length === 0)
+    throw problemError(budgetProblems.hold_unknown);
   const released = hold.items.filter(({ isSettled }) => !isSettled).map((one) => amountOf(one));
   releaseHold(draft, request);
   for (const item of released) {

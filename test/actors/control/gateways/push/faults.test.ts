@@ -87,7 +87,7 @@ t.test('a silent peer is dropped, and one that responds to pings stays', async (
   const push = await start(tickClock());
   confirming(push);
   const [dead, alive] = [await push.open(), await push.open()];
-  dead.answersPings = false;
+  dead.respondsToPings = false;
   await until(() => push.front.server.snapshot().push?.closed['silent'] === 1, WITHIN_MS);
   await until(() => dead.closed !== undefined);
   t.ok(dead.pings >= 2, 'it was pinged');

@@ -94,7 +94,7 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
 
 t.test('new connections wait for a catch-up read, shared per event-loop iteration', async (t) => {
   const push = await start(t);
-  const before = push.asked.length;
+  const before = push.calls.length;
   push.isBroadcasting = false;
   push.kill('a');
   const clients = await Promise.all(
@@ -102,7 +102,7 @@ t.test('new connections wait for a catch-up read, shared per event-loop iteratio
   );
   await until(() => clients.every(({ frames }) => frames.length > 0));
   for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
-  const calls = push.asked.slice(before);
+  const calls = push.calls.slice(before);
   // With in-process clients, the portable server accepts one connection per iteration.
   if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} calls for 50 connections`);
 });
@@ -158,7 +158,7 @@ t.test('connections are rejected until the list is loaded', async (t) => {
   push.failing = failure('store_unavailable');
   t.match(await rejectionOf(push.open()), { status: 503, code: 'store_unavailable' });
   push.failing = undefined;
-  await until(() => push.asked.filter((kind) => kind === 'list').length > 1);
+  await until(() => push.calls.filter((kind) => kind === 'list').length > 1);
   const client = await push.open();
   await until(() => client.frames.length > 0);
 });
@@ -290,7 +290,7 @@ t.test('missed broadcasts cause one list reload and a delta to open connections'
   t.same(client.list.names, ['agent/b', 'agent/c']);
   t.same(client.list.faults, []);
   t.equal(client.ofType('snapshot').length, 1);
-  push.tell({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
+  push.broadcast({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
   push.kill('d');
   await until(() => client.list.version === 5);
   t.same(client.list.faults, [], 'late updates undo nothing');

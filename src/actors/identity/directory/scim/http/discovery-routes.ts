@@ -1,6 +1,6 @@
 import { defineRoute, type Route } from '../../../../../http/routes/route.js';
 import { fields, opaque } from '../../../../../http/schema/schema.js';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { scimProblems } from '../problems.js';
 import { type Base, serializePage } from '../serialize.js';
 import { baseOf, SCIM_PATH } from './context.js';
@@ -33,7 +33,7 @@ function entries(name: string, entriesOf: (base: Base) => Entries): readonly Rou
     problems: [scimProblems.directory_entry_not_found],
     handle: (call, context) => {
       const body = entriesOf(baseOf(call, context)).find(({ id }) => id === call.path.id);
-      if (body === undefined) throw refused(scimProblems.directory_entry_not_found);
+      if (body === undefined) throw problemError(scimProblems.directory_entry_not_found);
       return { status: 200, body };
     },
   });
@@ -52,7 +52,7 @@ const config = defineRoute({
   }),
 });
 
-export const aboutRoutes: readonly Route[] = [
+export const discoveryRoutes: readonly Route[] = [
   ...entries('Schemas', schemas),
   ...entries('ResourceTypes', resourceTypes),
   config,

@@ -1,6 +1,6 @@
 /** SCIM filters (RFC 7644 §3.4.2.2), limited to `eq`, `pr` and `and`. */
 import { type Filter, parse } from 'scim2-parse-filter';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 
@@ -83,5 +83,5 @@ function attributeName(path: string): string {
 }
 
 export function filterInvalid(why: string): Error {
-  return refused(scimProblems.directory_filter_invalid, why);
+  return problemError(scimProblems.directory_filter_invalid, why);
 }

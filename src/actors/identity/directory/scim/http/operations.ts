@@ -1,6 +1,6 @@
 /** Parses PATCH operations (RFC 7644 §3.5.2) as real SCIM clients send them. */
 import { isRecord } from '../../../../../runtime/is-record.js';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { scimProblems } from '../problems.js';
 import { isPath, type Path, pathInvalid, pathOf } from './paths.js';
 import { type Received, valueInvalid } from './values.js';
@@ -49,7 +49,8 @@ export function* operationsIn(operation: unknown): Generator<Operation> {
     return;
   }
   if (path !== undefined && path !== null && path !== '') throw valueInvalid('path', 'text');
-  if (op === 'remove') throw refused(scimProblems.directory_target_missing, 'remove needs a path.');
+  if (op === 'remove')
+    throw problemError(scimProblems.directory_target_missing, 'remove needs a path.');
   if (!isRecord(value)) throw valueInvalid('The value of an operation without a path', 'an object');
   yield* splitByAttribute(op, value);
 }
@@ -86,7 +87,7 @@ export function simpleValue({ op, path, value }: Operation, isRequired: boolean)
   }
   if (op !== 'remove') return value;
   if (!isRequired) return null;
-  throw refused(scimProblems.directory_attribute_fixed, `${path.name} cannot be removed.`);
+  throw problemError(scimProblems.directory_attribute_fixed, `${path.name} cannot be removed.`);
 }
 
 function parseOp(op: unknown): Operation['op'] {

@@ -1,5 +1,5 @@
 import { isRecord } from '../../../../../runtime/is-record.js';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { CORE_GROUP } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { memberOf, type Operation, operationsOf, requireValue, simpleValue } from './operations.js';
@@ -59,7 +59,7 @@ export function parseGroupPatch(body: Received): GroupChange {
       case 'id':
       case 'meta':
       case 'schemas':
-        if (!isOfObject) throw refused(scimProblems.directory_attribute_fixed);
+        if (!isOfObject) throw problemError(scimProblems.directory_attribute_fixed);
     }
   }
   return { ...change, members };

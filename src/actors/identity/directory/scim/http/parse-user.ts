@@ -1,6 +1,6 @@
 import { NAME_LENGTH_MAX } from '../../../../../http/schema/schema.js';
 import { isRecord } from '../../../../../runtime/is-record.js';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import {
   type Attribute,
   attributeOf,
@@ -90,7 +90,7 @@ export function parseUserPatch(body: Received): PersonChange {
     const name = nameIn(CORE_USER, path);
     if (FIXED.has(name)) {
       if (isOfObject) continue;
-      throw refused(scimProblems.directory_attribute_fixed);
+      throw problemError(scimProblems.directory_attribute_fixed);
     }
     if (name === 'username')
       change.userName = writtenName('userName', simpleValue(operation, true));

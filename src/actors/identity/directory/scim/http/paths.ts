@@ -2,7 +2,7 @@
  * The `path` of a PATCH (RFC 7644 §3.5.2): `attribute`, `attribute.part`, or
  * `attribute[filter].part`.
  */
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { scimProblems } from '../problems.js';
 import { type Condition, conditionsOf } from './filters.js';
 
@@ -48,5 +48,5 @@ export function isSchema(schema: string, { urn, name }: Path): boolean {
 }
 
 export function pathInvalid(why = 'This is not a SCIM path, such as name.givenName.'): Error {
-  return refused(scimProblems.directory_path_invalid, why);
+  return problemError(scimProblems.directory_path_invalid, why);
 }

@@ -2,12 +2,14 @@
 import type { Route } from '../../../../../http/routes/route.js';
 import { SCIM_PATH } from './context.js';
 import { scimDialect } from './dialect.js';
-import { aboutRoutes } from './discovery-routes.js';
+import { discoveryRoutes } from './discovery-routes.js';
 import { groupRoutes } from './group-routes.js';
 import { peopleRoutes } from './user-routes.js';
 
 const dialect = { ...scimDialect, pathPrefix: `${SCIM_PATH}/` };
 
-export const scimRoutes: readonly Route[] = [...peopleRoutes, ...groupRoutes, ...aboutRoutes].map(
-  (route) => ({ ...route, dialect }),
-);
+export const scimRoutes: readonly Route[] = [
+  ...peopleRoutes,
+  ...groupRoutes,
+  ...discoveryRoutes,
+].map((route) => ({ ...route, dialect }));

@@ -27,7 +27,7 @@ export const ONE = {
 const WRITTEN = {
   ...ONE,
   callers: ['scim'],
-  answers: [{ status: 200, description: 'The updated user.' }],
+  answers: [{ status: 200, description: 'The user.' }],
   problems: [
     scimProblems.directory_entry_not_found,
     scimProblems.user_name_taken,

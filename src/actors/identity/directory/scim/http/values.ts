@@ -2,7 +2,7 @@
  * Normalizes received values: SCIM clients send strings for booleans and lists for single values.
  */
 import { isRecord } from '../../../../../runtime/is-record.js';
-import { refused } from '../../../../../runtime/problem.js';
+import { problemError } from '../../../../../runtime/problem.js';
 import { type Attribute, attributeOf } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 
@@ -16,7 +16,7 @@ export function requireShortList(name: string, all: readonly unknown[]): void {
 }
 
 export function valueInvalid(name: string, expected: string): Error {
-  return refused(scimProblems.directory_value_invalid, `${name} must be ${expected}.`);
+  return problemError(scimProblems.directory_value_invalid, `${name} must be ${expected}.`);
 }
 
 /** Normalizes a value for storage. Returns undefined for null or an empty string. */
