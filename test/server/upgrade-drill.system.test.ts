@@ -1,6 +1,6 @@
 /**
- * The drill in docs/operations/upgrade.md, from each release: upgrade, roll back, upgrade again,
- * finish. Devices authenticate throughout, on whichever replica the load balancer picks.
+ * The steps of docs/operations/upgrade.md, from earlier releases: upgrade, roll back, upgrade
+ * again, finish. Devices authenticate throughout, on whichever replica the load balancer picks.
  */
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -22,7 +22,7 @@ export interface Run {
 const USERS = ['ann', 'bob', 'cyd'];
 
 /**
- * Never rejects: an exception is a failure of the run. With `answersOnly`, only responses are
+ * An exception after setup is a failure of the run. With `answersOnly`, only responses are
  * checked, and not the replicas' views.
  */
 export async function simulate(seed: number, answersOnly = false): Promise<Run> {

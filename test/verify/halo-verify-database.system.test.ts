@@ -368,7 +368,7 @@ t.test('the head and the outbox are read from one snapshot, however long the out
   t.equal(outbox.finding(0), undefined);
 });
 
-/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to reproduce the performance page's figures. */
+/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to check memory use on a million records. */
 const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 

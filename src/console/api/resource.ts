@@ -8,7 +8,7 @@ export const POLL_MS = 3_000;
 /** Responses kept for screens that are not shown, so that they survive an outage. */
 const CACHED_MAX = 100;
 
-/** The last response and the last error. During an outage, both are set. */
+/** The latest result. An outage sets `error` and keeps any earlier `data`. */
 export interface Resource<T> {
   readonly data?: T;
   readonly error?: ApiError;
@@ -111,7 +111,10 @@ document.addEventListener('visibilitychange', () => {
   else reloadAll(true);
 });
 
-/** Polls `url` while the component and the tab are visible. An interval of 0 reads once. */
+/**
+ * Polls `url` while the component and the tab are visible. With an interval of 0, it reloads only
+ * after a change, an outage or a return to the tab.
+ */
 export function useResource<T>(url: string | undefined, intervalMs = POLL_MS): Resource<T> {
   const poller = url === undefined ? undefined : pollerOf(url, intervalMs);
   useLayoutEffect(() => {

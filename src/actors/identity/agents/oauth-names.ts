@@ -1,4 +1,4 @@
-/** The identifiers of RFC 8693, shared by the server and the CLI. */
+/** OAuth endpoint paths and the identifiers of RFC 8693, shared by the server and the CLI. */
 
 export const EXCHANGE_GRANT = 'urn:ietf:params:oauth:grant-type:token-exchange';
 /** The type of workload tokens. */

@@ -81,8 +81,8 @@ const QUEUED: Statement = {
 
 /**
  * The fallback for row IDs that are out of order, because their sequence was reset or is cached in
- * blocks. Takes the same number of events per writer, but those with the lowest numbers, and orders
- * writers by ref, which starts with a timestamp. Index: the unique one on (writer, writer_count).
+ * blocks. For each writer, takes as many events as `QUEUED` did, but those with the lowest numbers.
+ * Orders writers by ref, which starts with a timestamp. Index: unique on (writer, writer_count).
  */
 const QUEUED_BY_WRITER: Statement = {
   name: 'halo_evidence_queued_anyhow',
