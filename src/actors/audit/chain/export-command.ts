@@ -1,4 +1,4 @@
-/** `halo audit export`: writes the whole audit log to a file, or no file at all. */
+/** `halo audit export`: writes the whole audit log to stdout or, atomically, to a file. */
 
 import { StringDecoder } from 'node:string_decoder';
 import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '../../../audit-format/format.js';

@@ -1,6 +1,6 @@
 /**
- * A one-shot command chains its own events. Otherwise the audit log would never advance in a
- * deployment that only runs commands.
+ * Drains the outbox for a stopping server or a one-shot command, since no other process may be
+ * running to chain its events.
  */
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '../../../storage/evidence-store.js';

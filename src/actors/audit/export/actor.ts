@@ -8,8 +8,8 @@
  * Calls: `contract.ts`. Reads go to storage, so replicas with the same sinks return the same
  * result.
  *
- * Exports survive an actor crash; they stop when the thread closes or their term ends. Bounds:
- * `SINKS_MAX` sinks, with one batch each in memory.
+ * After a crash, exports restart from their stored cursors. Bounds: `SINKS_MAX` sinks, with one
+ * batch each in memory.
  */
 
 import type { ActorDefinition, ActorHandlers } from '../../../runtime/actors/actor.js';

@@ -3,7 +3,7 @@
  *
  * Reads the records after the cursor, delivers them, and then writes the cursor with the term's
  * fencing token. Delivery is at least once and in order, and only the lease holder can move the
- * cursor. A failure is stored in the cursor's document and retried after a delay; nothing is
+ * cursor. A sink's failure is stored with the cursor and retried after a delay; nothing is
  * skipped. A slow sink blocks only its own export, which holds one batch and no storage lock or
  * connection while it waits.
  */

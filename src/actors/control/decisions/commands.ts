@@ -1,6 +1,6 @@
 /**
- * `halo check | approvals | approve | deny | withdraw`: run against a server, or directly on
- * storage when no server is needed or running.
+ * `halo check | approvals | approve | deny | withdraw`. All run against a server, and all but
+ * `approvals` also directly on storage.
  */
 
 import { REF_PATTERN } from '../../../audit-format/format.js';

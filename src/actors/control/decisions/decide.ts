@@ -238,7 +238,7 @@ export class DecisionsDraft {
     return ofMandate.decision === 'allow' ? ofMandate : { ...ofCall, ...ofMandate };
   }
 
-  /** Whether `before`, the earlier result of the same call, consumed its approval or mandate. */
+  /** Whether the approval or mandate that the call's earlier result consumed still applies. */
   private isRepeated(held: Held, before: Decided): boolean {
     if (before.mandate !== undefined) return this.byMandate(held, true).decision === 'allow';
     const { input } = held;

@@ -1,7 +1,7 @@
 /**
- * Requests a decision, and supplies what the decisions actor cannot know itself: the users of
- * devices, a posture, and the documents of a tool call's approval. Only the active policy tells
- * which of these a request needs, so the actor lists them, and most decisions need none.
+ * Requests a decision, and retries with the inputs that the actor reports missing: the users of
+ * devices, a posture, the documents of a tool call's approval, mandates or budget holds. The active
+ * policy determines which of these a request needs; most need none.
  */
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { Ask } from '../../../runtime/actors/contract.js';

@@ -143,9 +143,9 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const gateway = before ? draft.unchangedSince(before) : draft.known(id);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  // A retry replaces only the token from the lost first response.
   // An unused token gets no overlap, because it could not be voided during one.
   const overlap = draft.state.isUnused(gateway) ? 0 : overlapSeconds;
+  // A retry replaces only the token from the lost first response.
   const replaced = before ? {} : overlapOf(gateway, overlap, nowMs);
   const rotated = {
     ...gateway,

@@ -32,8 +32,8 @@ export interface Target {
 }
 
 /**
- * Runs the kill and warns if the target looks wrong. On a terminal it asks for confirmation first,
- * unless `skipPrompt` is set; otherwise nothing delays the kill. Rejects with `ApiError` if the
+ * Runs the kill. A target that looks wrong gets a warning and, on a terminal without `skipPrompt`,
+ * needs confirmation. Elsewhere the check does not delay the kill. Rejects with `ApiError` if the
  * user declines.
  */
 export async function killChecked<Killed>(

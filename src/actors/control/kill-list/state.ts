@@ -4,7 +4,7 @@
  *
  * A kill occupies a slot, and its lift replaces it there; the slot is later reused. The stream thus
  * holds active and recently lifted kills, not the full history. Records from before slots existed
- * have no key and are retained, as are the records that follow them, because a lift must not be
+ * have no key and are retained, as are later records of the same kill, because a lift must not be
  * removed before its kill.
  */
 

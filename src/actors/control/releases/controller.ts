@@ -74,8 +74,8 @@ export class Controller {
   }
 
   /**
-   * A failure for one release does not stop the others. Rejects immediately with `fenced`, and
-   * otherwise with the first failure after all work is done.
+   * A failure for one release does not stop the others; the first is thrown at the end. `fenced`
+   * or a failed snapshot rejects immediately.
    */
   async tick(): Promise<void> {
     const snapshot = await this.environment.ask(releases).snapshot();
@@ -142,7 +142,7 @@ export class Controller {
       this.stored.set(id, text);
     } catch (error) {
       const failure = tolerated(error);
-      // The rollback could not be stored. Run its side effects anyway: a duplicate is better than a
+      // Run the side effects of a rollback that could not be stored: a duplicate is better than a
       // miss. The next tick stores them under the same keys.
       const rollback = preview.events.filter(({ wasServed }) => wasServed);
       const jobs = jobsOf(release, rollback, nowMs, receiversOf(this.environment));

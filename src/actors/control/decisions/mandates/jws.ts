@@ -27,7 +27,7 @@ export function signMandate(claims: MandateClaims, key: KeyObject): Promise<stri
     .sign(key);
 }
 
-/** Checks everything that does not depend on the time. Rejects with `mandate_invalid`. */
+/** Rejects with `mandate_invalid` for a bad signature or claim. Ignores the current time. */
 export async function verifyMandate(
   jws: string,
   signers: Signers,

@@ -1,4 +1,4 @@
-/** The work of `halo mandate sign`. It is loaded only by that command. */
+/** The work of `halo mandate sign`. */
 
 import type { Output } from '../../../../command-line/command.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';

@@ -38,7 +38,7 @@ const file = object({
   ),
 });
 
-/** Throws a `UsageError` that names the line of the first mistake. */
+/** Throws a `UsageError` for the first mistake. */
 export async function readTerms(path: string): Promise<WrittenTerms> {
   const issues: PolicyIssue[] = [];
   const terms = new YamlReader({ name: path, text: await textOf(path) }, issues).read(file);

@@ -11,7 +11,7 @@ export const CLOSE = {
    * The client sent an invalid frame, acknowledged an unsent version, or sent too much.
    */
   protocol: 1008,
-  /** This replica is shutting down, or the epoch changed. Reconnect. */
+  /** Reconnect: shutdown, a new epoch, or the client is too far behind. */
   restart: 1012,
   /** This replica has no current list, or is behind the client. Try another one. */
   tryLater: 1013,

@@ -24,7 +24,7 @@ import { WebSocketUpgrade } from './stream-upgrade.js';
 
 /** A replica closes its connections when its list has not been confirmed for this long. */
 export const SILENT_MAX_MS = 10_000;
-/** A tick this late means that the process stalled, so queued broadcasts must be read first. */
+/** A tick this late follows a stall, so it skips the staleness check: broadcasts may be queued. */
 const TICK_LATE_MAX_MS = 1_000;
 const REPORT_PERIOD_MS = 1_000;
 /**

@@ -10,7 +10,7 @@ import { fields, opaque } from '../../../../http/schema/schema.js';
 
 export const STREAM_PATH = '/api/v1/kill-list/stream';
 
-/** The header size limit, because a malformed `since` is ignored instead of rejected. */
+/** The default header size limit, so that a long `since` is ignored, not rejected. */
 const SINCE_LENGTH_MAX = 4_096;
 
 const followKillList = defineRoute({
