@@ -27,7 +27,7 @@ export interface ReleaseConfig {
 export interface Variant {
   readonly release: string;
   readonly value: string;
-  /** `stable`: no run is active, or the unit is missing. `split`: by the hash of the unit. */
+  /** `stable`: no active run, no unit, or `canServe` rejected a value. `split`: by unit hash. */
   readonly reason: 'stable' | 'split' | 'forced' | 'killed';
   readonly run?: string;
   readonly arm?: 'current' | 'candidate';

@@ -1,6 +1,6 @@
 /**
  * Budget client for gateways: holds a call's maximum cost, then reports its actual cost. See
- * docs/guides/budgets.md for a complete gateway example.
+ * docs/reference/budget-api.md for a complete gateway.
  */
 import { resolve } from 'node:path';
 import { NumberedIds } from '../runtime/numbered-id.js';
@@ -57,8 +57,8 @@ export interface HoldOptions {
    */
   readonly id?: string;
   /**
-   * For a gateway that meters running calls. `start` is allowed while usage is below each limit,
-   * even if the hold exceeds it. `continue` can also use an allowance of 10% beyond the limit.
+   * For metered calls. `start` may overdraw a budget whose usage is below its limit. `continue` can
+   * also use an allowance of 10% beyond the limit. Request budgets are never overdrawn.
    */
   readonly metered?: Metering;
 }

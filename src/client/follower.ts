@@ -242,8 +242,8 @@ export class Follower {
   }
 
   /**
-   * Returns false if the listener throws. Its exception is rethrown outside this call stack, where
-   * it would stop the reconnect timer or the WebSocket's frame parser.
+   * Returns false if the listener throws. Its exception is rethrown later, so that it cannot
+   * stop the reconnect timer or the WebSocket's frame parser.
    */
   private emit(event: KillListEvent): boolean {
     try {

@@ -58,7 +58,7 @@ export class GatewayToken {
   }
 }
 
-/** A token that cannot be sent is never rejected by a server, so it would stay cached forever. */
+/** Throws for a token that cannot be sent: no server would reject it, so it would stay cached. */
 function sendable(token: string): string {
   if (/[^\t -~\x80-\xff]/.test(token)) throw new TypeError('the token is not a valid header value');
   return token;

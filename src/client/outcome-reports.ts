@@ -1,6 +1,6 @@
 /**
- * Accumulates outcomes and reports them. Reports are cumulative, so a lost one is made up for by
- * the next, and memory stays at 64 rows per run however long a server is unreachable.
+ * Reports outcomes and observations. Outcome reports are cumulative, so the next replaces a lost
+ * one, and memory stays at 64 rows per run however long a server is unreachable.
  */
 import { RunObserver } from './run-observations.js';
 import type { ServerCalls, ServerResult, Unavailable } from './server-calls.js';

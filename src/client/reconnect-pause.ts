@@ -5,7 +5,7 @@ import { backoffMs } from '../runtime/time/backoff.js';
 
 /** Too short for an operator to notice, long enough not to overload a server. */
 export const PAUSE_MIN_MS = 250;
-/** All gateways reconnect to a recovered server within this time. */
+/** Short, so that gateways soon find a recovered server. */
 export const PAUSE_MAX_MS = 15_000;
 /** A rejected token is retried rarely enough not to count as a brute-force attempt. */
 export const REJECTED_PAUSE_MS = 60_000;
@@ -23,7 +23,7 @@ export class ReconnectPause {
     this.failures = connectedMs >= STABLE_MS ? 0 : this.failures + 1;
   }
 
-  /** 50-100% of the backoff, or the delay that the server requested plus jitter. */
+  /** 60-90 s after a rejection, else the server's delay plus jitter, else 50-100% of backoff. */
   nextMs(failure: { readonly isRejected?: boolean; readonly serverDelayMs?: number } = {}): number {
     const jitter = 0.5 + this.random.fraction() / 2;
     if (failure.isRejected === true) return REJECTED_PAUSE_MS * (0.5 + jitter);

@@ -24,7 +24,7 @@ export interface ServerAccess {
    * mark are ignored.
    */
   readonly token: TokenText | (() => TokenText | Promise<TokenText>);
-  /** HTTP agent for the connections, for example a proxy agent. Default: direct connections. */
+  /** For example a proxy agent. Default: direct connections, unless `NODE_USE_ENV_PROXY` is 1. */
   readonly agent?: HttpAgent;
 }
 

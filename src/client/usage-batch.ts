@@ -20,7 +20,7 @@ export interface UsageRecord extends BudgetAmount {
   readonly hold?: string;
 }
 
-/** Mutable until it is first sent. After that, its spool file, if any, is only ever removed. */
+/** Records are added only until it is first sent. */
 export interface UsageBatch {
   readonly id: string;
   /** Serialized as JSON. */

@@ -1,5 +1,5 @@
 /**
- * Stores batches on disk, one file each. Once `add` returns, a record survives a process crash and,
+ * Stores batches on disk, one file each. Once written, a record survives a process crash and,
  * except for the last moments, a machine crash. Torn lines are skipped when a file is read.
  *
  * Call records are first written into the file of their settlements, as lines that earlier releases
@@ -40,7 +40,7 @@ export interface DiskSpoolOptions {
   readonly path: string;
   readonly random: Random;
   readonly clock: Clock;
-  /** Called when a write fails, and not again until writes have recovered. */
+  /** Called when saving usage fails, and not again until it has recovered. */
   readonly onFailure: (reason: string) => void;
 }
 

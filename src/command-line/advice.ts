@@ -1,4 +1,4 @@
-/** Hints that tell a CLI user what to do about an error response. */
+/** Hints that tell a CLI user what to do about an API or connection error. */
 
 export interface AdviceFacts {
   readonly tokenFile: string;
@@ -20,10 +20,7 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
   ['chain_not_rewound', 'there is no loss to accept'],
 ]);
 
-/**
- * The hint for an error code, or undefined if it has none. A hint replaces the server's detail,
- * which for these codes only repeats the title.
- */
+/** The hint for an error code, or undefined if it has none. It replaces the server's detail. */
 export function problemAdvice(
   code: string | undefined,
   { tokenFile, tokenOption }: AdviceFacts,

@@ -5,7 +5,7 @@ import { systemClock } from '../runtime/time/clock.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
 import { readText, whyUnreadable } from './private-file.js';
 
-/** The server returned a problem (RFC 9457), or did not respond. */
+/** A problem (RFC 9457), a missing or malformed response, or an unusable token file. */
 export class ApiError extends Error {
   constructor(
     message: string,

@@ -6,7 +6,7 @@ export const EXIT_DONE = 0;
 export const EXIT_FAILED = 1;
 /** The command line or environment is invalid, so nothing was attempted. */
 export const EXIT_USAGE = 2;
-/** Stopped to protect data: schema mismatch, locked data directory or failed audit verification. */
+/** Stopped to protect data, such as for a schema mismatch or a locked data directory. */
 export const EXIT_REJECTED = 3;
 
 const DATA_PROTECTION_CODES = new Set([

@@ -1,4 +1,4 @@
-/** Secret files: created atomically and readable only by their owner. */
+/** Reads small files such as secrets, and writes them atomically with mode 0600. */
 import { link, open, readFile, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { CodedError } from '../runtime/failure.js';
@@ -121,7 +121,7 @@ async function readIfExists(path: string): Promise<string | undefined> {
   }
 }
 
-/** Syncs before the file is linked or renamed, so that a key in use survives a power failure. */
+/** Syncs before the file is linked or renamed, so that a power failure cannot truncate it. */
 async function writeDurably(path: string, text: string): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   try {

@@ -5,7 +5,7 @@ import { EXIT_DONE, EXIT_USAGE, exitCodeOf } from './exit-codes.js';
 /** A command reports a nonzero exit code through `setExitCode`. */
 export type BuildProgram = (console: Console, setExitCode: (exitCode: number) => void) => Command;
 
-/** Returns the exit code. Never throws: an error is printed as one line. */
+/** Returns the exit code. A command's error is printed, not thrown. */
 export async function runProgram(
   build: BuildProgram,
   args: readonly string[],

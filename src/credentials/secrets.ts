@@ -1,7 +1,7 @@
 /**
  * The secrets that Halos issues: `halo_<kind>_`, 43 random base62 characters, and a 6-character
  * base62 CRC-32 of the preceding text, so that scanners can find them and a typo can be
- * distinguished from a brute-force attempt. They are stored and compared only as SHA-256 digests.
+ * distinguished from a brute-force attempt. Storage holds only their SHA-256 digests.
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -56,7 +56,7 @@ export function isWellFormedSecret(text: string, kind: SecretKind): boolean {
   return text.slice(-CHECKSUM_LENGTH) === checksum(body);
 }
 
-/** SHA-256 of a secret in base64url: the only form that is stored, sent or looked up. */
+/** SHA-256 of a secret in base64url: the form that the server stores and looks up. */
 export function digestOf(secret: string): string {
   return hash('sha256', secret, 'base64url');
 }

@@ -4,7 +4,7 @@ import { Store } from '../store.js';
 
 /** A pasted admin token. It is never written to storage, so it ends with the tab. */
 export const adminToken = new Store<string | undefined>(undefined);
-/** Counts writes and credential changes; every visible resource reloads when it changes. */
+/** Counts writes and manual retries; every visible resource reloads when it changes. */
 export const revision = new Store(0);
 
 /** Longer than the server's own deadlines, so that its error arrives first. */
@@ -107,7 +107,7 @@ export interface Outcome<T> {
   readonly auditRef: string | undefined;
 }
 
-/** Retries while the outcome is unknown; the key makes the server apply the change once. */
+/** Retries an unknown outcome twice; the key makes the server apply the change once. */
 export async function mutate<T>({ method, url, body }: Mutation, key: string): Promise<Outcome<T>> {
   const headers = { 'idempotency-key': key, ...(body && { 'content-type': 'application/json' }) };
   const options = { method, headers, ...(body && { body: JSON.stringify(body) }) };

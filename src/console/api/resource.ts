@@ -1,4 +1,4 @@
-/** Polled reads. Components that show the same URL share one request and one cached response. */
+/** Polled reads. Components with the same URL and interval share a request and its response. */
 import { useLayoutEffect } from 'preact/hooks';
 import { after, localMs } from '../clock.js';
 import { Store, useStore } from '../store.js';

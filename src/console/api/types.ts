@@ -1,4 +1,4 @@
-/** Response types. They come from the routes' schemas, so a changed response fails the build. */
+/** Response types. Most come from the routes' schemas, so an API change can fail the build. */
 
 import type { sink } from '../../actors/audit/export/schemas.js';
 import type { catalog } from '../../actors/control/catalog/schemas.js';

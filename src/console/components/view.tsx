@@ -69,7 +69,7 @@ function Aged({ atMs, children }: Parent & { readonly atMs: number | undefined }
 
 interface ViewProps<T> {
   readonly of: Resource<T>;
-  /** For data that cannot change or is read once, which is never marked as stale. */
+  /** Never marks the data as stale. For data that is constant or rarely polled. */
   readonly isFixed?: boolean;
   readonly children: (data: T) => ComponentChildren;
 }

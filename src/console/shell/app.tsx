@@ -129,7 +129,7 @@ function Frame(): VNode {
   );
 }
 
-/** The root component. Only a rejected credential leads to the sign-in, never an outage. */
+/** The root component. Only a 4xx response leads to the sign-in, never an outage. */
 export function App(): VNode {
   const me = useResource<Me>('/me');
   const dialog = useStore(openDialog);

@@ -66,7 +66,7 @@ export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean })
   );
 }
 
-/** Links to the call's decision, budget or kill, if the viewer's roles allow opening them. */
+/** Links to the call's decision, budget or kill, if the signed-in user may open them. */
 export function CauseLinks({ call }: { readonly call: Call }): VNode {
   const { may } = useSession();
   const { decision, budget, subject = '', kill } = call;

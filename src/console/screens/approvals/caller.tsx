@@ -28,7 +28,7 @@ export function callerFacts(caller: Caller | null | undefined): Record<string, C
   };
 }
 
-/** Such as `for ann · teams: payments`. Leaves out the principal, which is shown next to it. */
+/** Such as `for ann · team: payments`. Leaves out the principal, which is shown next to it. */
 export function callerSummary({ user, teams, agent, chain = [], workload }: Caller): string {
   const parts = [
     agent && user && `for ${user}`,

@@ -144,7 +144,7 @@ export function DecisionTable(): VNode {
   );
 }
 
-/** The state of a recorded decision's approval. Its route is open to administrators only. */
+/** The state of a recorded decision's approval. Among users, only admins may read it. */
 export function ApprovalStatus({ record }: { readonly record: AuditRecord }): VNode | null {
   const url = useSession().may('admin') ? path`/decisions/${record.ref}` : undefined;
   const approval = useResource<{ approval?: { status: string; by?: string } }>(url).data?.approval;

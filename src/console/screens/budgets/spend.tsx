@@ -1,4 +1,4 @@
-/** One subject's usage across budgets, for the screens of users, teams and agents. */
+/** One subject's usage across budgets, such as on a user's or team's screen. */
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

@@ -11,7 +11,7 @@ interface Props {
   readonly subject: string;
 }
 
-/** The button that stops a subject. A kill of the wrong kind would succeed and block nothing. */
+/** Stops a subject. Asks for its kind if unknown, as a kill of the wrong kind blocks nothing. */
 export function StopSubject({ budget, subject }: Props): VNode | null {
   const kind = subjectKind(budget);
   if (kind === 'all') return null;

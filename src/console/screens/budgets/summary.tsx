@@ -1,4 +1,4 @@
-/** A budget's total and its heaviest users, for the overview and the list of budgets. */
+/** A budget's total and its top subjects, for the overview and the list of budgets. */
 import type { VNode } from 'preact';
 import type { Budget, Overview } from '../../api/types.js';
 import { Card, Empty, Named } from '../../components/layout.js';

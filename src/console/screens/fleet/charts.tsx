@@ -1,4 +1,4 @@
-/** Bar charts of the fleet, and its required release. Each bar filters the device list. */
+/** Bar charts of the fleet, and its required release. Labels filter the device list. */
 import type { VNode } from 'preact';
 import { type Query, withQuery } from '../../api/client.js';
 import type { Fleet } from '../../api/types.js';

@@ -17,7 +17,7 @@ import { Charts } from './charts.js';
 import { PostureBadge } from './posture.js';
 
 const HOME = '/console/fleet';
-/** Each poll scans the whole fleet, whose devices report only every few minutes. */
+/** Long, because a poll scans the fleet and devices report only every few minutes. */
 const POLL_MS = 8_000;
 
 const VIEWS: readonly (readonly [value: string, label: string, filter: Query])[] = [

@@ -123,7 +123,7 @@ function GatewayList(): VNode {
   );
 }
 
-/** The API has no route for one gateway, so this reads the list until it finds it. */
+/** No API route returns one gateway, so this reads the list until it finds it. */
 function OneGateway({
   params,
   cursor,

@@ -1,4 +1,4 @@
-/** The health of Halos itself: replicas, policy, leases, the directory and audit sinks. */
+/** The health of Halos: replicas, policy, leases, the SCIM directory and audit sinks. */
 import type { VNode } from 'preact';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';

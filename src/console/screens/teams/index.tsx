@@ -1,4 +1,4 @@
-/** The teams of `teams.yaml`. They are edited in the policy directory, so this is read-only. */
+/** The teams of `teams.yaml`. They can be killed here, but are edited only in that file. */
 import type { VNode } from 'preact';
 import { mapped, useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
