@@ -59,7 +59,7 @@ export function readUsageObject(usage: unknown): Usage | undefined {
   });
 }
 
-/** Collects the usage of one call. Later counts replace earlier ones, and no input throws. */
+/** Collects the usage of one call. Later counts replace earlier ones. Never throws. */
 export class UsageReader {
   /** Whether the counts cover the whole response; if not, more output may have been billed. */
   isFinal = false;

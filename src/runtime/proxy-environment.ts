@@ -1,5 +1,5 @@
 /**
- * Detects proxy environment variables, using `curl`'s rules. Halos does not use these proxies, and
+ * Detects proxy environment variables, such as `https_proxy`. Halos does not use these proxies, and
  * reports that when a connection fails.
  */
 

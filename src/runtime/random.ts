@@ -1,5 +1,5 @@
 /**
- * Randomness and IDs, injected like the clock. Apart from key pair generation, Halos's own code
+ * Randomness and IDs, injected like the clock. Apart from key pair generation, Halos's Node code
  * uses the system's random source only through this file.
  */
 import { randomBytes } from 'node:crypto';

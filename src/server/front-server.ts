@@ -1,6 +1,6 @@
 /**
- * The HTTP server of one thread: it turns requests into actor calls, and owns no state beyond its
- * sockets. The thread must not exit while its app is open.
+ * The HTTP server of one thread: it turns requests into actor calls, and owns only sockets and
+ * caches. The thread must not exit while its app is open.
  */
 
 import { gateways } from '../actors/control/gateways/contract.js';

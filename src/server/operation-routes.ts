@@ -1,4 +1,4 @@
-/** Routes that report the replica's health and status to probes, operators and tools. */
+/** Routes for probes and status, and for static content: the console, `halod` and API docs. */
 import {
   array,
   boolean,

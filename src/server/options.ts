@@ -97,7 +97,6 @@ export const ADMIN_TOKEN_NAME = 'admin-token';
 /** Orchestrators wait 30 s by default, and rarely more than 5 minutes. */
 const SHUTDOWN_GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
 const LEASE_TTL_BOUNDS = { minMs: LEASE_TTL_MIN_MS, maxMs: LEASE_TTL_MAX_MS };
-/** More threads than cores would only add context switches. */
 const THREAD_BOUNDS = { min: 1, max: 64 };
 const LISTENING = 'Network:';
 const SECRETS = 'Secrets and policy:';

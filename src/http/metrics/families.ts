@@ -231,7 +231,7 @@ function addHistograms(a: HistogramSnapshot, b: HistogramSnapshot): HistogramSna
   };
 }
 
-/** The metrics are described in `docs/operations/monitoring.md`. */
+/** The metrics are described in `docs/reference/metrics.md`. */
 export function storeFamilies(store: Readonly<Record<string, number>>): MetricFamily[] {
   const none = { labels: {} };
   return [

@@ -41,7 +41,7 @@ function nextStep({ status, retryable }: ProblemDetails): string {
   );
 }
 
-/** Shows the same details as the JSON. Pages served on an application's host have no `link`. */
+/** Omits `errors` and similar extras. Pages served on an application's host have no `link`. */
 export function problemPage(
   details: ProblemDetails,
   link?: PageLink,

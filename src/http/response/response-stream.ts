@@ -43,7 +43,7 @@ export class ResponseStream {
     this.wake?.();
   }
 
-  /** Returns false if the client has disconnected or stalled, or the server is draining. */
+  /** Returns false if the client has disconnected or stalled, or `isDraining` is true. */
   async write(added: Buffer): Promise<boolean> {
     const bytes = this.rest.length === 0 ? added : Buffer.concat([this.rest, added]);
     let at = 0;

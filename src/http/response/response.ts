@@ -75,7 +75,7 @@ export function closingText(response: Response, wallMs: number): string {
   return `${statusLine(status)}${lines}${length}${head ? '' : `\r\n${body ?? ''}`}`;
 }
 
-/** These responses must not have a `content-length` either (RFC 9110 §8.6). */
+/** These responses are also sent without a `content-length` (RFC 9110 §8.6). */
 function hasNoBody(status: number): boolean {
   return status === 204 || status === 304;
 }

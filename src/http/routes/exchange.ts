@@ -206,7 +206,7 @@ export class Exchange {
 
   /**
    * Streams the response. If the first piece fails, this rejects and nothing is written. A later
-   * failure, or a server shutdown, closes the connection.
+   * failure, or `host.draining`, closes the connection.
    */
   async stream(status: number, { headers, pieces }: AnswerStream): Promise<void> {
     const text = headerText({ ...headers, 'cache-control': 'no-store' });
@@ -331,8 +331,8 @@ function isRedirection(status: number): boolean {
 }
 
 /**
- * Maps an error to a problem. Only the message of a domain error reaches the client, because a
- * storage error's message may name hosts and files.
+ * Maps an error to a problem. The message of a runtime or storage error never reaches the client,
+ * because it may name hosts and files.
  */
 export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (error instanceof HttpProblem) return { problem: error.problem, extras: error.extras };

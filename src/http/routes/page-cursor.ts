@@ -5,7 +5,7 @@
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** An epoch, the largest safe integer and an ID take 73 characters, or 98 in base64url. */
+/** An epoch, the largest safe integer and an ID take up to 82 characters, or 110 in base64url. */
 export const CURSOR_LENGTH_MAX = 128;
 const CURSOR_PATTERN = /^([0-9a-f]{16})\.([1-9]\d{0,15})(?:\.([\w-]{1,48}))?$/;
 

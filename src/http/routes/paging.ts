@@ -11,7 +11,7 @@ import { CURSOR_LENGTH_MAX, type Cursor, cursorText, parseCursor } from './page-
 export interface CursorFormat<Position> {
   readonly lengthMax: number;
   readonly write: (place: Position) => string;
-  /** Undefined unless `write` produced the text. */
+  /** Returns undefined, or throws `cursor_invalid`, unless `write` produced the text. */
   readonly read: (text: string) => Position | undefined;
 }
 

@@ -31,7 +31,7 @@ export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
   checks.set(struct, check);
 }
 
-/** For an unregistered struct, the check always returns false. */
+/** For an unregistered struct, the check passes only an absent optional value. */
 export function quickCheck(struct: AnyStruct): QuickCheck {
   let check = checks.get(struct);
   if (check === undefined) {

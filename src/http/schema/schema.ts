@@ -218,7 +218,7 @@ export function finiteNumber(description: string): Struct<number, Leaf> {
   return leaf('number', { type: 'number', description }, 'a number', Number.isFinite);
 }
 
-/** A safe integer's decimal digits, for `integerBetween` in a query; anything else stays text. */
+/** Parses up to 15 decimal digits, for `integerBetween` in a query; anything else stays text. */
 export function integerFromText(text: string): number | string {
   return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
 }
@@ -263,7 +263,7 @@ export function base64urlBytes(bytes: number, description: string): Struct<strin
   );
 }
 
-/** Any well-formed string of up to `lengthMax` UTF-16 code units, for secrets and cursors. */
+/** Any well-formed string of 1 to `lengthMax` UTF-16 code units, for secrets and cursors. */
 export function opaque(lengthMax: number, description: string): Struct<string, Leaf> {
   return leaf(
     'opaque',

@@ -11,8 +11,8 @@ export type SourceLocation = Pick<PolicyIssue, 'file' | 'line' | 'column'>;
 inlineNoWasmCalls();
 
 /**
- * Creates a separate WebAssembly instance: about 50 ms and 10 MB. A crashed instance fails
- * permanently, so another instance parses each text before one that serves decisions does.
+ * Creates a separate WebAssembly instance. A crashed instance fails permanently, so another
+ * instance parses each text before one that serves decisions does.
  */
 export function newCedar(): Cedar {
   return moduleCopy<Cedar>('@cedar-policy/cedar-wasm/nodejs', import.meta.url);

@@ -8,7 +8,7 @@ const ENTRIES_MAX = 5_000;
 
 /** Caches a pure function. Two generations approximate LRU without tracking the oldest entry. */
 export class ResultCache<Result> {
-  /** Keyed by `nameOf`, a hash, because requests may contain secrets. */
+  /** Decisions are keyed by `nameOf`, a hash, because requests may contain secrets. */
   private recent = new Map<string, Result>();
   private older = new Map<string, Result>();
 

@@ -28,7 +28,7 @@ export interface Teams {
   readonly byMember: ReadonlyMap<string, readonly number[]>;
 }
 
-/** Kills and budgets trim names and reject control characters. */
+/** Must be valid in kills and budgets, which trim names and reject control characters. */
 const teamName = define<string>('name', (value) => {
   const isName = typeof value === 'string' && /^[^\p{Cc}\p{Cs}]{1,256}$/u.test(value);
   return (

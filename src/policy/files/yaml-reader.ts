@@ -119,7 +119,7 @@ export class YamlReader {
     if (isNode(node)) this.issueAt(this.placeOf(node), message, 'warning');
   }
 
-  /** The root node; undefined after a syntax error or an unsupported construct. */
+  /** The root node; undefined if the parser reports an error or a warning. */
   root(): unknown {
     const { lines } = this;
     const document = parseDocument(this.file.text, {

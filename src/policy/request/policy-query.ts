@@ -30,7 +30,7 @@ const NOTHING: JsonObject = {};
 
 /**
  * Canonicalizes user names wherever the schema expects entities, and removes server-supplied
- * context values. Returns the same object if nothing changes. `all`: the arguments of a tool call.
+ * context values. May return `sent` itself. `all`: the arguments of a tool call.
  */
 export function normalizeRequest(
   actions: ActionFacts,

@@ -1,5 +1,5 @@
 /**
- * Validates a policy's files (Cedar policies, their schema and `halos.yaml`), which are accepted or
+ * Validates a policy's files (Cedar policies, their schema and YAML files), which are accepted or
  * rejected together. This takes seconds for a large policy, so the result is plain data that can be
  * computed off the decision thread.
  */

@@ -1,6 +1,6 @@
 /**
- * Hosts all actors of one thread and their ends of the ports. A simulation uses only a host:
- * `localRef` calls its actors without a port.
+ * Hosts all actors of one thread and their ends of the ports. Code on the same thread calls them
+ * without a port, through `localRef`.
  */
 
 import { failure } from '../failure.js';

@@ -37,8 +37,8 @@ export const DEADLINE_EXCEEDED = failure(
 );
 
 /**
- * One instance of an actor: created, opened once, and discarded after a crash. A `CodedError` from
- * a handler fails only the calls concerned. Any other exception is a bug and restarts the actor.
+ * One instance of an actor: discarded after a crash or `MustReopen`. A `CodedError` from a handler
+ * fails only the calls concerned. Any other exception is a bug and restarts the actor.
  */
 export interface ActorHandlers {
   /** Loads the state. If it rejects, the cell retries with backoff. */
@@ -62,7 +62,7 @@ export interface ActorHandlers {
   /** Called about every `backgroundPeriodMs` while running, never concurrently with itself. */
   background?(): Promise<void>;
   /**
-   * Flushes and releases resources. Idempotent; no handler is called afterward. `isReplaced` is
+   * Flushes and releases resources. Idempotent; only `inspect` is called afterward. `isReplaced` is
    * true if a new instance is opened next.
    */
   close(isReplaced: boolean): Promise<void>;
@@ -73,8 +73,8 @@ export interface ActorHandlers {
 }
 
 /**
- * `create` is called at startup and after every crash; instances share no state. `bounds` defaults
- * to `ACTOR_BOUNDS`.
+ * `create` is called at startup and to replace a discarded instance; instances share no state.
+ * `bounds` defaults to `ACTOR_BOUNDS`.
  */
 export interface ActorDefinition {
   readonly name: string;

@@ -1,6 +1,6 @@
 /**
- * The hot-path protocol between threads: one file, literal types, one message per direction. The
- * control interface is separate (`../threads/thread-control.ts`, comlink).
+ * The hot-path messages between threads: calls, responses and broadcasts. The control
+ * interface is separate (`../threads/thread-control.ts`, comlink).
  */
 
 /** To an actor thread: the calls of one kind that were made in one event-loop iteration. */

@@ -96,7 +96,7 @@ export const LEASE_TTL_MIN_MS = 1_000;
 export const LEASE_TTL_MAX_MS = 300_000;
 /** Bounds the failover delay after a release when there are no notifications. */
 const CAMPAIGN_EVERY_MS = 500;
-/** Keeps an idle candidate below one query per second, however short the TTL. */
+/** Limits polling with a short TTL. A candidate still claims when the lease is due to expire. */
 const HINTED_CAMPAIGN_MIN_MS = 1_500;
 /** Leader tasks are abortable, and the writes of one that outlasts this are fenced. */
 const WIND_UP_MAX_MS = 1_000;

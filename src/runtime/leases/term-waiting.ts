@@ -28,7 +28,7 @@ export interface WaitingBounds {
 
 /**
  * Settles as `work` does, or rejects with `sink_timeout` after `maxMs` or with `term_over` when the
- * term ends. It then aborts `stop`, without waiting for the work to finish.
+ * term ends. In those two cases it aborts `stop`, without waiting for the work.
  */
 export function withTermTimeout(
   work: Promise<void>,

@@ -1,6 +1,6 @@
 /**
- * Logs a persistent failure only when it starts and when it recovers. Otherwise a failure that
- * repeats every second would fill the log with identical lines.
+ * Logs the start of a persistent failure and the recovery. Repeats are logged only at debug level,
+ * so that they do not fill the log.
  */
 import type { Clock } from '../time/clock.js';
 import type { Log, LogFields } from './log.js';

@@ -3,7 +3,7 @@
  * to a bounded buffer; beyond that they are dropped and counted, because a server must not stall on
  * its log.
  *
- * The descriptor must be non-blocking (`openLog` ensures this), so that a full pipe rejects the
+ * A pipe must be non-blocking (`openLog` ensures this), so that a full pipe rejects the
  * write. An asynchronous write would not work: on a blocking pipe it occupies one of the four pool
  * threads that the whole process shares, including for fsync.
  */

@@ -6,9 +6,9 @@
  * - Records read under the lock are applied before anything is decided. A decision is applied only
  *   after its commit. After an unknown outcome the cursor stays; the next catch-up resolves it.
  * - A write's deadline is checked under the lock: a caller that timed out may have written
- *   something else since, and a late lift must not undo that kill.
+ *   again since, and a late lift, for example, must not undo a newer kill.
  * - A batch that storage rejects is bisected until the offending write fails alone.
- * - A write that revokes access is acknowledged after the commit wait (`freshness.ts`).
+ * - On shared storage, a revocation is acknowledged after the commit wait (`freshness.ts`).
  */
 import {
   type ActorContext,

@@ -64,7 +64,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
    * background work, when a heartbeat lets subscribers track their freshness.
    */
   broadcast?(state: State, view: ReadView<T>, routine: boolean): unknown;
-  /** Flushes buffered data during an orderly shutdown. */
+  /** Flushes buffered data at shutdown, or before the actor is replaced. */
   close?(): Promise<void>;
   /** See `ActorHandlers.problem`. */
   problem?(): string | undefined;

@@ -25,9 +25,9 @@ export interface Clock {
 }
 
 /**
- * A skew of this process's wall clock, which `halo chaos` uses to simulate a wrong clock. It is NaN
- * unless it is an integer and `HALO_TEST_CLOCK=true` is also set, so that one stray variable cannot
- * skew a production server.
+ * A skew of this process's wall clock, which `halo chaos` uses to simulate a wrong clock. 0 if
+ * unset; otherwise NaN unless it is an integer and `HALO_TEST_CLOCK=true` is also set, so that one
+ * stray variable cannot skew a production server.
  */
 export const clockOffsetMs = offsetOf(process.env['HALO_CLOCK_OFFSET_MS']);
 

@@ -47,7 +47,7 @@ declare module '../../http/routes/route.js' {
   }
 }
 
-/** Ends an admission with a denial code that is not in the API error catalog. */
+/** Ends an admission with a code that need not be in the API error catalog. */
 class Denial extends Error {
   constructor(
     readonly code: string,

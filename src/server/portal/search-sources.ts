@@ -22,7 +22,7 @@ import type { Problem } from '../../runtime/problem.js';
 import { gatewayStates } from './gateway-states.js';
 import { findUsers } from './user-routes.js';
 
-/** `prefix` is the query in lowercase, and `text` is the query as it was typed. */
+/** `prefix` is the trimmed query in lowercase; `text` keeps its case. */
 interface SearchQuery extends PrefixPage {
   readonly text: string;
   readonly caller: RouteCaller;
@@ -42,7 +42,7 @@ export interface SearchSource {
   readonly kind: string;
   /** The role needed to see these results. */
   readonly role: Role;
-  /** Returns up to `limit` results in a stable order. */
+  /** Returns the first `limit` results, and possibly more, in a stable order. */
   readonly find: Find;
 }
 
