@@ -1,4 +1,4 @@
-/** The hash-linked history of a release's rollouts or experiments: one document for each. */
+/** A release's hash-linked histories: one document for rollouts, one for experiments. */
 import { hash } from 'node:crypto';
 import type { CopyStep } from '../../../storage/copied-rows.js';
 import type { DocumentKey } from '../../../storage/store.js';

@@ -7,7 +7,7 @@ const USERS_MIN = 3;
 const FAILURES_MIN = 20;
 /** A user for whom the candidate once worked is failing after this many failures in a row. */
 const RELAPSE_MIN = 5;
-/** Report IDs kept for deduplication: one per gateway process, as a retry comes next interval. */
+/** Report IDs kept to detect retries. Each process adds about one before a retry arrives. */
 const IDS_KEPT = 256;
 /** How long a missing value or metric stays listed: one gateway's processes may differ. */
 const GAP_KEPT_MS = 5 * 60_000;

@@ -1,6 +1,6 @@
 /**
  * The documents that hold a run's reports. The reports actor keeps each reporter's totals up to
- * date, so a tick reads 64 documents per run however many gateways report.
+ * date, so a tick reads 64 totals per run however many gateways report.
  */
 import { REPORTERS } from '../../../client/assignment.js';
 import type { Fence } from '../../../runtime/leases/lease.js';

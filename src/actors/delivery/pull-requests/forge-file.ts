@@ -24,7 +24,7 @@ const file = object({
   allowPrivate: defaulted(flag, false),
 });
 
-/** Throws `CodedError` `forge_invalid`, which gives the line and never repeats a value. */
+/** Throws `CodedError` `forge_invalid`, which never repeats a value from the file. */
 export async function readForgeFile(path: string): Promise<ForgeSettings> {
   const invalid = (why: string): CodedError =>
     new CodedError('forge_invalid', `The forge file ${path} is invalid: ${why}.`);

@@ -1,6 +1,6 @@
 /**
- * Proposed changes to the policy repository. A decision commits two documents: the proposal's
- * status, which users see, and a job for the outbox in `pull-requests.ts`.
+ * Proposed changes to the policy repository. A decision commits the proposal's status, which users
+ * see, and, with a forge, a job for the outbox in `pull-requests.ts`.
  */
 import { enums, optional } from 'superstruct';
 import type { Received } from '../../../command-line/read-response.js';

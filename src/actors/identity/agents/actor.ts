@@ -3,7 +3,7 @@
  *
  * Owns the `revocations` stream and the replay rows of workload tokens. One catch-up read covers
  * everything that can end a token. A batch of exchanges is one commit, with its audit records.
- * After a crash the state is replayed; nothing is stored per issued token.
+ * After a crash the state is replayed; issued tokens are not stored.
  */
 
 import { packAuthentication, stillAllowed } from '../../../credentials/auth-cache.js';

@@ -37,9 +37,7 @@ export interface WorkloadToken extends Grant {
   readonly workload: string;
   /** Digest of the entry's name and the token's identity. */
   readonly replayId: string;
-  /**
-   * For a token without `jti`: distinguishes it from others with the same claims. See `replay.ts`.
-   */
+  /** Distinguishes ECDSA tokens that have equal claims and no `jti`. See `replay.ts`. */
   readonly issuanceId?: string;
   readonly notBeforeMs: number;
   readonly expiresAtMs: number;

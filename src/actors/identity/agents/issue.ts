@@ -90,8 +90,7 @@ function forChild(draft: Issuing, parent: Claims, input: Exchange): Planned {
     throw rejected(`A chain can have at most ${CHAIN_LINKS_MAX} links.`);
   }
   if (input.audiences.includes(ACTOR_AUDIENCE)) {
-    // Services that an agent calls hold its access tokens, so one cannot prove the agent's
-    // identity.
+    // An access token cannot prove an agent's identity: the services it calls hold it too.
     const source = 'the agent’s own workload token, device credential or session';
     throw problemError(agentProblems.invalid_target, `${ACTOR_AUDIENCE} requires ${source}.`);
   }

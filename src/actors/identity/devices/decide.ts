@@ -1,6 +1,6 @@
 /**
  * Pure write logic on the draft. Each function first checks its preconditions, throwing a
- * `CodedError` if one fails; then records its audit event, which may also throw; and only then
+ * `CodedError` if one fails; then records any audit event, which may also throw; and only then
  * changes the draft.
  */
 

@@ -28,7 +28,7 @@ export interface StatusChange {
   readonly ref: string;
 }
 
-/** A user without a record is active, with all counters at 0. */
+/** Without a record, all counters are 0, and the user is active unless SCIM is required. */
 export interface DirectoryUser {
   /** The canonical name. */
   readonly user: string;

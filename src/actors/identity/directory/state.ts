@@ -28,7 +28,7 @@ export class DirectoryState {
   readonly nameIndex = new KeyIndex(this.named);
   isRequired = false;
 
-  /** Whether the directory blocks no user at all. */
+  /** True while no user is stored and SCIM is optional. */
   get isOpen(): boolean {
     return this.named.size === 0 && !this.isRequired;
   }
@@ -53,7 +53,7 @@ function defaultUser(user: string): DirectoryUser {
   };
 }
 
-/** The stored user, or the active default for an unknown name. */
+/** Like `state.get`, with an active default for undefined. */
 export function userIn(state: Pick<DirectoryState, 'get'>, user: string): DirectoryUser {
   return state.get(user) ?? defaultUser(user);
 }

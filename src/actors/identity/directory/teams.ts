@@ -1,4 +1,4 @@
-/** The views that determine a user's teams: SCIM groups and linked names. */
+/** Determines a caller's teams, using SCIM groups and linked names. */
 import { type Teams, teamsWith } from '../../../policy/files/teams-file.js';
 import type { UserGroups } from './scim/user-groups.js';
 

@@ -47,7 +47,7 @@ import { postureFile } from './settings.js';
 import { applyFleetRecord, FLEET_STREAM, FLEET_VIEWS, FleetState } from './state.js';
 
 export interface FleetEnvironment extends SettingsEnvironment, Omit<PollerEnvironment, 'hosts'> {
-  /** Both are absent in a one-shot command, which never leads. */
+  /** Like `hosts`, absent in a one-shot command, which never leads. */
   readonly terms?: Pick<ThreadTerms, 'follow'>;
   readonly hosts?: PollerEnvironment['hosts'];
   readonly random: Random;

@@ -121,7 +121,7 @@ function checkRelease(yaml: YamlReader, { url, allowPrivate, keys }: ReleaseSett
   }
 }
 
-/** Null without the file: every posture is then `unknown`. */
+/** Null without the file: no device is then compliant. */
 export const postureFile: SettingsFile<PostureSettings | null> = {
   name: POSTURE_FILE,
   absent: null,

@@ -9,8 +9,8 @@
  * The leader replica delivers decisions to a webhook (`delivery.ts`), and opens pull requests for
  * permanent access (`proposal.ts`).
  *
- * After a crash the view is replayed. Bounds: the runtime's queues and batches; slots limit the
- * number of requests, and the requestable items limit a user's pending requests.
+ * After a crash the view is replayed. Bounds: the runtime's queues and batches, and one pending
+ * request per user and item. Old requests' slots are reused.
  */
 
 import type { SettingsFile } from '../../../policy/files/settings-file.js';

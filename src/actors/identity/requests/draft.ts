@@ -11,7 +11,7 @@ import { type AccessRequest, type RequestState, requestRecord, requestStateOf } 
 import type { RequestSettings } from './settings.js';
 import { type RequestsState, unrecordedEnds, viewOf } from './state.js';
 
-/** How long an ended request stays listed. After that, only the audit log has it. */
+/** An ended request stays listed at least this long, until its slot is reused. */
 export const KEPT_MS = 30 * 86_400_000;
 
 export class RequestsDraft {

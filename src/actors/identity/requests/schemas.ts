@@ -2,7 +2,7 @@ import { enums, optional } from 'superstruct';
 import { count, fields, name, time, userName, yesOrNo } from '../../../http/schema/schema.js';
 import { pullRequest } from '../../delivery/pull-requests/proposal.js';
 
-/** A request's states. In the last three, the item can be requested again. */
+/** Only `pending` blocks the user's next request for the same item. */
 export const STATUSES = ['pending', 'approved', 'denied', 'expired', 'ended'] as const;
 
 export const decision = fields({

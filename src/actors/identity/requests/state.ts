@@ -21,7 +21,7 @@ import {
   UNDECIDED_MAX_MS,
 } from './record.js';
 
-/** Only `applyRecord` changes this state. */
+/** Only `applyRecord` and the shared views change it. */
 export class RequestsState {
   readonly bySlot = new Map<number, AccessRequest>();
   readonly byId = new Map<string, AccessRequest>();

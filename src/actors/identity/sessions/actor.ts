@@ -6,10 +6,10 @@
  * deprovisioned user's sessions, and access requests, which grant temporary roles. Calls:
  * `contract.ts`. Logic: `decide.ts`.
  *
- * After a crash the view is replayed; only the last few seconds of last-use times are lost.
+ * After a crash the view is replayed; only unwritten last-use times are lost.
  *
- * Bounds: the runtime's queues and batches, `USER_SESSIONS_MAX` sessions per user, and the slots
- * for all sessions.
+ * Bounds: the runtime's queues and batches, and `USER_SESSIONS_MAX` active sessions per user. Old
+ * sessions' slots are reused.
  */
 
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';

@@ -34,7 +34,7 @@ function cookieNamed(name: string, kind: SecretKind): SessionCookie {
   return { kind, begin: `${name}=`, secretBegin: `${name}=halo_${kind}_` };
 }
 
-/** The accepted cookies, most trusted first. With TLS, a sibling host could set the plain one. */
+/** Most trusted first. With TLS, omits the plain cookie, which a sibling host could set. */
 export function sessionCookies(publicUrl: string | undefined): readonly SessionCookie[] {
   const isSecure = publicUrl?.startsWith('https:') === true;
   return isSecure ? [HOST_COOKIE, DOMAIN_COOKIE] : [HOST_COOKIE, PLAIN, DOMAIN_COOKIE];

@@ -41,8 +41,8 @@ export interface SessionCheck {
 }
 
 /**
- * Proxies accept 32 KB of upstream headers. A user with a few hundred long group names would exceed
- * that and be locked out everywhere, so the list is truncated.
+ * The supplied nginx setup accepts 32 KB of headers. A few hundred long group names would exceed
+ * that and lock the user out, so the list is truncated.
  */
 const LISTED_LENGTH_MAX = 24_000;
 

@@ -127,7 +127,7 @@ export interface NoteUse {
   readonly usedAtMs: ReadonlyMap<string, number>;
 }
 
-/** A user's groups, from SCIM and their latest sign-in, and the roles that follow from them. */
+/** A user's groups, from SCIM and their latest sign-in, and their current roles. */
 export interface UserAccess {
   readonly groups: readonly string[];
   readonly roles: readonly Role[];

@@ -1,5 +1,5 @@
 /**
- * The leader actor: current leaders, leader history and step-down requests.
+ * The leader actor: leaders, their history, step-down requests and replica status.
  *
  * Owns the term history of every lease (`state.ts`). Each term starts with a write under its own
  * fencing token, so a replica that was deposed before it could act leaves no term behind. Owns no
@@ -8,8 +8,7 @@
  *
  * Calls: `contract.ts`. Reads go to storage, so every replica returns the same result.
  *
- * The term follower survives an actor crash and stops when the thread closes. Bounds: `TERMS_KEPT`
- * terms per lease.
+ * After a crash it follows the terms again. Bounds: `TERMS_KEPT` terms per lease.
  */
 
 import type { ActorDefinition, ActorHandlers, WriteAsk } from '../../../runtime/actors/actor.js';
@@ -66,7 +65,7 @@ export function leaderActor(environment: LeaderEnvironment): ActorDefinition {
   };
 }
 
-/** Records the thread's terms. Survives an actor restart. */
+/** Records the thread's terms while the actor is open. */
 class Histories {
   private unfollows: readonly (() => Promise<void>)[] = [];
 
@@ -83,7 +82,7 @@ class Histories {
     await Promise.all(unfollows.map((end) => end()));
   }
 
-  /** Adds the term to the history, retrying until it ends. Rejects only with `fenced`. */
+  /** Records the term, retrying as long as the term lasts. Rejects only with `fenced`. */
   private async recordTerm(term: ActiveTerm): Promise<void> {
     while (!term.signal.aborted) {
       try {

@@ -14,9 +14,9 @@ export const STORE_WAIT_MAX_MS = 300;
 /** Storage is skipped for this long after an error, so that responses do not all wait for it. */
 export const STORE_PAUSE_MS = 1_000;
 /**
- * Counter writes per replica and second. An address causes at most ten per minute, so this is far
- * more than typos produce. It caps what an attacker with many addresses costs storage, at a rate
- * below the sweeper's.
+ * Counter writes per replica and second. An address causes at most ten per class and minute, so
+ * typos never reach this. It keeps an attacker with many addresses from adding rows faster than
+ * the sweeper deletes them.
  */
 export const SHARED_KEYS_PER_SECOND_MAX = 1_000;
 

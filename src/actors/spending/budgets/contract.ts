@@ -247,7 +247,7 @@ export const budgets = actor(
     list: read<void, readonly BudgetView[]>(),
     subjects: read<ListSubjects, readonly SubjectView[]>(),
     explain: read<BudgetSubject, SubjectView>(),
-    /** `rankedAs` is the usage by which a subject was ranked, which may be a few seconds old. */
+    /** `rankedAs` is the usage by which a subject was ranked, possibly in a cached ranking. */
     ranked: read<RankSubjects, readonly (SubjectView & { readonly rankedAs: number })[]>(),
     /** Subjects whose names begin with `prefix`, in the same letter case. */
     findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectView[]>(),

@@ -174,7 +174,7 @@ function calendarAt({ period, zone, weekStart }: Period, atMs: number): Calendar
   return computed;
 }
 
-/** The most recently used days of each time zone; usage may be a week late. */
+/** The last computed days of each time zone; usage may be a week late. */
 const localDays = new Map<string, readonly CalendarSlot[]>();
 const LOCAL_DAYS_MAX = 10;
 

@@ -1,7 +1,7 @@
 /**
- * The `RateLimit` and `RateLimit-Policy` headers of draft-ietf-httpapi-ratelimit-headers-12. `RateLimit`
- * carries its parameters `a` and `w` also as `r` and `t`, their names up to revision 11, which most
- * clients read. That is safe, because clients must ignore unknown parameters.
+ * The `RateLimit` and `RateLimit-Policy` headers of draft-ietf-httpapi-ratelimit-headers-12.
+ * `RateLimit` repeats `a` and `w` as `r` and `t`, their names up to revision 11, which most clients
+ * read. That is safe, because clients must ignore unknown parameters.
  */
 
 import { headerEncoded } from '../../../http/response/header-encoding.js';

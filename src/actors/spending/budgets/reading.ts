@@ -1,4 +1,4 @@
-/** Read-only budget queries. Queries in one event-loop iteration share a single read. */
+/** Read-only budget queries. Concurrent lookups of single subjects share one read. */
 
 import type { AnswerOf } from '../../../runtime/actors/contract.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';

@@ -1,5 +1,5 @@
 /**
- * Records of the `scim` stream: one per provisioned user, group and membership. Whether a user is
+ * Records of the `scim` stream: mainly one per user, group and membership. Whether a user is
  * allowed access is stored in the `directory` stream, which is written in the same commit.
  */
 import {

@@ -6,7 +6,7 @@ import { signInProblems } from './problems.js';
 
 /** The deadline for all provider calls of one request, during which a user is waiting. */
 export const PROVIDER_WITHIN_MS = 9_000;
-/** The timeout of a single call. A sign-in needs up to four. */
+/** The timeout of a single call. A sign-in makes several. */
 export const CALL_SECONDS_MAX = 5;
 /** Concurrent requests per HTTP thread. Bounds the memory that a slow provider can tie up. */
 const CONCURRENCY_MAX = 64;

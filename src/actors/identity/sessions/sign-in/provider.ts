@@ -34,7 +34,7 @@ const SIGN_OUT_TIMEOUT_MS = 2_000;
 /** The longest ID token to send as `id_token_hint`. Many servers limit URLs to 8 KB. */
 const HINT_LENGTH_MAX = 6_000;
 
-/** One per HTTP thread. Calls reject only with declared problems. */
+/** One per HTTP thread. Failed requests become declared problems. */
 export class Provider {
   private readonly discovery: Discovery;
   private readonly calls: ProviderCalls;

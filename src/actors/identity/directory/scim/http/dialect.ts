@@ -1,4 +1,4 @@
-/** SCIM bodies: the media type and the SCIM error format (RFC 7644 §3.12). */
+/** The SCIM wire format: URLs, media type and errors (RFC 7644 §3.12). */
 
 import { httpProblems } from '../../../../../http/problems/problems.js';
 import type { Dialect } from '../../../../../http/routes/dialect.js';
