@@ -227,21 +227,9 @@ export interface Committed {
   readonly storeTimeMs: number;
 }
 
-/** KV calls outside a unit of work. Each is atomic, and uses the storage clock. */
+/** Reads live values outside a unit of work. Values are written only through `Changes.kv`. */
 export interface KeyValue {
   get(keys: readonly string[]): Promise<Map<string, KvEntry>>;
-  put(key: string, value: string, ttlMs: number | null): Promise<void>;
-  /** Adds the row unless a live one exists. Returns whether it did. */
-  add(key: string, value: string, ttlMs: number | null): Promise<boolean>;
-  /** Deletes and returns a live value. Of concurrent callers, exactly one gets it. */
-  take(key: string): Promise<string | undefined>;
-  delete(key: string): Promise<void>;
-  /** Takes a free or expired lock, or renews the owner's. `owner` is a random string. */
-  tryLock(key: string, owner: string, ttlMs: number): Promise<boolean>;
-  /** Releases the lock only if `owner` holds it. Returns whether it did. */
-  unlock(key: string, owner: string): Promise<boolean>;
-  /** Sets the value to the greater of the stored number and `to`, and returns it. */
-  raise(key: string, to: number, ttlMs: number | null): Promise<number>;
 }
 
 /** A counter in shared memory. While it equals `value`, the view is current. */

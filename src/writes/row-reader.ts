@@ -7,7 +7,7 @@ type Found = ReadonlyMap<string, KvEntry>;
 export class RowReader {
   private batch: { readonly keys: string[]; readonly found: Promise<Found> } | undefined;
 
-  constructor(private readonly kv: Pick<KeyValue, 'get'>) {}
+  constructor(private readonly kv: KeyValue) {}
 
   /** Undefined if the row is absent or has expired. Rejects with the storage error. */
   async get(key: string): Promise<KvEntry | undefined> {

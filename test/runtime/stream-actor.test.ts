@@ -14,6 +14,7 @@ import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { type ModelHooks, ModelStore } from '../simulation/model/model-store.js';
+import { putValue } from '../fixtures/stored-values.js';
 
 keepAlive(t);
 
@@ -54,7 +55,7 @@ async function open(hooks: ModelHooks = {}) {
   const database = new ModelDatabase(clock, seededRandom(1));
   const store = new ModelStore(database, hooks);
   const another = new ModelStore(database);
-  await another.kv.put('taken', '', null);
+  await putValue(another, 'taken', '');
   const actors = [store, another].map(
     (own) => new StreamActor<string[], StorageTypes>('words', words, own, silentLog, silentContext),
   );

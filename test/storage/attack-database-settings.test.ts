@@ -14,6 +14,7 @@ import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { body, unkeyed, View } from './contract/view.js';
+import { raiseValue } from '../fixtures/stored-values.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
@@ -104,7 +105,7 @@ for (const pooled of [false, true]) {
       const failed = await concurrently(120, async (number) => {
         const store = stores[number % stores.length]!;
         await store.count([{ key: 'attempts', delta: 1, ttlMs: 60_000 }]);
-        await store.kv.raise('highest', number, null);
+        await raiseValue(store, 'highest', number);
         await store.recordLastSeen(new Map([['dev_1', 1_700_000_000_000 + number]]));
       });
       t.same(failed, [], 'every call succeeded');

@@ -27,6 +27,7 @@ import {
   newSigningKeyPem,
 } from '../fixtures/replicas/chaining-replica.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
+import { putValue } from '../fixtures/stored-values.js';
 
 const parts: EvidenceParts = evidenceParts(newSigningKeyPem(), systemClock, systemRandom);
 const linker = parts.store.linker as DirectLinker;
@@ -113,7 +114,7 @@ t.test('changes and their audit records are written together or not at all', asy
     'evidence_unreadable',
   );
   t.equal((await store.kv.get(['k'])).size, 0);
-  await store.kv.put('taken', 'v', null);
+  await putValue(store, 'taken', 'v');
   const add = { op: 'add' as const, key: 'taken', value: 'v', expiresAtMs: null };
   t.equal(
     await codeOf(() =>
@@ -269,7 +270,7 @@ t.test('a directory opened without a key rejects only audit events', async (t) =
   t.teardown(() => opened.close());
   const store = opened.connect();
   t.equal(await codeOf(() => record(store)), 'incompatible');
-  await store.kv.put('k', 'v', null);
+  await putValue(store, 'k', 'v');
   t.equal((await store.kv.get(['k'])).size, 1);
 });
 
@@ -316,7 +317,7 @@ t.test('a failed segment sync stops all writes, and the log keeps the records', 
   }
   t.equal(failed.length, 1, 'a segment sync was attempted');
   t.equal(await codeOf(() => record(store)), 'store_unavailable');
-  t.equal(await codeOf(() => store.kv.put('k', 'v', null)), 'store_unavailable');
+  t.equal(await codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
   await opened.close();
   await hasAll(t, dataDir, refs.length);
 });

@@ -8,6 +8,7 @@ import type { Answer, GrantedUnitOfWork } from '../../src/storage/file/protocol.
 import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/writer/units.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { codeOf, unkeyed, View } from './contract/view.js';
+import { putValue } from '../fixtures/stored-values.js';
 
 /** The system clock, with timers that the test advances manually. */
 class ManualTimers {
@@ -75,7 +76,7 @@ t.test('a thread that dies while it decides frees its locks', async (t) => {
   const thread = await startStorageThread({ dataDir: t.testdir() });
   const store = new FileStore(thread.connect(), systemClock);
   const view = await View.replay(store, ['a']);
-  await store.kv.put('row', '1', null);
+  await putValue(store, 'row', '1');
   const connection = thread.connect();
   const holder = new Worker(new URL('./fixtures/file-holding-thread.js', import.meta.url), {
     workerData: { connection },
@@ -90,7 +91,7 @@ t.test('a thread that dies while it decides frees its locks', async (t) => {
   t.equal(done, false, 'the unit of work waits');
   await holder.terminate();
   await waiting;
-  await store.kv.put('row', '2', null);
+  await putValue(store, 'row', '2');
   await store.close();
   await thread.close();
 });
@@ -107,7 +108,7 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   await view.append(unkeyed('a', 1));
   await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
   const pending = Promise.all([
-    ...Array.from({ length: 50 }, (_, i) => codeOf(() => store.kv.put(`k${i}`, 'v', null))),
+    ...Array.from({ length: 50 }, (_, i) => codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }]))),
     codeOf(() => view.append(unkeyed('a', 2))),
     codeOf(() => store.kv.get(['k'])),
   ]);
@@ -194,24 +195,23 @@ t.test('a commit that times out on its lock fails without affecting later ones',
   await view.append(unkeyed('a', 2));
 });
 
-t.test('statements and commits wait for the unit of work that read their row', async (t) => {
+t.test('commits wait for the unit of work that read their row', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());
   const store = opened.connect();
   const view = await View.replay(store, ['a']);
-  await store.kv.put('row', '1', null);
+  await putValue(store, 'row', '1');
   const holder = new RawClient(opened);
   t.teardown(() => holder.port.close());
   const { unit } = await holder.hold(view, { kv: ['row'] });
   const order: string[] = [];
-  const put = store.kv.put('row', '2', null).then(() => order.push('put'));
   const other = store
     .commit({ streams: [], position: view.position }, () => ({
       kv: [{ op: 'put', key: 'row', value: '3', expiresAtMs: null }],
     }))
     .then(() => order.push('unit'));
-  await store.kv.put('another row', 'x', null);
+  await putValue(store, 'another row', 'x');
   t.same(order, [], 'another row is not blocked');
   t.equal((await store.kv.get(['row'])).get('row')?.value, '1');
   const change = { op: 'put', key: 'row', value: 'held', expiresAtMs: null };
@@ -224,7 +224,7 @@ t.test('statements and commits wait for the unit of work that read their row', a
     counters: [],
     evidence: [],
   });
-  await Promise.all([put, other]);
+  await other;
   t.equal((await store.kv.get(['row'])).get('row')?.value, '3');
 });
 
@@ -253,7 +253,7 @@ t.test('a unit of work writes once, and only for its own client', async (t) => {
   t.equal((await View.replay(view.store, ['a'])).bodies('a').length, 1);
 });
 
-t.test('a statement on a row that stays locked times out', async (t) => {
+t.test('a write to a row that stays locked times out', async (t) => {
   const timers = new ManualTimers();
   const opened = openInProcess(t.testdir(), { clock: timers.clock });
   t.teardown(() => opened.close());
@@ -265,7 +265,7 @@ t.test('a statement on a row that stays locked times out', async (t) => {
     void holder.hold(view, { kv: ['row'] });
   }
   await settle();
-  const put = codeOf(() => store.kv.put('row', '2', null));
+  const put = codeOf(() => putValue(store, 'row', '2'));
   await settle();
   for (let passed = 0; passed <= LOCK_WAIT_MAX_MS; passed += IDLE_HOLDER_MAX_MS / 4) {
     timers.pass(IDLE_HOLDER_MAX_MS / 4);

@@ -12,6 +12,7 @@ import { storeTime } from '../../src/storage/file/writer/store-clock.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { body, keyed, unkeyed, View } from './contract/view.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
+import { putValue } from '../fixtures/stored-values.js';
 
 const SMALL_LOG_BYTES = 2_000;
 
@@ -154,8 +155,8 @@ t.test('expired rows are left out of a snapshot, and IDs continue after it', asy
   t.teardown(() => opened.close());
   const store = opened.connect();
   const view = await View.replay(store, ['a', 'b']);
-  await store.kv.put('brief secret', 'x', 1_000);
-  await store.kv.put('lasting', 'x', null);
+  await putValue(store, 'brief secret', 'x', 1_000);
+  await putValue(store, 'lasting', 'x');
   opened.advance(2_000);
   const first = snapshots(opened);
   await appendUntil(view, () => snapshots(opened) >= first + 2);
@@ -258,10 +259,10 @@ t.test('the storage clock ignores small backward steps but follows large ones', 
   t.equal(storeTime(10_000_000, 1_000), 1_000, 'a badly wrong clock is corrected');
   const dataDir = t.testdir();
   const opened = openInProcess(dataDir);
-  await opened.connect().kv.put('k', 'v', 1_000);
+  await putValue(opened.connect(), 'k', 'v', 1_000);
   opened.advance(60_000);
   t.equal((await opened.connect().kv.get(['k'])).size, 0);
-  await opened.connect().kv.put('later', body(1), null);
+  await putValue(opened.connect(), 'later', body(1));
   await opened.close();
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());

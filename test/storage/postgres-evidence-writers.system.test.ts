@@ -11,6 +11,7 @@ import { reportMissing } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
+import { putValue } from '../fixtures/stored-values.js';
 
 /** Use `EVIDENCE_ROUNDS=100` for a long run. */
 const ROUNDS = Number(process.env['EVIDENCE_ROUNDS'] ?? 4);
@@ -39,7 +40,7 @@ async function numbers({ database }: EvidenceDatabase): Promise<Record<string, n
 t.test('a rolled-back commit’s numbers are reused by the next one', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('a', 'b');
-  await one.store.kv.put('taken', 'v', null);
+  await putValue(one.store, 'taken', 'v');
   const position = await one.store.position();
   const refused = one.store.commit({ streams: [], position }, () => ({
     kv: [{ op: 'add', key: 'taken', value: 'w', expiresAtMs: null }],

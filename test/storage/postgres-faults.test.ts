@@ -144,7 +144,7 @@ t.test('a read-only database rejects every write', async (t) => {
   await until('the setting is seen', async () => {
     return (await codeOf(() => view.append(unkeyed('a', 'x')))) === 'store_unavailable';
   });
-  t.equal(await codeOf(() => view.store.kv.put('k', 'v', null)), 'store_unavailable');
+  t.equal(await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
   t.equal(await codeOf(() => view.catchUp()), undefined);
   await view.store.kv.get(['k']);
 });
@@ -154,7 +154,7 @@ t.test('a store never holds more connections than its share', async (t) => {
   const store = openStore(t, database.url, { connectionsMax: 3 });
   const view = await View.replay(store, ['a']);
   await Promise.all([
-    ...Array.from({ length: 50 }, (_, n) => store.kv.put(`k${n}`, 'v', null)),
+    ...Array.from({ length: 50 }, (_, n) => store.count([{ key: `k${n}`, delta: 1, ttlMs: null }])),
     ...Array.from({ length: 50 }, () => store.catchUp(view.position)),
   ]);
   t.equal(store.facts().dbOpenConnections, 3);
@@ -181,9 +181,9 @@ t.test('writers blocked on a lock do not take the reader’s connection', async 
 t.test('closing a store immediately rejects calls that wait for a connection', async (t) => {
   const { database } = await open(t);
   const store = openStore(t, database.url, { connectionsMax: 2 });
-  await store.kv.put('k', 'v', null);
-  const release = await holdLocks(t, database.url, 'SELECT 1 FROM halo_kv FOR UPDATE');
-  const waiting = Array.from({ length: 5 }, () => codeOf(() => store.kv.put('k', 'v', null)));
+  await store.count([{ key: 'k', delta: 1, ttlMs: null }]);
+  const release = await holdLocks(t, database.url, 'SELECT 1 FROM halo_counters FOR UPDATE');
+  const waiting = Array.from({ length: 5 }, () => codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])));
   await until('the first of them waits for the row', async () => {
     const waiters = await database.sql(
       "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'",

@@ -87,14 +87,15 @@ t.test(
     const { url } = await cluster.database();
     const proxy = await TcpProxy.start(cluster.server);
     t.teardown(() => proxy.stop());
-    const { kv } = openStore(t, proxy.urlOf(url));
-    proxy.watch((chunk) => (chunk.includes('halo_kv') ? 'cut' : 'pass'));
-    t.equal(await codeOf(() => kv.put('k', 'v', null)), 'outcome_unknown');
-    t.equal(await codeOf(() => kv.take('k')), 'outcome_unknown');
-    t.equal(await codeOf(() => kv.get(['k'])), 'store_unavailable');
+    const store = openStore(t, proxy.urlOf(url));
+    const count = (key: string) => store.count([{ key, delta: 1, ttlMs: null }]);
+    proxy.watch((chunk) => (/halo_counters|halo_device_seen/.test(String(chunk)) ? 'cut' : 'pass'));
+    t.equal(await codeOf(() => count('k')), 'outcome_unknown');
+    t.equal(await codeOf(() => store.recordLastSeen(new Map([['dev_1', 1]]))), 'outcome_unknown');
+    t.equal(await codeOf(() => store.counters(['k'])), 'store_unavailable');
     proxy.heal();
-    await kv.put('k', 'v', null);
-    t.equal(await kv.take('k'), 'v');
+    await count('later');
+    t.equal((await store.counters(['later'])).get('later'), 1);
   },
 );
 

@@ -115,8 +115,8 @@ if (hasPgbouncer()) {
     t.equal(await codeOf(() => record('next')), undefined, 'its number is not used again');
     await one.settle();
     t.same(await one.chained(), ['lost', 'next']);
-    t.equal(await unanswered('halo_kv', () => store.kv.put('k', 'v', null)), 'outcome_unknown');
-    t.equal(await store.kv.take('k'), 'v');
+    t.equal(await unanswered('halo_counters', () => store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'outcome_unknown');
+    t.equal((await store.counters(['k'])).get('k'), 1);
   });
 
   t.test('migrations and the probe work through a pooler', async (t) => {

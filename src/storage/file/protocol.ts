@@ -27,7 +27,6 @@ import type {
   StoredDocument,
   StoredRecord,
 } from '../store.js';
-import type { KvAnswer, KvStatement } from './tables/evaluate.js';
 
 /** The files to read a journal from. They are not removed until `unpin`. */
 export interface JournalFiles {
@@ -105,7 +104,6 @@ export interface Calls {
   catchUp: { request: { readonly position: Position }; answer: CaughtUp | Behind };
   lock: { request: LockRequestBody; answer: GrantedUnitOfWork | Behind };
   write: { request: WriteBody; answer: Written | Restart };
-  keyValue: { request: { readonly statement: KvStatement }; answer: KvAnswer };
   values: { request: { readonly keys: readonly string[] }; answer: Map<string, KvEntry> };
   documents: { request: { readonly keys: readonly DocumentKey[] }; answer: StoredDocument[] };
   listDocuments: {

@@ -234,55 +234,15 @@ export class ModelStore implements Store {
 
   private keyValue(): KeyValue {
     const { database } = this;
-    const expiry = (ttlMs: number | null): number | null =>
-      ttlMs === null ? null : database.nowMs() + ttlMs;
-    const value = (key: string): string | undefined =>
-      database.tables.value(key, database.nowMs())?.value;
-    const remove = (key: string): void =>
-      void database.tables.changeValue({ op: 'delete', key }, database.nowMs());
-    const put = (op: 'put' | 'add', key: string, text: string, ttlMs: number | null): boolean =>
-      database.tables.changeValue(
-        { op, key, value: text, expiresAtMs: expiry(ttlMs) },
-        database.nowMs(),
-      );
-    const run = async <T>(step: () => T): Promise<T> => this.run('kv', step);
     return {
-      get: (keys) =>
-        run(() => {
+      get: async (keys) =>
+        this.run('kv', () => {
           const found = new Map<string, KvEntry>();
           for (const key of keys) {
             const entry = database.tables.value(key, database.nowMs());
             if (entry !== undefined) found.set(key, entry);
           }
           return found;
-        }),
-      put: (key, text, ttlMs) => run(() => void put('put', key, text, ttlMs)),
-      add: (key, text, ttlMs) => run(() => put('add', key, text, ttlMs)),
-      take: (key) =>
-        run(() => {
-          const taken = value(key);
-          remove(key);
-          return taken;
-        }),
-      delete: (key) => run(() => remove(key)),
-      tryLock: (key, owner, ttlMs) =>
-        run(() => {
-          const holder = value(key);
-          return (holder === undefined || holder === owner) && put('put', key, owner, ttlMs);
-        }),
-      unlock: (key, owner) =>
-        run(() => {
-          const own = value(key) === owner;
-          if (own) remove(key);
-          return own;
-        }),
-      raise: (key, to, ttlMs) =>
-        run(() => {
-          database.tables.changeValue(
-            { op: 'raise', key, to, expiresAtMs: expiry(ttlMs) },
-            database.nowMs(),
-          );
-          return Number(value(key));
         }),
     };
   }

@@ -14,6 +14,7 @@ import { ChainVerifier } from '../../../src/verify/chain-verifier.js';
 import { happened } from '../../fixtures/audit/contract-evidence.js';
 import type { ContractBackend, ContractStore } from '../contract.js';
 import { codeOf, unkeyed, View } from './view.js';
+import { putValue } from '../../fixtures/stored-values.js';
 
 const PAGE = 7;
 const RACING_ROUNDS = 20;
@@ -134,7 +135,7 @@ function registerUnits(backend: ContractBackend): void {
 
   t.test(`${name}: a conflicting add leaves no audit event`, async (t) => {
     const { store } = await open(t, backend);
-    await store.kv.put('taken', 'v', null);
+    await putValue(store, 'taken', 'v');
     const made: EvidenceEvent[] = [];
     const position = await store.replay(['a'], () => undefined);
     const code = await codeOf(() =>
@@ -154,7 +155,7 @@ function registerUnits(backend: ContractBackend): void {
 
   t.test(`${name}: a retried unit of work records only its last attempt`, async (t) => {
     const { store } = await open(t, backend);
-    await store.kv.put('taken', 'v', null);
+    await putValue(store, 'taken', 'v');
     const position = await store.replay(['a'], () => undefined);
     const made: EvidenceEvent[] = [];
     await store.commit({ streams: ['a'], position }, () => {

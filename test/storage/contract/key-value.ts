@@ -1,8 +1,9 @@
-/** Contract: values with an expiry, locks and raises, each one atomic statement. */
+/** Contract: values with an expiry, which units of work put, add, raise and delete. */
 import t from 'tap';
 import type { Store } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
-import { BRIEF_MS, LIFE_MS, pass, storeTimeMs, View } from './view.js';
+import { BRIEF_MS, codeOf, LIFE_MS, pass, storeTimeMs, View } from './view.js';
+import { addValue, deleteValue, putValue, raiseValue } from '../../fixtures/stored-values.js';
 
 const forever = null;
 const CONCURRENT_CALLERS = 20;
@@ -14,7 +15,6 @@ async function read(store: Store, key: string): Promise<string | undefined> {
 export function registerKeyValue(backend: ContractBackend): void {
   registerValues(backend);
   registerExpiry(backend);
-  registerLocks(backend);
   registerRaise(backend);
 }
 
@@ -25,9 +25,9 @@ function registerValues(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const other = await opened.another();
-    const { kv } = opened.store;
-    await kv.put('a', '1', forever);
-    await kv.put('b/"Ü 🛡️', "2\n'", forever);
+    const { store } = opened;
+    await putValue(store, 'a', '1');
+    await putValue(store, 'b/"Ü 🛡️', "2\n'");
     t.same(
       new Map(await other.kv.get(['a', 'b/"Ü 🛡️', 'c', 'a'])),
       new Map([
@@ -35,52 +35,37 @@ function registerValues(backend: ContractBackend): void {
         ['b/"Ü 🛡️', { value: "2\n'", expiresAtMs: forever }],
       ]),
     );
-    t.equal((await kv.get([])).size, 0);
-    await other.kv.put('a', '3', forever);
+    t.equal((await store.kv.get([])).size, 0);
+    await putValue(other, 'a', '3');
     t.equal(await read(opened.store, 'a'), '3');
-    await kv.delete('a');
-    await kv.delete('never there');
+    await deleteValue(store, 'a');
+    await deleteValue(store, 'never there');
     t.equal(await read(other, 'a'), undefined);
   });
 
   t.test(`${name}: add reports a conflict with a live row`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const { kv } = opened.store;
-    t.equal(await kv.add('k', '1', forever), true);
-    t.equal(await kv.add('k', '2', forever), false);
-    t.equal(await read(opened.store, 'k'), '1');
-    await kv.delete('k');
-    t.equal(await kv.add('k', '3', forever), true);
+    const { store } = opened;
+    await addValue(store, 'k', '1');
+    t.equal(await codeOf(() => addValue(store, 'k', '2')), 'write_refused');
+    t.equal(await read(store, 'k'), '1');
+    await deleteValue(store, 'k');
+    await addValue(store, 'k', '3');
+    t.equal(await read(store, 'k'), '3');
   });
 
   t.test(`${name}: exactly one of several concurrent adds succeeds`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
-    const added = await Promise.all(
+    const codes = await Promise.all(
       Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>
-        stores[i % 2]!.kv.add('k', String(i), forever),
+        codeOf(() => addValue(stores[i % 2]!, 'k', String(i))),
       ),
     );
-    t.equal(added.filter(Boolean).length, 1);
-    t.equal(await read(opened.store, 'k'), String(added.indexOf(true)));
-  });
-
-  t.test(`${name}: exactly one of several concurrent takes gets the value`, async (t) => {
-    const opened = await backend.open();
-    t.teardown(() => opened.close());
-    const stores = [opened.store, await opened.another()];
-    await opened.store.kv.put('token', 'secret', forever);
-    const taken = await Promise.all(
-      Array.from({ length: CONCURRENT_CALLERS }, (_, i) => stores[i % 2]!.kv.take('token')),
-    );
-    t.same(
-      taken.filter((value) => value !== undefined),
-      ['secret'],
-    );
-    t.equal(await opened.store.kv.take('token'), undefined);
-    t.equal(await read(stores[1]!, 'token'), undefined);
+    t.equal(codes.filter((code) => code === 'write_refused').length, CONCURRENT_CALLERS - 1);
+    t.equal(await read(opened.store, 'k'), String(codes.indexOf(undefined)));
   });
 }
 
@@ -90,22 +75,20 @@ function registerExpiry(backend: ContractBackend): void {
   t.test(`${name}: an expired value is never seen again, by any call`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const { kv } = opened.store;
+    const { store } = opened;
     const beforeMs = await storeTimeMs(opened.store);
-    for (const key of ['get', 'take', 'add', 'raise', 'unit', 'unit add']) {
-      await kv.put(key, '9', LIFE_MS);
+    for (const key of ['get', 'raise', 'unit', 'unit add']) {
+      await putValue(store, key, '9', LIFE_MS);
     }
-    await kv.put('lasting', 'l', forever);
-    const live = (await kv.get(['get'])).get('get');
+    await putValue(store, 'lasting', 'l');
+    const live = (await store.kv.get(['get'])).get('get');
     t.equal(live?.value, '9');
     const expiresAtMs = live?.expiresAtMs ?? 0;
     t.ok(expiresAtMs >= beforeMs + LIFE_MS, 'on the storage clock');
     await pass(opened, LIFE_MS + 100);
-    t.equal((await kv.get(['get'])).size, 0);
-    t.equal(await kv.take('take'), undefined);
-    t.equal(await kv.add('add', '2', forever), true);
-    t.equal(await read(opened.store, 'add'), '2');
-    t.equal(await kv.raise('raise', 1, forever), 1, 'a raise starts over');
+    t.equal((await store.kv.get(['get'])).size, 0);
+    await raiseValue(store, 'raise', 1);
+    t.equal(await read(store, 'raise'), '1', 'a raise starts over');
     const view = await View.replay(opened.store, ['a']);
     await view.commit({ kv: ['unit'] }, (locked) => {
       t.equal(locked.kv.size, 0);
@@ -118,58 +101,14 @@ function registerExpiry(backend: ContractBackend): void {
   t.test(`${name}: a put resets the expiry of a value`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const { kv } = opened.store;
-    await kv.put('longer', '1', BRIEF_MS);
-    await kv.put('longer', '2', forever);
-    await kv.put('shorter', '1', forever);
-    await kv.put('shorter', '2', BRIEF_MS);
+    const { store } = opened;
+    await putValue(store, 'longer', '1', BRIEF_MS);
+    await putValue(store, 'longer', '2');
+    await putValue(store, 'shorter', '1');
+    await putValue(store, 'shorter', '2', BRIEF_MS);
     await pass(opened, BRIEF_MS + 100);
     t.equal(await read(opened.store, 'longer'), '2');
     t.equal(await read(opened.store, 'shorter'), undefined);
-  });
-}
-
-function registerLocks(backend: ContractBackend): void {
-  const { name } = backend;
-
-  t.test(`${name}: only the owner of a lock can renew or release it`, async (t) => {
-    const opened = await backend.open();
-    t.teardown(() => opened.close());
-    const { kv } = opened.store;
-    const other = (await opened.another()).kv;
-    t.equal(await kv.tryLock('lock', 'one', 60_000), true);
-    t.equal(await other.tryLock('lock', 'two', 60_000), false);
-    t.equal(await kv.tryLock('lock', 'one', 90_000), true, 'the owner renews');
-    t.equal(await other.unlock('lock', 'two'), false);
-    t.equal(await other.tryLock('lock', 'two', 60_000), false, 'the lock is still held');
-    t.equal(await kv.unlock('lock', 'one'), true);
-    t.equal(await kv.unlock('lock', 'one'), false);
-    t.equal(await other.tryLock('lock', 'two', 60_000), true);
-  });
-
-  t.test(`${name}: exactly one of several concurrent callers gets the lock`, async (t) => {
-    const opened = await backend.open();
-    t.teardown(() => opened.close());
-    const stores = [opened.store, await opened.another()];
-    const got = await Promise.all(
-      Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>
-        stores[i % 2]!.kv.tryLock('lock', `owner ${i}`, 60_000),
-      ),
-    );
-    t.equal(got.filter(Boolean).length, 1);
-  });
-
-  t.test(`${name}: an expired lock is free, and its former owner no longer has it`, async (t) => {
-    const opened = await backend.open();
-    t.teardown(() => opened.close());
-    const { kv } = opened.store;
-    t.equal(await kv.tryLock('lock', 'one', BRIEF_MS), true);
-    t.equal(await kv.tryLock('idle', 'one', BRIEF_MS), true);
-    await pass(opened, BRIEF_MS + 100);
-    t.equal(await kv.unlock('idle', 'one'), false);
-    t.equal(await kv.tryLock('lock', 'two', 60_000), true);
-    t.equal(await kv.unlock('lock', 'one'), false);
-    t.equal(await kv.tryLock('lock', 'one', 60_000), false);
   });
 }
 
@@ -179,46 +118,40 @@ function registerRaise(backend: ContractBackend): void {
   t.test(`${name}: a raise never moves a number backwards`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const other = (await opened.another()).kv;
-    t.equal(await opened.store.kv.raise('n', 5, forever), 5);
-    t.equal(await other.raise('n', 3, forever), 5);
-    t.equal(await other.raise('n', 1_790_000_000_000, forever), 1_790_000_000_000);
-    t.equal(await read(opened.store, 'n'), '1790000000000');
-    t.equal(
-      await opened.store.kv.raise('n', 999, forever),
-      1_790_000_000_000,
-      'compared numerically',
-    );
-    const raised = await Promise.all(
+    const { store } = opened;
+    const other = await opened.another();
+    await raiseValue(store, 'n', 5);
+    await raiseValue(other, 'n', 3);
+    t.equal(await read(store, 'n'), '5');
+    await raiseValue(other, 'n', 1_790_000_000_000);
+    t.equal(await read(store, 'n'), '1790000000000');
+    await raiseValue(store, 'n', 999);
+    t.equal(await read(store, 'n'), '1790000000000', 'compared numerically');
+    await Promise.all(
       Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>
-        (i % 2 === 0 ? opened.store.kv : other).raise('m', (i * 7) % CONCURRENT_CALLERS, forever),
+        raiseValue(i % 2 === 0 ? store : other, 'm', (i * 7) % CONCURRENT_CALLERS),
       ),
     );
-    t.equal(Math.max(...raised), CONCURRENT_CALLERS - 1);
     t.equal(await read(opened.store, 'm'), String(CONCURRENT_CALLERS - 1));
   });
 
-  t.test(`${name}: a raise never shortens the TTL, even in a unit of work`, async (t) => {
+  t.test(`${name}: a raise never shortens the TTL`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const { kv } = opened.store;
-    const view = await View.replay(opened.store, ['a']);
-    const soonMs = (await storeTimeMs(opened.store)) + LIFE_MS;
-    await kv.raise('lasting', 5, forever);
-    await kv.raise('lasting', 6, LIFE_MS);
-    await kv.raise('unit', 5, forever);
-    await view.commit({}, () => ({
-      kv: [{ op: 'raise', key: 'unit', to: 4, expiresAtMs: soonMs }],
-    }));
-    await kv.raise('ending', 5, LIFE_MS);
-    await kv.raise('lengthened', 5, LIFE_MS);
-    await kv.raise('lengthened', 1, forever);
+    const { store } = opened;
+    await raiseValue(store, 'lasting', 5);
+    await raiseValue(store, 'lasting', 6, LIFE_MS);
+    await raiseValue(store, 'unchanged', 5);
+    await raiseValue(store, 'unchanged', 4, LIFE_MS);
+    await raiseValue(store, 'ending', 5, LIFE_MS);
+    await raiseValue(store, 'lengthened', 5, LIFE_MS);
+    await raiseValue(store, 'lengthened', 1);
     await pass(opened, LIFE_MS + 100);
-    const values = await kv.get(['lasting', 'unit', 'ending', 'lengthened']);
+    const values = await store.kv.get(['lasting', 'unchanged', 'ending', 'lengthened']);
     t.same([...values].map(([key, { value }]) => [key, value]).sort(), [
       ['lasting', '6'],
       ['lengthened', '5'],
-      ['unit', '5'],
+      ['unchanged', '5'],
     ]);
   });
 }

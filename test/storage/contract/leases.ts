@@ -5,6 +5,7 @@ import { seededRandom } from '../../../src/runtime/random.js';
 import { STEP_DOWN_PREFIX } from '../../../src/storage/lease-table.js';
 import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, body, codeOf, LIFE_MS, pass, unkeyed, View } from './view.js';
+import { putValue } from '../../fixtures/stored-values.js';
 
 const LONG_MS = 60_000;
 const ATTEMPTS_MAX = 20;
@@ -92,7 +93,7 @@ function registerClaims(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const leases = opened.leases();
     const { token } = await claim(leases, 'a');
-    await opened.store.kv.put(`${STEP_DOWN_PREFIX}l`, String(token), LIFE_MS);
+    await putValue(opened.store, `${STEP_DOWN_PREFIX}l`, String(token), LIFE_MS);
     t.equal((await claim(leases, 'a')).stepDownToken, token);
     t.equal((await claim(leases, 'a', LONG_MS, 'm')).stepDownToken, null, 'of that lease only');
     await pass(opened, LIFE_MS + 50);

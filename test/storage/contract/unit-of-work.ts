@@ -4,6 +4,7 @@ import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
 import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { body, codeOf, keyed, unkeyed, View } from './view.js';
+import { putValue } from '../../fixtures/stored-values.js';
 
 const forever = null;
 
@@ -76,7 +77,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
-    await opened.store.kv.put('gone', 'x', forever);
+    await putValue(opened.store, 'gone', 'x');
     await view.commit({}, () => ({
       appends: [unkeyed('a', 1)],
       kv: [
@@ -109,7 +110,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       const one = await View.replay(opened.store, ['a']);
       const two = await View.replay(await opened.another(), ['a']);
       await one.append(unkeyed('a', 'foreign'));
-      await opened.store.kv.put('taken', 'by another', forever);
+      await putValue(opened.store, 'taken', 'by another');
       let calls = 0;
       const committed = await two.commit({}, (locked) => {
         calls += 1;
@@ -151,7 +152,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
-    await opened.store.kv.put('taken', 'by another', forever);
+    await putValue(opened.store, 'taken', 'by another');
     let calls = 0;
     const code = await codeOf(() =>
       view.commit({}, () => {
@@ -173,7 +174,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
-    await opened.store.kv.put('k', 'v', forever);
+    await putValue(opened.store, 'k', 'v');
     await view.commit({}, () => ({
       documents: [{ op: 'put', kind: 'doc', id: 'x/y', body: 'd', expiresAtMs: forever }],
     }));

@@ -32,7 +32,7 @@ export function mayRotate(
 export class TokenRows {
   private readonly rows: RowReader;
 
-  constructor(kv: Pick<KeyValue, 'get'>) {
+  constructor(kv: KeyValue) {
     this.rows = new RowReader(kv);
   }
 

@@ -27,7 +27,7 @@ export class LastUse {
   private readonly rows: RowReader;
   private takenAtMs = 0;
 
-  constructor(kv: Pick<KeyValue, 'get'>) {
+  constructor(kv: KeyValue) {
     this.rows = new RowReader(kv);
   }
 

@@ -74,7 +74,7 @@ export class FileStore implements Store {
     const { port, dataDir } = connection;
     this.calls = new StorageCalls(port, clock);
     this.heads = new HeadsReader(connection.heads);
-    this.kv = keyValue(this.calls);
+    this.kv = { get: async (keys) => this.calls.call('values', { keys }) };
     this.evidence = new FileEvidence({ calls: this.calls, fileSystem, clock, dataDir });
   }
 
@@ -349,28 +349,4 @@ function isSamePosition(one: Position, other: Position): boolean {
     streams.length === Object.keys(other.cursors).length &&
     streams.every((stream) => one.cursors[stream]?.id === other.cursors[stream]?.id)
   );
-}
-
-function keyValue(calls: StorageCalls): KeyValue {
-  return {
-    get: async (keys) => calls.call('values', { keys }),
-    put: async (key, value, ttlMs) => {
-      await calls.call('keyValue', { statement: { op: 'put', key, value, ttlMs } });
-    },
-    add: async (key, value, ttlMs) =>
-      true === (await calls.call('keyValue', { statement: { op: 'add', key, value, ttlMs } })),
-    take: async (key) => {
-      const taken = await calls.call('keyValue', { statement: { op: 'take', key } });
-      return taken === undefined ? undefined : String(taken);
-    },
-    delete: async (key) => {
-      await calls.call('keyValue', { statement: { op: 'delete', key } });
-    },
-    tryLock: async (key, owner, ttlMs) =>
-      true === (await calls.call('keyValue', { statement: { op: 'tryLock', key, owner, ttlMs } })),
-    unlock: async (key, owner) =>
-      true === (await calls.call('keyValue', { statement: { op: 'unlock', key, owner } })),
-    raise: async (key, to, ttlMs) =>
-      Number(await calls.call('keyValue', { statement: { op: 'raise', key, to, ttlMs } })),
-  };
 }

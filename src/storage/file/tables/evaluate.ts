@@ -13,32 +13,6 @@ import type {
 import type { TableOperation } from '../log/line-format.js';
 import { Tables } from './tables.js';
 
-/** A KV call outside a unit of work. It has a TTL, which is added to the storage clock here. */
-export type KvStatement =
-  | {
-      readonly op: 'put' | 'add';
-      readonly key: string;
-      readonly value: string;
-      readonly ttlMs: number | null;
-    }
-  | { readonly op: 'take' | 'delete'; readonly key: string }
-  | { readonly op: 'tryLock'; readonly key: string; readonly owner: string; readonly ttlMs: number }
-  | { readonly op: 'unlock'; readonly key: string; readonly owner: string }
-  | {
-      readonly op: 'raise';
-      readonly key: string;
-      readonly to: number;
-      readonly ttlMs: number | null;
-    };
-
-export type KvAnswer = string | number | boolean | undefined;
-
-/** The operations to log, and the response to send once they are durable. */
-export interface StatementResult {
-  readonly operations: readonly TableOperation[];
-  readonly answer: KvAnswer;
-}
-
 /** Returns undefined, leaving the draft unchanged, if an `add` finds a live row. */
 export function evaluateChanges(
   draft: Tables,
@@ -60,49 +34,6 @@ export function evaluateChanges(
   for (const change of changes.counters ?? []) write(counterOperation(own, change, nowMs));
   for (const operation of operations) draft.apply(operation);
   return operations;
-}
-
-/** `nowMs` is on the storage clock. */
-export function evaluateStatement(
-  draft: Tables,
-  statement: KvStatement,
-  nowMs: number,
-): StatementResult {
-  const { key } = statement;
-  const value = draft.value(key, nowMs)?.value;
-  const expiry = (ttlMs: number | null): number | null => (ttlMs === null ? null : nowMs + ttlMs);
-  const put = (text: string, ttlMs: number | null): TableOperation => [
-    'k',
-    key,
-    text,
-    expiry(ttlMs),
-  ];
-  const result = (answer: KvAnswer, operation?: TableOperation): StatementResult => {
-    if (operation !== undefined) draft.apply(operation);
-    return { operations: operation === undefined ? [] : [operation], answer };
-  };
-  switch (statement.op) {
-    case 'put':
-      return result(undefined, put(statement.value, statement.ttlMs));
-    case 'add':
-      return value === undefined
-        ? result(true, put(statement.value, statement.ttlMs))
-        : result(false);
-    case 'take':
-    case 'delete':
-      return value === undefined ? result(undefined) : result(value, ['kd', key]);
-    case 'tryLock':
-      return value === undefined || value === statement.owner
-        ? result(true, put(statement.owner, statement.ttlMs))
-        : result(false);
-    case 'unlock':
-      return value === statement.owner ? result(true, ['kd', key]) : result(false);
-    case 'raise': {
-      const change = { ...statement, expiresAtMs: expiry(statement.ttlMs) };
-      const operation = raiseOperation(draft, change, nowMs);
-      return result(Number(operation[2]), operation);
-    }
-  }
 }
 
 /** A last-seen time never moves backward. */

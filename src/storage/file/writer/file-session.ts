@@ -18,7 +18,6 @@ import {
   evaluateChanges,
   evaluateCounts,
   evaluateLastSeen,
-  evaluateStatement,
 } from '../tables/evaluate.js';
 import type { FileDatabase } from './file-database.js';
 import { documentLock, valueLock } from './lock-table.js';
@@ -29,7 +28,7 @@ type CallOf<Type extends CallType> = Extract<CallRequest, { readonly type: Type 
 /** Requests that are served immediately, because they write nothing to the commit log. */
 type ReadRequest = Exclude<
   CallRequest,
-  CallOf<'lock' | 'write' | 'keyValue' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>
+  CallOf<'lock' | 'write' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>
 >;
 
 /** One per port. It ends when the port closes, so a dead thread leaves no locks behind. */
@@ -70,9 +69,6 @@ export class FileSession {
         break;
       case 'write':
         this.write(request);
-        break;
-      case 'keyValue':
-        this.statement(request);
         break;
       case 'count':
         this.count(request);
@@ -252,22 +248,6 @@ export class FileSession {
         operations: [],
         onDurable: ({ chained }) => this.answer<'state'>(id, chained),
       }),
-      onFailed: (error) => this.fail(id, error),
-    });
-  }
-
-  private statement({ id, statement }: CallOf<'keyValue'>): void {
-    this.database.write({
-      rows: [valueLock(statement.key)],
-      lock: undefined,
-      evaluate: (draft, nowMs) => {
-        const { operations, answer } = evaluateStatement(draft, statement, nowMs);
-        return {
-          appends: [],
-          operations,
-          onDurable: () => this.answer<'keyValue'>(id, answer),
-        };
-      },
       onFailed: (error) => this.fail(id, error),
     });
   }

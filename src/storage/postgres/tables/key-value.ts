@@ -6,12 +6,10 @@ import type { KeyValue, KvChange, KvEntry } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
 import { serverError } from '../database-error.js';
-import { flag, integer, integerOrNull, type Row, text } from '../row.js';
+import { flag, integerOrNull, type Row, text } from '../row.js';
 
 const LIVE = '(expires_at IS NULL OR expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', expires_at) * 1000)::int8";
-/** The expiry for a TTL in milliseconds, counted from the write. NULL never expires. */
-const FROM_TTL = "clock_timestamp() + $3::float8 * interval '1 millisecond'";
 
 const GET: Statement = {
   name: 'halo_kv_get',
@@ -26,65 +24,9 @@ export const LOCK_VALUES: Statement = {
     WHERE key = ANY($1::text[]) ORDER BY key FOR UPDATE`,
 };
 
-const PUT: Statement = {
-  name: 'halo_kv_put',
-  text: `
-    INSERT INTO halo_kv (key, value, expires_at) VALUES ($1, $2, ${FROM_TTL})
-    ON CONFLICT (key) DO UPDATE SET value = excluded.value, expires_at = ${FROM_TTL}`,
-};
-
-const ADD: Statement = {
-  name: 'halo_kv_add',
-  text: `
-    INSERT INTO halo_kv AS kv (key, value, expires_at) VALUES ($1, $2, ${FROM_TTL})
-    ON CONFLICT (key) DO UPDATE SET value = excluded.value, expires_at = ${FROM_TTL}
-    WHERE kv.expires_at <= clock_timestamp() RETURNING true`,
-};
-
-const TAKE: Statement = {
-  name: 'halo_kv_take',
-  text: `DELETE FROM halo_kv WHERE key = $1 RETURNING value, ${LIVE}`,
-};
-
 const DELETE: Statement = {
   name: 'halo_kv_delete',
   text: 'DELETE FROM halo_kv WHERE key = ANY($1::text[])',
-};
-
-const TRY_LOCK: Statement = {
-  name: 'halo_kv_try_lock',
-  text: `
-    INSERT INTO halo_kv AS kv (key, value, expires_at) VALUES ($1, $2, ${FROM_TTL})
-    ON CONFLICT (key) DO UPDATE SET value = excluded.value, expires_at = ${FROM_TTL}
-    WHERE kv.value = excluded.value OR kv.expires_at <= clock_timestamp() RETURNING true`,
-};
-
-const UNLOCK: Statement = {
-  name: 'halo_kv_unlock',
-  text: `DELETE FROM halo_kv WHERE key = $1 AND value = $2 RETURNING ${LIVE}`,
-};
-
-/**
- * A live row keeps the later of the two expiries, since its value may stay. The clock is read once
- * per row, under its lock. `end` is the SQL expiry of a newly written value.
- */
-function raiseTo(end: string): string {
-  return `
-  ON CONFLICT (key) DO UPDATE SET (value, expires_at) = (
-    SELECT
-      CASE WHEN now.ended THEN excluded.value
-        ELSE greatest(kv.value::int8, excluded.value::int8)::text END,
-      CASE WHEN now.ended THEN ${end}
-        WHEN kv.expires_at IS NULL OR excluded.expires_at IS NULL THEN NULL
-        ELSE greatest(kv.expires_at, ${end}) END
-    FROM (SELECT coalesce(kv.expires_at <= clock_timestamp(), false) AS ended) AS now)`;
-}
-
-const RAISE: Statement = {
-  name: 'halo_kv_raise',
-  text: `
-    INSERT INTO halo_kv AS kv (key, value, expires_at) VALUES ($1, $2::int8::text, ${FROM_TTL})
-    ${raiseTo(FROM_TTL)} RETURNING value`,
 };
 
 /** Omits the expired rows that `LOCK_VALUES` returns. */
@@ -101,30 +43,6 @@ export function keyValue(connections: Connections): KeyValue {
   return {
     async get(keys) {
       return readEntries(keys.length === 0 ? [] : await connections.read(GET, [keys]));
-    },
-    async put(key, value, ttlMs) {
-      await connections.write(PUT, [key, value, ttlMs]);
-    },
-    async add(key, value, ttlMs) {
-      return (await connections.write(ADD, [key, value, ttlMs])).length > 0;
-    },
-    async take(key) {
-      const [row] = await connections.write(TAKE, [key]);
-      return row !== undefined && flag(row, 1) ? text(row, 0) : undefined;
-    },
-    async delete(key) {
-      await connections.write(DELETE, [[key]]);
-    },
-    async tryLock(key, owner, ttlMs) {
-      return (await connections.write(TRY_LOCK, [key, owner, ttlMs])).length > 0;
-    },
-    async unlock(key, owner) {
-      const [row] = await connections.write(UNLOCK, [key, owner]);
-      return row !== undefined && flag(row, 0);
-    },
-    async raise(key, to, ttlMs) {
-      const [row] = await connections.write(RAISE, [key, safe(to), ttlMs]);
-      return integer(row ?? [], 0);
     },
   };
 }
@@ -207,10 +125,21 @@ const PUT_ALL: Statement = {
     ON CONFLICT (key) DO UPDATE SET value = excluded.value, expires_at = excluded.expires_at`,
 };
 
+/**
+ * A live row keeps the later of the two expiries, since its value may stay. The clock is read once
+ * per row, under its lock.
+ */
 const RAISE_ALL: Statement = {
   name: 'halo_kv_raise_all',
   text: `INSERT INTO halo_kv AS kv (key, value, expires_at) ${INCOMING} ORDER BY key
-    ${raiseTo('excluded.expires_at')}`,
+    ON CONFLICT (key) DO UPDATE SET (value, expires_at) = (
+      SELECT
+        CASE WHEN now.ended THEN excluded.value
+          ELSE greatest(kv.value::int8, excluded.value::int8)::text END,
+        CASE WHEN now.ended THEN excluded.expires_at
+          WHEN kv.expires_at IS NULL OR excluded.expires_at IS NULL THEN NULL
+          ELSE greatest(kv.expires_at, excluded.expires_at) END
+      FROM (SELECT coalesce(kv.expires_at <= clock_timestamp(), false) AS ended) AS now)`,
 };
 
 /** Whether `ADD_ALL` found a live row. */

@@ -129,28 +129,24 @@ t.test('waiting for a lock does not shorten a row’s lifetime', async (t) => {
   const { url, sql } = await cluster.database();
   const store = openStore(t, url);
   await sql("INSERT INTO halo_counters VALUES ('k', 7, now())");
-  await sql("INSERT INTO halo_kv VALUES ('k', '7', now())");
-  const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters, halo_kv FOR UPDATE');
+  const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters FOR UPDATE');
   const ttlMs = 400;
-  const releaseWhenBothWait = async (): Promise<void> => {
-    await until('both wait for a lock', async () => {
+  const releaseWhenItWaits = async (): Promise<void> => {
+    await until('the count waits for the lock', async () => {
       const waiting = await sql(`SELECT 1 FROM pg_stat_activity
         WHERE datname = current_database() AND wait_event_type = 'Lock'`);
-      return waiting.length >= 2;
+      return waiting.length >= 1;
     });
     await sql("INSERT INTO halo_device_seen VALUES ('until then', clock_timestamp())");
     await release();
   };
-  const [counted, raised] = await Promise.all([
+  const [counted] = await Promise.all([
     store.count([{ key: 'k', delta: 1, ttlMs }]),
-    store.kv.raise('k', 3, ttlMs),
-    releaseWhenBothWait(),
+    releaseWhenItWaits(),
   ]);
   t.equal(counted.get('k')!.value, 1);
-  t.equal(raised, 3);
   const [ends] = await sql(`
-    SELECT c.expires_at - interval '400 ms' >= seen_at AS counted,
-      v.expires_at - interval '400 ms' >= seen_at AS raised
-    FROM halo_counters c, halo_kv v, halo_device_seen`);
-  t.same(ends, { counted: true, raised: true });
+    SELECT c.expires_at - interval '400 ms' >= seen_at AS counted
+    FROM halo_counters c, halo_device_seen`);
+  t.same(ends, { counted: true });
 });
