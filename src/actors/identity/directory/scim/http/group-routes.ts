@@ -3,43 +3,47 @@ import { fields, jsonObject } from '../../../../../http/schema/schema.js';
 import { uuidV7 } from '../../../../../runtime/random.js';
 import { directory } from '../../contract.js';
 import { CORE_GROUP } from '../attributes.js';
+import type { GroupView } from '../calls.js';
 import { scimProblems } from '../problems.js';
-import { locationOf, selectAttributes, serializeGroup, serializePage } from '../serialize.js';
+import {
+  type AttributeSelection,
+  type Base,
+  locationOf,
+  selectAttributes,
+  serializeGroup,
+  serializePage,
+} from '../serialize.js';
 import { baseOf, GROUP_BYTES_MAX, SCIM_PATH, scimClient } from './context.js';
 import { type GroupChange, parseGroup, parseGroupPatch } from './parse-group.js';
-import {
-  listQuery,
-  parseAttributeSelection,
-  parseListQuery,
-  wantedQuery,
-  wantsMembers,
-} from './query.js';
+import { parseAttributeSelection, parseListQuery, wantedQuery, wantsMembers } from './query.js';
 import { applyOrRemove, groupRemovalsIn } from './removals.js';
-import { ONE } from './user-routes.js';
+import { LIST, ONE, PATCH_PROBLEMS } from './resource-routes.js';
 
 const PATH = `${SCIM_PATH}/Groups`;
 
-const EXAMPLE = { schemas: [CORE_GROUP], displayName: 'Operations', members: [] };
+const WHOLE_GROUP = {
+  struct: jsonObject('A SCIM group.'),
+  example: { schemas: [CORE_GROUP], displayName: 'Operations', members: [] },
+  bytesMax: GROUP_BYTES_MAX,
+};
 
 const WRITE_PROBLEMS = [scimProblems.group_name_taken, scimProblems.directory_value_invalid];
 
+function groupResponse(base: Base, group: GroupView, wanted: AttributeSelection) {
+  return { status: 200, body: selectAttributes(serializeGroup(base, group), wanted) } as const;
+}
+
 const listGroups = defineRoute({
+  ...LIST,
   operationId: 'listDirectoryGroups',
   summary: 'List or search SCIM groups',
-  method: 'GET',
   path: PATH,
-  callers: ['scim'],
-  query: listQuery,
-  ignoresUnknown: true,
-  answers: [{ status: 200, description: 'One page.' }],
-  problems: [scimProblems.directory_filter_invalid],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const request = { ...parseListQuery(call.query), withMembers: wantsMembers(wanted) };
     const found = await context.ask(directory).findGroups(request);
     const base = baseOf(call, context);
-    const show = (one: (typeof found.items)[number]) =>
-      selectAttributes(serializeGroup(base, one), wanted);
+    const show = (one: GroupView) => selectAttributes(serializeGroup(base, one), wanted);
     return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });
@@ -50,17 +54,12 @@ const getGroup = defineRoute({
   summary: 'Get a SCIM group',
   method: 'GET',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
   answers: [{ status: 200, description: 'The group.' }],
-  problems: [scimProblems.directory_entry_not_found],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const request = { ...call.path, withMembers: wantsMembers(wanted) };
     const group = await context.ask(directory).getGroup(request);
-    return {
-      status: 200,
-      body: selectAttributes(serializeGroup(baseOf(call, context), group), wanted),
-    };
+    return groupResponse(baseOf(call, context), group, wanted);
   },
 });
 
@@ -72,11 +71,7 @@ const createGroup = defineRoute({
   callers: ['scim'],
   query: fields(wantedQuery),
   ignoresUnknown: true,
-  body: {
-    struct: jsonObject('A SCIM group.'),
-    example: EXAMPLE,
-    bytesMax: GROUP_BYTES_MAX,
-  },
+  body: WHOLE_GROUP,
   answers: [{ status: 201, description: 'The group.' }],
   problems: WRITE_PROBLEMS,
   handle: async (call, context) => {
@@ -99,14 +94,9 @@ const replaceGroup = defineRoute({
   summary: 'Replace a group’s name and members',
   method: 'PUT',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
-  body: {
-    struct: jsonObject('A SCIM group.'),
-    example: EXAMPLE,
-    bytesMax: GROUP_BYTES_MAX,
-  },
+  body: WHOLE_GROUP,
   answers: [{ status: 200, description: 'The updated group.' }],
-  problems: [scimProblems.directory_entry_not_found, ...WRITE_PROBLEMS],
+  problems: [...ONE.problems, ...WRITE_PROBLEMS],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const by = scimClient(call.caller);
@@ -116,10 +106,7 @@ const replaceGroup = defineRoute({
       () => parseGroup(call.body),
       () => groupRemovalsIn('PUT', call.body),
     );
-    return {
-      status: 200,
-      body: selectAttributes(serializeGroup(baseOf(call, context), group), wanted),
-    };
+    return groupResponse(baseOf(call, context), group, wanted);
   },
 });
 
@@ -129,7 +116,6 @@ const changeGroup = defineRoute({
   summary: 'Rename a group, or add and remove members',
   method: 'PATCH',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
   body: {
     struct: jsonObject('SCIM PATCH operations.'),
     example: { Operations: [{ op: 'replace', path: 'displayName', value: 'Operations' }] },
@@ -140,14 +126,7 @@ const changeGroup = defineRoute({
     { status: 204, description: 'The group was changed.' },
     { status: 200, description: 'With `attributes`: those attributes of the changed group.' },
   ],
-  problems: [
-    scimProblems.directory_entry_not_found,
-    scimProblems.directory_filter_invalid,
-    scimProblems.directory_path_invalid,
-    scimProblems.directory_target_missing,
-    scimProblems.directory_attribute_fixed,
-    ...WRITE_PROBLEMS,
-  ],
+  problems: [...ONE.problems, ...PATCH_PROBLEMS, ...WRITE_PROBLEMS],
   handle: async (call, context) => {
     const wanted = parseAttributeSelection(call.query);
     const hasBody = wanted.only !== undefined;
@@ -159,10 +138,7 @@ const changeGroup = defineRoute({
       () => groupRemovalsIn('PATCH', call.body),
     );
     if (!hasBody) return { status: 204 };
-    return {
-      status: 200,
-      body: selectAttributes(serializeGroup(baseOf(call, context), group), wanted),
-    };
+    return groupResponse(baseOf(call, context), group, wanted);
   },
 });
 
@@ -172,9 +148,7 @@ const deleteGroup = defineRoute({
   summary: 'Delete a SCIM group',
   method: 'DELETE',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
   answers: [{ status: 204, description: 'The group and its memberships were deleted.' }],
-  problems: [scimProblems.directory_entry_not_found],
   handle: async (call, { ask }) => {
     await ask(directory).deleteGroup({ ...call.path, by: scimClient(call.caller) });
     return { status: 204 };

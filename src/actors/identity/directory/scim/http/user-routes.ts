@@ -1,5 +1,5 @@
 import { defineRoute, type Route } from '../../../../../http/routes/route.js';
-import { fields, jsonObject, opaque } from '../../../../../http/schema/schema.js';
+import { jsonObject } from '../../../../../http/schema/schema.js';
 import type { Ask } from '../../../../../runtime/actors/contract.js';
 import { uuidV7 } from '../../../../../runtime/random.js';
 import { killList } from '../../../../control/kill-list/contract.js';
@@ -7,33 +7,20 @@ import { directory } from '../../contract.js';
 import { CORE_USER } from '../attributes.js';
 import type { PersonView } from '../calls.js';
 import { scimProblems } from '../problems.js';
-import { locationOf, selectAttributes, serializePage, serializeUser } from '../serialize.js';
+import {
+  type Base,
+  locationOf,
+  selectAttributes,
+  serializePage,
+  serializeUser,
+} from '../serialize.js';
 import { baseOf, PERSON_BYTES_MAX, SCIM_PATH, scimClient } from './context.js';
 import { type PersonChange, parseUser, parseUserPatch } from './parse-user.js';
-import { listQuery, parseAttributeSelection, parseListQuery, wantedQuery } from './query.js';
+import { parseAttributeSelection, parseListQuery, type WantedQuery } from './query.js';
 import { applyOrRemove, userRemovalIn } from './removals.js';
+import { LIST, ONE, PATCH_PROBLEMS } from './resource-routes.js';
 
 const PATH = `${SCIM_PATH}/Users`;
-
-/** Shared by the routes for a single user or group. */
-export const ONE = {
-  pathParameters: fields({
-    id: opaque(256, 'The resource ID that Halos returned to the SCIM client.'),
-  }),
-  query: fields(wantedQuery),
-  ignoresUnknown: true,
-} as const;
-
-const WRITTEN = {
-  ...ONE,
-  callers: ['scim'],
-  answers: [{ status: 200, description: 'The user.' }],
-  problems: [
-    scimProblems.directory_entry_not_found,
-    scimProblems.user_name_taken,
-    scimProblems.directory_value_invalid,
-  ],
-} as const;
 
 const EXAMPLE = { schemas: [CORE_USER], userName: 'ann@example.com', active: true };
 
@@ -45,23 +32,24 @@ async function copyKills({ hasOtherNames }: PersonView, ask: Ask): Promise<void>
   if (hasOtherNames) await ask(killList).followRenames();
 }
 
+const WRITE_PROBLEMS = [scimProblems.user_name_taken, scimProblems.directory_value_invalid];
+
+function userResponse(base: Base, person: PersonView, query: WantedQuery) {
+  const body = selectAttributes(serializeUser(base, person), parseAttributeSelection(query));
+  return { status: 200, body } as const;
+}
+
 const listPeople = defineRoute({
+  ...LIST,
   operationId: 'listDirectoryUsers',
   summary: 'List or search SCIM users',
-  method: 'GET',
   path: PATH,
-  callers: ['scim'],
-  query: listQuery,
-  ignoresUnknown: true,
-  answers: [{ status: 200, description: 'One page.' }],
-  problems: [scimProblems.directory_filter_invalid],
   handle: async (call, context) => {
     const request = parseListQuery(call.query);
     const found = await context.ask(directory).findPeople(request);
     const base = baseOf(call, context);
     const wanted = parseAttributeSelection(call.query);
-    const show = (one: (typeof found.items)[number]) =>
-      selectAttributes(serializeUser(base, one), wanted);
+    const show = (one: PersonView) => selectAttributes(serializeUser(base, one), wanted);
     return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });
@@ -72,16 +60,10 @@ const getPerson = defineRoute({
   summary: 'Get a SCIM user',
   method: 'GET',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
-  answers: WRITTEN.answers,
-  problems: [scimProblems.directory_entry_not_found],
+  answers: [{ status: 200, description: 'The user.' }],
   handle: async (call, context) => {
     const person = await context.ask(directory).getPerson(call.path.id);
-    const body = selectAttributes(
-      serializeUser(baseOf(call, context), person),
-      parseAttributeSelection(call.query),
-    );
-    return { status: 200, body };
+    return userResponse(baseOf(call, context), person, call.query);
   },
 });
 
@@ -97,7 +79,7 @@ const createPerson = defineRoute({
     bytesMax: PERSON_BYTES_MAX,
   },
   answers: [{ status: 201, description: 'The user.' }],
-  problems: [scimProblems.user_name_taken, scimProblems.directory_value_invalid],
+  problems: WRITE_PROBLEMS,
   handle: async (call, context) => {
     const person = parseUser(call.body);
     const id = uuidV7(context.random, context.clock.wallMs());
@@ -115,7 +97,7 @@ const createPerson = defineRoute({
 function changePerson(method: 'PUT' | 'PATCH'): Route {
   const isWhole = method === 'PUT';
   return defineRoute({
-    ...WRITTEN,
+    ...ONE,
     operationId: isWhole ? 'replaceDirectoryUser' : 'changeDirectoryUser',
     summary: 'Update a user; `active` deprovisions or reinstates them',
     method,
@@ -127,13 +109,8 @@ function changePerson(method: 'PUT' | 'PATCH'): Route {
         : { Operations: [{ op: 'replace', path: 'active', value: false }] },
       bytesMax: PERSON_BYTES_MAX,
     },
-    problems: [
-      ...WRITTEN.problems,
-      scimProblems.directory_filter_invalid,
-      scimProblems.directory_path_invalid,
-      scimProblems.directory_target_missing,
-      scimProblems.directory_attribute_fixed,
-    ],
+    answers: [{ status: 200, description: 'The user.' }],
+    problems: [...ONE.problems, ...WRITE_PROBLEMS, ...PATCH_PROBLEMS],
     handle: async (call, context) => {
       const target = { id: call.path.id, by: scimClient(call.caller) };
       const person = await applyOrRemove(
@@ -142,11 +119,7 @@ function changePerson(method: 'PUT' | 'PATCH'): Route {
         () => userRemovalIn(method, call.body),
       );
       await copyKills(person, context.ask);
-      const body = selectAttributes(
-        serializeUser(baseOf(call, context), person),
-        parseAttributeSelection(call.query),
-      );
-      return { status: 200, body };
+      return userResponse(baseOf(call, context), person, call.query);
     },
   });
 }
@@ -157,9 +130,7 @@ const deletePerson = defineRoute({
   summary: 'Delete and deprovision a user',
   method: 'DELETE',
   path: `${PATH}/{id}`,
-  callers: ['scim'],
   answers: [{ status: 204, description: 'The user was deleted and deprovisioned.' }],
-  problems: [scimProblems.directory_entry_not_found],
   handle: async (call, { ask }) => {
     await ask(directory).deletePerson({ ...call.path, by: scimClient(call.caller) });
     return { status: 204 };
