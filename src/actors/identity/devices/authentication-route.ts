@@ -3,6 +3,7 @@
  * instead of a handler, because a gateway calls it for every request.
  */
 
+import { SERVER_PROBLEMS } from '../../../http/forward-auth/server-problems.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { AuthenticationRoute } from '../../../http/routes/route.js';
 import { deviceProblems } from './problems.js';
@@ -36,12 +37,6 @@ export const deviceAuthentication: AuthenticationRoute = {
     httpProblems.too_many_failures,
     deviceProblems.device_revoked,
     deviceProblems.device_killed,
-    httpProblems.store_unavailable,
-    httpProblems.outcome_unknown,
-    httpProblems.overloaded,
-    httpProblems.deadline_exceeded,
-    httpProblems.actor_restarted,
-    httpProblems.stale,
-    httpProblems.internal_error,
+    ...SERVER_PROBLEMS,
   ],
 };

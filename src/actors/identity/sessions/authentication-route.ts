@@ -4,7 +4,7 @@
  */
 
 import { enums, optional } from 'superstruct';
-import { httpProblems } from '../../../http/problems/problems.js';
+import { SERVER_PROBLEMS } from '../../../http/forward-auth/server-problems.js';
 import type { AuthenticationRoute } from '../../../http/routes/route.js';
 import { fields, opaque } from '../../../http/schema/schema.js';
 import { sessionProblems } from './problems.js';
@@ -47,12 +47,6 @@ export const sessionAuthentication: AuthenticationRoute = {
     sessionProblems.user_killed,
     sessionProblems.group_missing,
     sessionProblems.roles_awaited,
-    httpProblems.store_unavailable,
-    httpProblems.outcome_unknown,
-    httpProblems.overloaded,
-    httpProblems.deadline_exceeded,
-    httpProblems.actor_restarted,
-    httpProblems.stale,
-    httpProblems.internal_error,
+    ...SERVER_PROBLEMS,
   ],
 };

@@ -1,5 +1,6 @@
 /** The OpenAPI entry of agent authentication, which `http/forward-auth/` serves. */
 import { array, optional, string } from 'superstruct';
+import { SERVER_PROBLEMS } from '../../../../http/forward-auth/server-problems.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import type { AuthenticationRoute } from '../../../../http/routes/route.js';
 import { fields, name, opaque } from '../../../../http/schema/schema.js';
@@ -45,12 +46,6 @@ export const agentAuthentication: AuthenticationRoute = {
     agentProblems.audience_mismatch,
     agentProblems.scope_missing,
     httpProblems.too_many_failures,
-    httpProblems.store_unavailable,
-    httpProblems.outcome_unknown,
-    httpProblems.overloaded,
-    httpProblems.deadline_exceeded,
-    httpProblems.actor_restarted,
-    httpProblems.stale,
-    httpProblems.internal_error,
+    ...SERVER_PROBLEMS,
   ],
 };
