@@ -14,7 +14,6 @@ import {
   KIND_GENESIS,
   TIME_PATTERN,
 } from './format.js';
-import type { SigningKey } from './keyring.js';
 
 /** The newest record of a chain; before record 0, `EMPTY_CHAIN`. */
 export interface ChainHead {
@@ -98,14 +97,6 @@ export function sealRecord(record: LinkedRecord, signature: Uint8Array): ChainRe
     hash,
     text: `${before}"hash":"${hash}",${middle}"sig":"${sig}",${tail}`,
   };
-}
-
-export function signRecord(record: LinkedRecord, key: SigningKey): ChainRecord {
-  if (key.id !== record.keyId) {
-    const message = `the record was linked for key ${record.keyId}, not ${key.id}`;
-    throw new CodedError('signing_key_missing', message);
-  }
-  return sealRecord(record, key.sign(signedBytes(record)));
 }
 
 /** Times are in milliseconds, on the same clock as `nowMs`. */

@@ -33,8 +33,6 @@ export interface CallBounds {
   readonly tier?: string | undefined;
   /** The requested `inference_geo`. */
   readonly region?: string | undefined;
-  /** False if the request cannot write to the cache. Default: true. */
-  readonly mayWriteCache?: boolean;
 }
 
 /** One entry of the price table, with its defaults filled in. */
@@ -96,13 +94,13 @@ export class Price {
 
   /** The most that the call's tokens can cost. Providers may fall back to the standard tier. */
   maxCost(bounds: CallBounds): number {
-    const { inputTokens: input, outputTokens, tier, region, mayWriteCache = true } = bounds;
+    const { inputTokens: input, outputTokens, tier, region } = bounds;
     const applicable = [this.standard, ...this.tiersFor(tier)].flatMap((one) => [
       one.rates,
       ratesFor(one, input),
     ]);
     const costs = applicable.map((rates) => {
-      const write = mayWriteCache ? Math.max(rates.cacheWrite, rates.cacheWrite1h) : 0;
+      const write = Math.max(rates.cacheWrite, rates.cacheWrite1h);
       return input * Math.max(rates.input, rates.cacheRead, write) + outputTokens * rates.output;
     });
     return Math.ceil(this.withSurcharge(Math.max(...costs), region) / MILLION);

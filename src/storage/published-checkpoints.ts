@@ -49,21 +49,3 @@ export function withoutLost(
   const hashes = new Set(lost.map(({ hash }) => hash));
   return kept.filter(({ hash }) => !hashes.has(hash));
 }
-
-/** For tests and simulations. */
-export function checkpointsInMemory(
-  before: readonly PublishedCheckpoint[] = [],
-): PublishedCheckpoints {
-  let kept = before;
-  return {
-    read: () => Promise.resolve(kept),
-    add: (checkpoint) => {
-      kept = withPublished(kept, checkpoint);
-      return Promise.resolve();
-    },
-    forget: (lost) => {
-      kept = withoutLost(kept, lost);
-      return Promise.resolve();
-    },
-  };
-}

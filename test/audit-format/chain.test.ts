@@ -9,7 +9,6 @@ import {
   linkEvent,
   sealRecord,
   signedBytes,
-  signRecord,
 } from '../../src/audit-format/chain.js';
 import { encodeEvent } from '../../src/audit-format/event.js';
 import {
@@ -26,6 +25,7 @@ import {
   rotationEvent,
 } from '../../src/audit-format/statements.js';
 import { ChainBuilder, refOf, TEST_KEYS, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
+import { signRecord } from '../fixtures/audit/sign-record.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -86,8 +86,8 @@ t.test('a batch is linked before it is signed, and signed in any order', async (
   const second = linkEvent(first, eventOf({ a: 2 }), OPTIONS);
   t.equal(second.prevHash, first.hash);
   const sealed = sealRecord(second, key.sign(signedBytes(second)));
-  t.same(sealed, signRecord(second, key));
-  t.throws(() => signRecord(second, nextKey), { code: 'signing_key_missing' });
+  t.match(JSON.parse(sealed.text), { hash: second.hash, prev_hash: first.hash });
+  t.equal(signRecord(first, key).hash, sealed.prevHash, 'the earlier record is signed later');
 });
 
 t.test('record 0, and only record 0, is a genesis record', async (t) => {

@@ -80,7 +80,6 @@ t.test('no call within the bounds costs more than the maximum', async (t) => {
     ),
   );
   t.equal(price.maxCost({ inputTokens: 10, outputTokens: 1 }), 75);
-  t.equal(price.maxCost({ inputTokens: 10, outputTokens: 1, mayWriteCache: false }), 45);
 });
 
 t.test('published prices give the same cost as the package that lists them', async (t) => {

@@ -12,9 +12,9 @@ import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
+import { putValue } from '../fixtures/stored-values.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { type ModelHooks, ModelStore } from '../simulation/model/model-store.js';
-import { putValue } from '../fixtures/stored-values.js';
 
 keepAlive(t);
 

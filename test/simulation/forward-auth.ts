@@ -11,11 +11,10 @@ import { agentAuthenticatingActor } from '../../src/actors/identity/agents/http/
 import {
   allowedId,
   allowedUser,
-  type DevicesClient,
   type DeviceView,
   devices,
 } from '../../src/actors/identity/devices/contract.js';
-import { type LimiterClient, limiter } from '../../src/actors/replicas/limiter/contract.js';
+import { limiter } from '../../src/actors/replicas/limiter/contract.js';
 import type { ForgetCredentials } from '../../src/credentials/auth-cache.js';
 import { digestOf } from '../../src/credentials/secrets.js';
 import {
@@ -108,12 +107,12 @@ const WHOLE_GRANT = { issuer: 'halos', audiences: [], scope: [] };
 
 /** One HTTP thread's access to the actors of its process. */
 export class ForwardAuth {
-  private readonly devices: DevicesClient;
+  private readonly devices: Client<typeof devices>;
   private readonly deviceCache: CredentialCache<AnswerValue>;
   private readonly agents: Client<typeof agents>;
   private readonly agentTokens: CredentialCache<AnswerValue>;
   private readonly kills: KillListClient;
-  private readonly limiter: LimiterClient;
+  private readonly limiter: Client<typeof limiter>;
 
   constructor(
     channel: ActorChannel,

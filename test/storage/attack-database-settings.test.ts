@@ -13,8 +13,8 @@ import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { pause } from '../fixtures/programs/halo-server.js';
-import { body, unkeyed, View } from './contract/view.js';
 import { raiseValue } from '../fixtures/stored-values.js';
+import { body, unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());

@@ -47,7 +47,10 @@ for (const [what, harm] of Object.entries(HARM)) {
     const { store, view, ...paths } = await opened(t);
     harm(paths);
     t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'store_unavailable');
-    t.equal(await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
+    t.equal(
+      await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+      'store_unavailable',
+    );
     await t.rejects(probe(store), { code: 'store_unavailable', message: /removed or moved/ });
     t.same(await view.catchUp(), [], 'reads continue');
   });

@@ -317,7 +317,10 @@ t.test('a failed segment sync stops all writes, and the log keeps the records', 
   }
   t.equal(failed.length, 1, 'a segment sync was attempted');
   t.equal(await codeOf(() => record(store)), 'store_unavailable');
-  t.equal(await codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
+  t.equal(
+    await codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+    'store_unavailable',
+  );
   await opened.close();
   await hasAll(t, dataDir, refs.length);
 });

@@ -71,7 +71,10 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
   await view.append(unkeyed('a', 1));
   failing.set('write', 'ENOSPC');
   t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'store_unavailable');
-  t.equal(await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
+  t.equal(
+    await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+    'store_unavailable',
+  );
   t.equal(await codeOf(() => probe(opened)), 'store_unavailable', 'the probe fails');
   t.same(await view.catchUp(), [], 'reads continue');
   t.equal((await view.store.counters(['k'])).size, 0);

@@ -7,8 +7,8 @@ import { startStorageThread } from '../../src/storage/file/client/storage-thread
 import type { Answer, GrantedUnitOfWork } from '../../src/storage/file/protocol.js';
 import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/writer/units.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
-import { codeOf, unkeyed, View } from './contract/view.js';
 import { putValue } from '../fixtures/stored-values.js';
+import { codeOf, unkeyed, View } from './contract/view.js';
 
 /** The system clock, with timers that the test advances manually. */
 class ManualTimers {
@@ -108,7 +108,9 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   await view.append(unkeyed('a', 1));
   await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
   const pending = Promise.all([
-    ...Array.from({ length: 50 }, (_, i) => codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }]))),
+    ...Array.from({ length: 50 }, (_, i) =>
+      codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }])),
+    ),
     codeOf(() => view.append(unkeyed('a', 2))),
     codeOf(() => store.kv.get(['k'])),
   ]);

@@ -10,9 +10,9 @@ import { finishUpgrade } from '../../src/storage/file/directory/finish-upgrade.j
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
 import { storeTime } from '../../src/storage/file/writer/store-clock.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
+import { putValue } from '../fixtures/stored-values.js';
 import { body, keyed, unkeyed, View } from './contract/view.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
-import { putValue } from '../fixtures/stored-values.js';
 
 const SMALL_LOG_BYTES = 2_000;
 

@@ -144,7 +144,10 @@ t.test('a read-only database rejects every write', async (t) => {
   await until('the setting is seen', async () => {
     return (await codeOf(() => view.append(unkeyed('a', 'x')))) === 'store_unavailable';
   });
-  t.equal(await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'store_unavailable');
+  t.equal(
+    await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+    'store_unavailable',
+  );
   t.equal(await codeOf(() => view.catchUp()), undefined);
   await view.store.kv.get(['k']);
 });
@@ -183,7 +186,9 @@ t.test('closing a store immediately rejects calls that wait for a connection', a
   const store = openStore(t, database.url, { connectionsMax: 2 });
   await store.count([{ key: 'k', delta: 1, ttlMs: null }]);
   const release = await holdLocks(t, database.url, 'SELECT 1 FROM halo_counters FOR UPDATE');
-  const waiting = Array.from({ length: 5 }, () => codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])));
+  const waiting = Array.from({ length: 5 }, () =>
+    codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+  );
   await until('the first of them waits for the row', async () => {
     const waiters = await database.sql(
       "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'",

@@ -115,7 +115,10 @@ if (hasPgbouncer()) {
     t.equal(await codeOf(() => record('next')), undefined, 'its number is not used again');
     await one.settle();
     t.same(await one.chained(), ['lost', 'next']);
-    t.equal(await unanswered('halo_counters', () => store.count([{ key: 'k', delta: 1, ttlMs: null }])), 'outcome_unknown');
+    t.equal(
+      await unanswered('halo_counters', () => store.count([{ key: 'k', delta: 1, ttlMs: null }])),
+      'outcome_unknown',
+    );
     t.equal((await store.counters(['k'])).get('k'), 1);
   });
 

@@ -12,9 +12,9 @@ import {
 import type { Changes, Store } from '../../../src/storage/store.js';
 import { ChainVerifier } from '../../../src/verify/chain-verifier.js';
 import { happened } from '../../fixtures/audit/contract-evidence.js';
+import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend, ContractStore } from '../contract.js';
 import { codeOf, unkeyed, View } from './view.js';
-import { putValue } from '../../fixtures/stored-values.js';
 
 const PAGE = 7;
 const RACING_ROUNDS = 20;

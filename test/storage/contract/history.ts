@@ -165,7 +165,9 @@ function registerClose(backend: ContractBackend): void {
     const store = await opened.another();
     const { position } = await View.replay(store, ['a']);
     const pending = Promise.all([
-      ...Array.from({ length: 5 }, (_, i) => codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }]))),
+      ...Array.from({ length: 5 }, (_, i) =>
+        codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }])),
+      ),
       ...Array.from({ length: 5 }, (_, i) =>
         codeOf(() =>
           store.commit({ streams: ['a'], position }, () => ({ appends: [unkeyed('a', i)] })),

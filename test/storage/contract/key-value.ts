@@ -1,9 +1,9 @@
 /** Contract: values with an expiry, which units of work put, add, raise and delete. */
 import t from 'tap';
 import type { Store } from '../../../src/storage/store.js';
+import { addValue, deleteValue, putValue, raiseValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, codeOf, LIFE_MS, pass, storeTimeMs, View } from './view.js';
-import { addValue, deleteValue, putValue, raiseValue } from '../../fixtures/stored-values.js';
 
 const forever = null;
 const CONCURRENT_CALLERS = 20;

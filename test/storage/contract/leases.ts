@@ -3,9 +3,9 @@ import t from 'tap';
 import type { ClaimedLease, Fence, LeaseStore } from '../../../src/runtime/leases/lease.js';
 import { seededRandom } from '../../../src/runtime/random.js';
 import { STEP_DOWN_PREFIX } from '../../../src/storage/lease-table.js';
+import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, body, codeOf, LIFE_MS, pass, unkeyed, View } from './view.js';
-import { putValue } from '../../fixtures/stored-values.js';
 
 const LONG_MS = 60_000;
 const ATTEMPTS_MAX = 20;

@@ -2,9 +2,9 @@
 import t from 'tap';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
 import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
+import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { body, codeOf, keyed, unkeyed, View } from './view.js';
-import { putValue } from '../../fixtures/stored-values.js';
 
 const forever = null;
 

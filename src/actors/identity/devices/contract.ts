@@ -6,7 +6,7 @@ import {
 } from '../../../credentials/auth-cache.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
-import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
+import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
 import type { PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
 import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
@@ -215,5 +215,3 @@ export const devices = actor(
     revokeEnded: write<void, number>(),
   },
 );
-
-export type DevicesClient = Client<typeof devices>;

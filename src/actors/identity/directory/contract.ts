@@ -1,5 +1,5 @@
 import type { Party } from '../../../audit-format/event.js';
-import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
+import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
 import type { Binding, OidcIdentity } from '../bindings/record.js';
@@ -141,5 +141,3 @@ export const directory = actor(
     deleteGroup: write<DeleteEntry, void>({ revokes: true }),
   },
 );
-
-export type DirectoryClient = Client<typeof directory>;

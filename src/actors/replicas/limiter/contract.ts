@@ -1,5 +1,5 @@
 import type { FailedAttempt, FailureClass } from '../../../http/callers/failure-classes.js';
-import { actor, type Client, read, write } from '../../../runtime/actors/contract.js';
+import { actor, read, write } from '../../../runtime/actors/contract.js';
 
 /** The address is not rate-limited, so the caller returns the attempt's original error. */
 export const WITHIN_BUDGET = 'within_budget';
@@ -30,5 +30,3 @@ export const limiter = actor(
     count: write<FailedAttempt, typeof WITHIN_BUDGET>(),
   },
 );
-
-export type LimiterClient = Client<typeof limiter>;

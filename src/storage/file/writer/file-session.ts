@@ -14,11 +14,7 @@ import type {
   Request,
   WriteBody,
 } from '../protocol.js';
-import {
-  evaluateChanges,
-  evaluateCounts,
-  evaluateLastSeen,
-} from '../tables/evaluate.js';
+import { evaluateChanges, evaluateCounts, evaluateLastSeen } from '../tables/evaluate.js';
 import type { FileDatabase } from './file-database.js';
 import { documentLock, valueLock } from './lock-table.js';
 import type { HeldUnitOfWork } from './units.js';

@@ -14,8 +14,8 @@ const BUNDLES = [
 ];
 
 /** PEM text; undefined if there is no bundle, as in a container without the package. */
-export function systemRoots(bundles: readonly string[] = BUNDLES): string | undefined {
-  for (const path of bundles) {
+export function systemRoots(): string | undefined {
+  for (const path of BUNDLES) {
     try {
       return readFileSync(path, 'utf8');
     } catch {

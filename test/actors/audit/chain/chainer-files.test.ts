@@ -5,12 +5,10 @@ import { KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '../../../../src/audit-forma
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import type { DirectLinker } from '../../../../src/storage/chain-linker.js';
-import {
-  checkpointsInMemory,
-  type PublishedCheckpoints,
-} from '../../../../src/storage/published-checkpoints.js';
+import type { PublishedCheckpoints } from '../../../../src/storage/published-checkpoints.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { StoreError } from '../../../../src/storage/store-error.js';
+import { checkpointsInMemory } from '../../../fixtures/audit/checkpoints-in-memory.js';
 import { codeOf, until } from '../../../fixtures/postgres/stores.js';
 import {
   type ChainingReplica,

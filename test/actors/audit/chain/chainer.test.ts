@@ -12,7 +12,7 @@ import { seededRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { checkpointFile } from '../../../../src/storage/file/chain/checkpoint-file.js';
 import type { PostgresStore } from '../../../../src/storage/postgres/postgres-store.js';
-import type { checkpointsInMemory } from '../../../../src/storage/published-checkpoints.js';
+import type { PublishedCheckpoints } from '../../../../src/storage/published-checkpoints.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { ChainVerifier } from '../../../../src/verify/chain-verifier.js';
 import { firstBadSignature } from '../../../../src/verify/signatures.js';
@@ -38,7 +38,7 @@ async function replica(
   url: string,
   pem: string,
   options: {
-    published?: ReturnType<typeof checkpointsInMemory>;
+    published?: PublishedCheckpoints;
     waits?: boolean;
     id?: string;
   } = {},
