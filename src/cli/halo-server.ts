@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `halo-server` command: runs a server and migrates its database. */
+/** The `halo-server` command: runs a server or a demo, and migrates or imports data. */
 import { processConsole } from '../command-line/console.js';
 import { runHaloServer } from './halo-server/program.js';
 

@@ -121,7 +121,7 @@ export interface Admitted extends Identified {
   readonly callerToken?: string;
 }
 
-/** Nothing is held, and no approval or mandate is used. */
+/** Unless `retryable`, nothing is held and no approval or mandate is used. */
 export interface NotAdmitted extends Partial<Identified> {
   readonly admitted: false;
   /** See docs/reference/gateway-sdk.md. */

@@ -30,7 +30,7 @@ interface OpenFile {
   keys: Set<string>;
 }
 
-/** Supports one writer at a time. Rejects with file system errors. */
+/** Supports one writer at a time. Rejects with file system errors or `sink_no_file`. */
 export class JsonLinesFile {
   private opened: OpenFile | undefined;
 

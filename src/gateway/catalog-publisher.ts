@@ -14,7 +14,7 @@ const CHECK_MS = 1_000;
 const REFRESH_MS = 5 * 60_000;
 /** Retry delay after a failure. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 10_000;
-/** How often provider health is sampled, so that a flapping one causes no write per second. */
+/** Provider health is sampled this often, so that flapping causes few writes. */
 const HEALTH_MS = 5_000;
 const CALL_MS = 5_000;
 

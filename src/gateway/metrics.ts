@@ -1,4 +1,4 @@
-/** The gateway's metrics. Labels come from the configuration, except for `served` models. */
+/** The gateway's metrics. Callers choose no label values, except for `served` models. */
 import type { CallCounts, UsageCounts } from '../client/gateway.js';
 import type { Labels, MetricFamily } from '../http/metrics/families.js';
 import { Histogram } from '../runtime/histogram.js';

@@ -22,7 +22,7 @@ export function serviceAccountOf(agent: string): string {
   return `system:serviceaccount:agents:${agent}`;
 }
 
-/** Runs until the demo stops. */
+/** The traffic continues until the demo stops. */
 export async function startAgentTraffic(demo: Demo): Promise<void> {
   const gateway = demo.gateways[1] as DemoGateway;
   const exchange = openCluster(demo);

@@ -12,7 +12,7 @@ const DIGESTS = { current: 'sha256:9f2c41d7', previous: 'sha256:5be80a13', old: 
 const DAY_SECONDS = 86_400;
 const REPORT_EVERY_MS = 5 * 60_000;
 
-/** Device 12 is the laptop of the demo's employee. */
+/** Device 12, the demo employee's laptop, fails the encryption rule. */
 function factsOf(index: number): object {
   const age = index % 23 === 7 ? 2 : index % 4 === 1 ? 1 : 0;
   return {
@@ -30,7 +30,7 @@ async function startRegistry(jws: string): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/stable.jws`;
 }
 
-/** Most devices in use are compliant; the others have never reported. */
+/** Most devices in use are compliant. Unused devices never report. */
 export const fleetSample: Sample = {
   async preparePolicy() {
     const { privateKey } = generateKeyPairSync('ed25519');

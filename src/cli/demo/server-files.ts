@@ -43,7 +43,7 @@ export function prepareServer(
     on: (name) => name === 'dev',
     origin: (name) => `--${name}`,
   });
-  // Development mode allows sign-in links; the demo prints a banner of its own.
+  // Read in development mode to allow sign-in links; `dev: false` hides that mode's banner.
   return { ...options, dev: false, demo: true };
 }
 

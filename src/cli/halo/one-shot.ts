@@ -1,8 +1,8 @@
 /**
  * Commands that access storage directly: they run the production actor and store in this process
  * for the duration of one command. On PostgreSQL a server may run concurrently, but a running
- * server has exclusive use of its data directory. A command chains its audit events before it
- * exits.
+ * server has exclusive use of its data directory. A command tries to chain its audit events before
+ * it exits.
  */
 
 import { requirePublished } from '../../actors/audit/chain/published.js';

@@ -273,7 +273,7 @@ function globalOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<
 }
 
 function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {
-  // The local admin token is never sent to a URL that the user named.
+  // The admin token of a local `halo up` is not picked up for a URL that the user named.
   const local = given.text('url') === undefined ? findLocalServer() : undefined;
   const url = given.text('url') ?? local?.url ?? DEFAULT_URL;
   if (!/^https?:\/\/[^\s/@?#]+\/?$/.test(url)) {

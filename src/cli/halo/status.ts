@@ -5,7 +5,7 @@ import { type Column, factsText, tableText } from '../../command-line/console.js
 import { formatDuration } from '../../command-line/option-values.js';
 import { isRecord } from '../../runtime/is-record.js';
 
-/** Prints every field of the response, including those that only a newer server has. */
+/** Also prints the fields that only a newer server returns. */
 export async function showStatus(api: Api): Promise<CommandOutput> {
   const value = await api.get('/v1/status');
   if (!isRecord(value)) return { value, text: `${JSON.stringify(value)}\n` };

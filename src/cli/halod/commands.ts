@@ -97,7 +97,7 @@ async function enrollCommand(given: Given, console: Console, host: Host): Promis
   const url = serverUrl(given.origin('url'), urlText);
   const ca = await caOf(given);
   const client = new ServerClient({ url, ca, environment: console.environment }, host);
-  // HALO_TOKEN_FILE names an admin token for `halo`, often in the shell that pipes into this.
+  // Ignores HALO_TOKEN_FILE, which is often set and names the admin token of `halo`.
   const isTokenFileOption = given.origin('token-file') === '--token-file';
   const token = await readToken(
     isTokenFileOption ? given.text('token-file') : undefined,

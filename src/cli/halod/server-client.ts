@@ -22,9 +22,7 @@ const RETRY_AFTER_MS_MAX = 10_000;
 const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY/;
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 
-/**
- * A call that failed. `status` is 0 without a response. `code` is the server's, or `certificate`.
- */
+/** `status` is 0 without a response. `code` is the server's, `certificate`, or empty. */
 export class CallError extends Error {
   constructor(
     message: string,
@@ -99,7 +97,7 @@ export class ServerClient {
     return proxyFor(new URL(this.url), this.access.environment);
   }
 
-  /** Returns the parsed response, or an empty object for 204. Throws `CallError`. */
+  /** Returns `{}` for 204. Throws `CallError`, or `UsageError` for an invalid proxy setting. */
   async call<T extends object>(call: Call, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
     const { proxy } = this;
     const { stop } = this.access;

@@ -1,4 +1,4 @@
-/** The options that select a cloud in `halo init` and `halo-gateway init`. */
+/** Turns the cloud options of `halo init` and `halo-gateway init` into settings. */
 import { UsageError } from '../../command-line/exit-codes.js';
 import type { GivenOptions } from '../../command-line/option-table.js';
 import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '../../gateway/clouds/cloud.js';
@@ -12,7 +12,7 @@ export function readCloud(provider: string, given: GivenOptions<string>): Cloud 
   const text = (option: string) => given.text(option)?.toLowerCase();
   const region = text(type === 'bedrock' ? 'aws-region' : 'gcp-region');
   const settings = {
-    // Keeps requests within the region's geography, which a global profile would not.
+    // For US and EU regions, the profile keeps requests within that geography.
     bedrock: { region, inferenceProfile: GEOGRAPHY.exec(region ?? '')?.[1] ?? 'global' },
     vertex: { project: text('gcp-project'), region: region ?? 'global' },
     azure: { resource: text('azure-resource') },

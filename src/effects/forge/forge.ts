@@ -1,6 +1,6 @@
 /**
  * The REST calls that a pull request needs, on GitHub and on Gitea or Forgejo. The two APIs differ
- * only in how branches are created and pull requests are found.
+ * in headers, in creating branches and files, and in finding pull requests.
  */
 import { CodedError } from '../../runtime/failure.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -44,7 +44,7 @@ const RETRY_AFTER_MAX_SECONDS = 3_600;
 /** A branch or pull request that already exists, or a file that changed meanwhile. */
 const CONFLICTS = [409, 422];
 
-/** Every method rejects with `CodedError` `forge_unreachable`, `forge_refused` or `term_over`. */
+/** Failures reject with `CodedError` `forge_unreachable`, `forge_refused` or `term_over`. */
 export class Forge {
   constructor(
     readonly settings: ForgeSettings,

@@ -3,7 +3,7 @@ import { isRecord } from '../../runtime/is-record.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 
-/** Dropped, because they select guardrails, tiers or the billed project, or are signed. */
+/** Dropped for clouds: they select guardrails, tiers or the billed project, or are signed. */
 const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
 /** Vertex has its own name for Anthropic's first API version. */
 const [FIRST_VERSION, FIRST_VERTEX_VERSION] = ['2023-06-01', 'vertex-2023-10-16'];

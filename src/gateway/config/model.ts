@@ -5,7 +5,7 @@ import type { Dialect } from '../../pricing/usage.js';
 import type { UpstreamSettings } from '../http/upstream.js';
 import type { ConfigFile } from './config-file.js';
 
-/** A provider account. Its `url` is the base of the dialect's routes, without their `/v1`. */
+/** A provider account. Its `url` includes any `/v1`; an `Endpoint.path` is appended. */
 export interface Provider extends UpstreamSettings {
   readonly name: string;
   readonly dialect: Dialect;

@@ -47,7 +47,7 @@ export class Listener {
 
   constructor(private readonly options: ListenerOptions) {
     const serve: Handler = (request, response) => this.serve(request, response);
-    // With this listener, Node sends no `100 Continue` before the caller is authenticated.
+    // Handling `checkContinue` stops Node from sending `100 Continue` before authentication.
     this.server.on('request', serve).on('checkContinue', serve);
   }
 

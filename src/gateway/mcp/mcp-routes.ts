@@ -273,7 +273,7 @@ export class McpRoutes {
   }
 }
 
-/** A notification response never finishes. If it ends without an error, the client reopens it. */
+/** A notification response stays open. If it ends without an error, the client reopens it. */
 function isListening({ request, message }: Call): boolean {
   return request.method === 'GET' || message?.method === 'subscriptions/listen';
 }

@@ -72,7 +72,7 @@ export function readMessage(bytes: Buffer): Message {
   return { id, method, name: tool.name, tool };
 }
 
-/** A server or load balancer may route by these headers. Throws `Rejection`. */
+/** Throws `Rejection` if `mcp-` headers, which servers may route by, contradict the body. */
 export function checkHeaders(headers: IncomingHttpHeaders, message: Message | undefined): void {
   // Servers that follow CGI read an underscore as a hyphen.
   const alias = Object.keys(headers).find((name) => name.includes('_') && CHECKED.test(name));

@@ -9,9 +9,7 @@ import { invalid } from '../http/json-object.js';
 /** Carries the session ID, in both directions. */
 export const SESSION_HEADER = 'mcp-session-id';
 
-/**
- * Some servers also read a session ID from the query, where it is not bound. Throws `Rejection`.
- */
+/** Throws `Rejection` for a session ID in the query, which some servers would accept unbound. */
 export function checkQuery(url: string): void {
   const start = url.indexOf('?');
   if (start < 0) return;

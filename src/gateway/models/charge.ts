@@ -52,7 +52,7 @@ export function estimatedCharge(
   return priced(request, { ...counts, output }, true);
 }
 
-/** The reported usage, or else an estimate, capped at the maximum charge unless metered. */
+/** The reported usage, or else an estimate. Only an unmetered estimate is capped at the maximum. */
 export function finalCharge(
   request: ModelRequest,
   progress: Progress,

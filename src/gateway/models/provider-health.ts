@@ -14,7 +14,7 @@ const REPORTED_MS = 120_000;
 const PAIRS_MAX = 1_000;
 
 export interface ProviderFailure {
-  /** An error code of the gateway, a status such as `529`, or `error_event`. */
+  /** A gateway error code, a status such as `529`, `error_event` or `context_unknown`. */
   readonly cause: string;
   readonly retryAfterMs?: number | undefined;
 }

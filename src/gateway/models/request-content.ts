@@ -83,7 +83,7 @@ export function inspectContent(body: JsonObject): Content {
     if (listOf(body.get(key)).length > 0) content.providerTools.add(tool);
   }
   addModel(body.get('moderation'), 'moderation', content);
-  // Their results become input.
+  // Tool results become input.
   if (content.providerTools.size > 0) content.isUnbounded = true;
   return content;
 }
@@ -177,7 +177,7 @@ function addModel(holder: unknown, where: string, { otherModels }: Content): voi
 
 function providerToolName(tool: Json): string | undefined {
   const { type, environment, execution } = tool;
-  // Anthropic's own tools need no type. Gemini's provider-run tools have only a key of their own.
+  // Anthropic's custom tools need no type. Gemini's provider-run tools have only their own key.
   if (type === undefined || type === null) {
     return 'name' in tool || 'function' in tool ? undefined : (Object.keys(tool)[0] ?? 'unnamed');
   }

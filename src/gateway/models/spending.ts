@@ -47,7 +47,7 @@ export function firstHold(
   return { held, hold };
 }
 
-/** The usage is on disk when this returns. */
+/** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
 export function settle(budgets: Budgets, { hold, unheld = [] }: Grant, charge: Charge): void {
   const usage = (hold?.items ?? unheld).map(({ budget, subject, unit = 'microusd' }) => ({
     budget,

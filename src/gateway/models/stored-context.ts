@@ -1,7 +1,7 @@
 /** The sizes of the responses and items that providers store, by the IDs that requests refer to. */
 import { RecentMap } from '../../runtime/collections/recent-map.js';
 
-/** Several hours of calls at 10 per second, in about 30 MB. */
+/** About an hour of calls at 10 per second, in about 30 MB. */
 const IDS_KEPT = 100_000;
 const ID_LENGTH_MAX = 128;
 

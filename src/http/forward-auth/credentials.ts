@@ -10,7 +10,7 @@ export interface KnownCredentials {
 
 /**
  * `RequestData` is what must be copied from a request for use after its handler has returned.
- * Methods without it as a parameter run inside that handler, and read `currentHeaders`.
+ * `digest`, `capture` and `missingCredentialError` run in that handler, with `currentHeaders`.
  */
 export interface Credentials<Answer extends Allowed, RequestData> {
   /** Served for any method. A trailing `/*` matches all subpaths. */

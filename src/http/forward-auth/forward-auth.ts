@@ -3,8 +3,8 @@
  * pass on. It minimizes CPU time: one pass over the headers, one digest, one header write. Cached
  * credentials share at most one actor call per event-loop iteration (`credential-cache.ts`); every
  * other credential costs one. A successful request without a body creates no promise, and no
- * closure but the abort handler. The clock is read once per iteration and once per successful actor
- * response.
+ * closure but the abort handler. Except to check a read lease, the clock is read once per iteration
+ * and once per successful actor response.
  */
 
 import type { ForgetCredentials } from '../../credentials/auth-cache.js';

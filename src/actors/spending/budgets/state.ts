@@ -283,7 +283,7 @@ export class BudgetUsage {
     return lent === 0 || lent + amount <= limit * ALLOWANCE;
   }
 
-  /** Counts usage at that time. Ignores it if its slot has expired. */
+  /** Counts usage at `atMs`. Ignores it if its slot has expired. */
   add(amount: number, atMs: number): void {
     const slot = this.slots.at(atMs);
     if (slot !== undefined) this.charge(slot, amount, 0);
