@@ -30,6 +30,8 @@ const FILE_TIMEOUT_SECONDS = Number(process.env['TAP_TIMEOUT'] ?? 1_200);
 
 /** These take the longest, so they start first and none is left running at the end. */
 const SLOWEST = [
+  'actors/control/releases/company-small.long',
+  'actors/control/releases/company-large.long',
   'load/run.long',
   'load/profiles-run.long',
   'load/profiles-scale.long',
@@ -73,7 +75,7 @@ const ALONE = [
   'storage/postgres-timing',
 ]
   .map((name) => `${name}.system.test.js`)
-  .concat('load/open-loop.long.test.js');
+  .concat('actors/control/releases/servers.long.test.js', 'load/open-loop.long.test.js');
 
 /** These cover the behavior that the portable HTTP server emulates, so they run on both servers. */
 const ON_BOTH_FRONTS = [

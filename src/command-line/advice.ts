@@ -11,7 +11,6 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
   ['gateway_not_found', '`halo gateway list` lists them'],
   ['lease_unknown', '`halo leader` lists them'],
   ['budget_unknown', '`halo budget` lists them'],
-  ['approval_unknown', '`halo approvals` lists the pending ones'],
   ['mandate_unknown', '`halo mandate list` lists them'],
   ['approval_own', 'another user must do this, with their own token'],
   ['evidence_unknown', '`halo audit tail` shows the newest records'],

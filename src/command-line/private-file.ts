@@ -30,6 +30,7 @@ export async function readOrCreatePrivateFile(
   try {
     await writeDurably(draft, text);
     await link(draft, path);
+    await syncEntry(path);
     return text;
   } catch (error) {
     if (!hasCode(error, 'EEXIST')) throw error;
@@ -65,6 +66,7 @@ export async function replacePrivateFile(
   try {
     await writeDurably(draft, text);
     await rename(draft, path);
+    await syncEntry(path);
   } catch (error) {
     await unlink(draft).catch(() => undefined);
     throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
@@ -131,4 +133,12 @@ async function writeDurably(path: string, text: string): Promise<void> {
   } finally {
     await file.close();
   }
+}
+
+/** Makes the file's name durable too. Best effort, because not every system syncs directories. */
+async function syncEntry(path: string): Promise<void> {
+  const directory = await open(dirname(path), 'r').catch(() => undefined);
+  if (directory === undefined) return;
+  await fsyncHandle(directory).catch(() => undefined);
+  await directory.close();
 }

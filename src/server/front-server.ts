@@ -132,6 +132,9 @@ export class FrontServer {
       addresses: new ClientAddresses(options.trustedProxies),
       catalog: catalogOf([...routes, ...scimRoutes, ...AUTHENTICATIONS]),
       get draining() {
+        return isDraining();
+      },
+      get closesConnections() {
         return isDraining() || connectionLimit.isCrowded;
       },
     };

@@ -42,7 +42,7 @@ export interface ShadowFrontOptions {
 export class ShadowFront {
   private readonly app: TemplatedApp;
   private readonly metrics = new FrontMetrics();
-  private readonly host: ExchangeHost & { draining: boolean };
+  private readonly host: ExchangeHost & { draining: boolean; closesConnections: boolean };
   private readonly routes: readonly Route[];
   private socket: ListenSocket | undefined;
   private tokens = new AdminTokens([]);
@@ -59,7 +59,8 @@ export class ShadowFront {
     this.routes = [...options.routes, ...probeRoutes];
     this.app = library.App();
     this.host = {
-      ...{ metrics, log, clock, requestIds, logAllowed: false, draining: false },
+      ...{ metrics, log, clock, requestIds, logAllowed: false },
+      ...{ draining: false, closesConnections: false },
       shedding: new LoadShedding({ metrics, log, clock, requestIds, sendAsks }),
       addresses: new ClientAddresses([]),
       catalog: catalogOf(this.routes),
@@ -85,6 +86,7 @@ export class ShadowFront {
     if (this.socket !== undefined) this.options.library.stopListening(this.socket);
     this.socket = undefined;
     this.host.draining = true;
+    this.host.closesConnections = true;
     await idle(this.metrics, this.options.clock, withinMs);
   }
 

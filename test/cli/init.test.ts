@@ -13,11 +13,11 @@ const halo = (...args: string[]) => runInProcess(runHalo, args);
 t.test('the files are valid, and only secrets/ has secrets', async (t) => {
   const parent = t.testdir({ key: Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le') });
   const directory = join(parent, 'halos');
-  const options = ['--provider-key-file', join(parent, 'key'), '--domain', 'Halo.Example.com'];
+  const options = ['--provider-key-file', join(parent, 'key'), '--domain', 'Halo.Example.com:8443'];
   t.match(await halo('init', directory, '--provider', 'Anthropic', ...options), { exitCode: 0 });
   t.match(await readGatewayConfig(join(directory, 'gateway.yaml')), {
     ...{ decide: true, requireAgent: true, providers: [{ key: KEY }], warnings: { length: 0 } },
-    mcp: { publicUrl: 'https://halo.example.com' },
+    mcp: { publicUrl: 'https://halo.example.com:8443' },
   });
   const checked = await halo('policy', 'check', join(directory, 'policy'));
   t.match(checked, { exitCode: 0, out: /^accepted/, err: /^$/ });

@@ -130,6 +130,8 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
   const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
-  t.comment(stdout + stderr);
-  t.equal(status, 0, 'both agents pass in the namespace');
+  t.test('both agents pass in a network namespace', async (t) => {
+    t.comment(stdout + stderr);
+    t.equal(status, 0);
+  });
 }

@@ -12,6 +12,7 @@ import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { GatewaySite } from '../fixtures/gateway/site.js';
+import { reportMissing } from '../fixtures/installed.js';
 
 const GUIDE = readFileSync('docs/guides/model-gateway.md', 'utf8');
 const CODEX_CONFIG = /```toml\n([^`]*)```/.exec(GUIDE)?.[1] ?? '';
@@ -96,10 +97,7 @@ t.test('the guide has a Codex configuration that uses the gateway', async (t) =>
 
 for (const [name, agent] of Object.entries(AGENTS)) {
   if (agent.program === undefined) {
-    // Only `npm run test:long` installs these programs.
-    t.test(`${name} is optional`, { failSkip: false }, async (t) => {
-      t.pass(name, { skip: 'its program is not set' });
-    });
+    t.test(name, async (t) => reportMissing(t, name));
   } else {
     t.test(`${name} completes a call, reports a kill, and never retries a full budget`, (t) =>
       testAgent(t, agent),

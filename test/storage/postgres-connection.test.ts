@@ -5,6 +5,7 @@ import pg from 'pg';
 import t from 'tap';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
 import { GuardedClient } from '../../src/storage/postgres/connection/guarded-client.js';
+import { toStoreError } from '../../src/storage/postgres/database-error.js';
 import { selfSigned } from '../fixtures/http/certificate.js';
 import { makeDataFolder, postgresIdentity } from '../fixtures/postgres/binaries.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
@@ -128,7 +129,9 @@ t.test('verify-full checks the certificate and the name in it', async (t) => {
     await connects(right.server, `sslmode=verify-full&sslrootcert=${right.root}`),
     'encrypted',
   );
-  t.equal(await connects(right.server, 'sslmode=verify-full'), 'DEPTH_ZERO_SELF_SIGNED_CERT');
+  const code = await connects(right.server, 'sslmode=verify-full');
+  t.equal(code, 'DEPTH_ZERO_SELF_SIGNED_CERT');
+  t.match(toStoreError({ code }).message, 'add sslrootcert=FILE');
   t.equal(
     await connects(wrong.server, `sslmode=verify-full&sslrootcert=${wrong.root}`),
     'ERR_TLS_CERT_ALTNAME_INVALID',

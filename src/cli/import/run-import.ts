@@ -112,10 +112,8 @@ function unusable(message: string, cause?: unknown): CodedError {
 /** Writes the marker and returns a message. The import has succeeded even if this fails. */
 async function retireDirectory(dataDir: string): Promise<string> {
   try {
-    return (
-      `The data directory is retired: ${await retire(dataDir)} prevents servers from starting ` +
-      'on it.'
-    );
+    const marker = await retire(dataDir);
+    return `The import succeeded. To retire the data directory, ${marker} was added to it.`;
   } catch (cause) {
     const { code = 'unknown' } = cause as NodeJS.ErrnoException;
     const message =

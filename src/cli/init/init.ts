@@ -33,8 +33,10 @@ type Given = GivenOptions<string>;
 export async function init(directory: string, given: Given, console: Console): Promise<void> {
   parsePath('the directory', directory);
   const domain = given.text('domain')?.toLowerCase();
-  if (domain !== undefined && !HOST_NAME.test(domain)) {
-    throw new UsageError('--domain must be a host name such as halo.example.com');
+  if (domain !== undefined && !HOST_NAME.test(domain.replace(/:\d{1,5}$/, ''))) {
+    throw new UsageError(
+      '--domain must be a host name such as halo.example.com, with an optional port',
+    );
   }
   const user = given.text('user') ?? systemUser();
   if (!userName().is(user)) throw new UsageError('--user must be a user name');

@@ -157,7 +157,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
       const isCached = cache.has(digest);
       if (!isCached && !this.host.shedding.take(1) && !endpoint.head && !currentHeaders.hasBody) {
         endpoint.shed.count += 1;
-        this.host.shedding.reject(res, currentHeaders.requestId, this.host.draining);
+        this.host.shedding.reject(res, currentHeaders.requestId, this.host.closesConnections);
         return;
       }
       const pending = new Pending(
@@ -229,8 +229,10 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
   }
 
   private mayRespondNow(): boolean {
-    const { logAllowed, draining } = this.host;
-    return currentHeaders.lengths <= 1 && !currentHeaders.hasBody && !logAllowed && !draining;
+    const { logAllowed, closesConnections } = this.host;
+    return (
+      currentHeaders.lengths <= 1 && !currentHeaders.hasBody && !logAllowed && !closesConnections
+    );
   }
 
   /** Must run inside the request's handler, where the library has corked the response. */
@@ -253,7 +255,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     const fields = this.host.logAllowed ? this.logFields(pending, 200, requestId) : undefined;
     this.settle(pending);
     const { body } = allowed;
-    const written = { body, head: endpoint.head, close: this.host.draining };
+    const written = { body, head: endpoint.head, close: this.host.closesConnections };
     if (incoming === undefined) {
       corkAllowed({ res, headers: allowed.headers + requestId, ...written });
     } else {
@@ -291,7 +293,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
         ? errorResponse(denial, requestId, pending.accept)
         : redirection(location, requestId)),
       head: endpoint.head,
-      close: this.host.draining,
+      close: this.host.closesConnections,
     };
     const { status } = response;
     const fields = { ...this.logFields(pending, status, requestId), code, ...aboutOf(denial) };

@@ -39,10 +39,9 @@ export interface ExchangeHost {
   /** Whether to log successes of frequent routes. A log line costs as much as such a request. */
   readonly logAllowed: boolean;
   readonly catalog: Catalog;
-  /**
-   * True while draining or near the connection limit. Every response then closes its connection.
-   */
   readonly draining: boolean;
+  /** True while draining or near the connection limit: every response closes its connection. */
+  readonly closesConnections: boolean;
 }
 
 const NO_ROUTE = '(unknown)';
@@ -287,7 +286,7 @@ export class Exchange {
       headers: `${headers}\r\nx-request-id: ${this.requestId}`,
       body,
       head: this.method === 'HEAD',
-      close: this.hasTwoLengths || this.host.draining,
+      close: this.hasTwoLengths || this.host.closesConnections,
     };
     writeAnswer(this.res, this.incoming, response, () => this.settle(status, code));
     this.ended = true;

@@ -78,7 +78,7 @@ export class RouteServer {
    * shedding, so one without a body is shed before parsing, which is much cheaper. Never throws.
    */
   serveRead(res: HttpResponse, req: HttpRequest): void {
-    const { shedding, draining } = this.options.host;
+    const { shedding, closesConnections } = this.options.host;
     const isTaken = shedding.take(ROUTE_WEIGHT);
     if (
       isTaken ||
@@ -88,7 +88,7 @@ export class RouteServer {
       return;
     }
     this.shed.count += 1;
-    shedding.reject(res, req.getHeader('x-request-id'), draining);
+    shedding.reject(res, req.getHeader('x-request-id'), closesConnections);
   }
 
   /** `isTaken` is the load shedding decision, if it has already been made. */

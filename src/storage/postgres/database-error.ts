@@ -196,6 +196,9 @@ function unavailable(code: string, meaning: string | undefined): StoreError {
 const SAFE_DRIVER_MESSAGE =
   /^(timeout|Query read|Connection terminated|The server does not support SSL|There was an|SASL:)/;
 
+const UNTRUSTED =
+  'its certificate is not trusted; for a private CA, add sslrootcert=FILE to the URL.';
+
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'check that it is running, and that the host and port in the URL are correct.',
   ENOENT: 'check that it is running, and that the socket path in the URL is correct.',
@@ -204,6 +207,10 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'there is no route to the host from this machine.',
   ENETUNREACH: 'there is no route to the host from this machine.',
   ETIMEDOUT: 'the connection timed out; check for a firewall.',
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
 };
 
 /** The socket's numeric address or path, never the host name from the URL. */

@@ -207,6 +207,8 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
   const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
-  t.comment(stdout + stderr);
-  t.equal(status, 0, 'both clients pass in the namespace');
+  t.test('both clients pass in a network namespace', async (t) => {
+    t.comment(stdout + stderr);
+    t.equal(status, 0);
+  });
 }

@@ -50,16 +50,18 @@ export class Controller {
   async run(onTick: (durationMs: number) => void): Promise<void> {
     const { clock, log, settings } = this.environment;
     const { term } = this;
-    let wasFailing = false;
+    let [isFirst, isLogged] = [true, false];
     while (!term.signal.aborted && term.isTrusted()) {
       const startMs = clock.monotonicMs();
       const { digest } = settings;
       const failure = await this.tick().then(() => undefined, tolerated);
       if (failure === undefined) onTick(clock.monotonicMs() - startMs);
-      else if (!wasFailing && failure.code !== 'actor_restarted') {
+      // A term can start while the actor is still loading, so its first tick may fail.
+      else if (!isFirst && !isLogged && failure.code !== 'actor_restarted') {
         log.warn({ code: failure.code, error: failure.message }, 'A controller tick failed.');
       }
-      wasFailing = failure !== undefined;
+      const wasFailing = failure !== undefined;
+      [isFirst, isLogged] = [false, wasFailing && !isFirst];
       // A new policy starts the next tick early, so that new releases apply immediately.
       const nextMs =
         startMs + (wasFailing ? Math.min(1_000, this.timing.tickMs) : this.timing.tickMs);

@@ -19,6 +19,7 @@ const DEVICE_FIELDS: readonly Field[] = [
   {
     name: 'platform',
     label: 'Platform',
+    initial: /Windows|Linux/.exec(navigator.userAgent)?.[0].toLowerCase() ?? 'macos',
     choices: [
       ['macos', 'macOS'],
       ['linux', 'Linux'],

@@ -143,6 +143,15 @@ t.test('a client that reads nothing for ten seconds is disconnected', async (t) 
   await until(() => front.server.snapshot().inFlight === 0);
 });
 
+t.test('an export completes on a server that is near its connection limit', async (t) => {
+  const front = await open(t, { audit: longChain(3), options: { connectionsMax: 20 } });
+  const idle = Array.from({ length: 17 }, () => connect(front.port, '127.0.0.1'));
+  t.teardown(() => idle.map((socket) => socket.destroy()));
+  await until(() => front.server.snapshot().connections.open === idle.length);
+  const { status, text } = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
+  t.same([status, text.trimEnd().split('\n').length], [200, 4]);
+});
+
 t.test('draining the server visibly truncates an export in progress', async (t) => {
   const front = await open(t, { audit: longChain(100_000) });
   const socket = await unreadExport(t, front);

@@ -98,7 +98,7 @@ export class Provider {
     });
   }
 
-  /** The provider's logout URL. Undefined if it has none or is unreachable. */
+  /** The provider's logout URL. Undefined if it has no valid one or is unreachable. */
   async signOutUrl(idToken: string | undefined): Promise<string | undefined> {
     const known = this.calls.bounded(() => this.discovery.provider(), SIGN_OUT_TIMEOUT_MS);
     const found = await known.catch(() => undefined);
@@ -106,7 +106,11 @@ export class Provider {
     const hint =
       idToken === undefined || idToken.length > HINT_LENGTH_MAX ? {} : { id_token_hint: idToken };
     const home = { post_logout_redirect_uri: `${this.origin}/` };
-    return found.openid.buildEndSessionUrl(found.configuration, { ...hint, ...home }).href;
+    try {
+      return found.openid.buildEndSessionUrl(found.configuration, { ...hint, ...home }).href;
+    } catch {
+      return undefined;
+    }
   }
 
   /** Verifies a back-channel logout token. Rejects with `logout_token_invalid`. */

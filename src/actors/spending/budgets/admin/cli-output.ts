@@ -124,14 +124,16 @@ export async function adjustBudget(
 function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   const status = readAs(explainedSubject, value);
   const { subject, limit, used, held, remaining, resetAt, ownLimit, slots } = status;
-  const unit = readAs(withBudget, value).budget?.unit ?? knownUnit;
+  const { budget } = readAs(withBudget, value);
+  const unit = budget?.unit ?? knownUnit;
+  const usual = limit === (budget?.limit ?? limit) ? 'budget default' : 'team limit';
   const text = (amount: number): string => amountText(amount, unit);
   const unitName = unit === undefined || unit === 'microusd' ? '' : ` ${unit}`;
   const next = ownLimit?.revertsTo;
   const nextEnd = next?.until === undefined ? '' : ` until ${next.until}`;
   const facts: (readonly [string, string])[] = [
     ['subject', subject],
-    ['limit', `${text(limit)}${unitName}, ${limitSource(ownLimit)}`],
+    ['limit', `${text(limit)}${unitName}, ${ownLimit ? overrideText(ownLimit) : usual}`],
     ...(next === undefined ? [] : [['reverts to', text(next.limit) + nextEnd] as const]),
     ['used', `${text(used)}, of which ${text(held)} is held and not yet settled`],
     ['remaining', text(remaining)],
@@ -141,8 +143,9 @@ function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   return { value, text: factsText(facts) + table };
 }
 
-function limitSource(override: Received<typeof explainedSubject>['ownLimit']): string {
-  if (override === undefined) return 'budget default';
+function overrideText(
+  override: NonNullable<Received<typeof explainedSubject>['ownLimit']>,
+): string {
   const { reason, by, until } = override;
   return `set by ${by}${until === undefined ? '' : ` until ${until}`}: ${reason}`;
 }
