@@ -1,7 +1,6 @@
 /**
- * Runs a check that needs an empty database and a role that can create tables, passed as an extra
- * option after its own: `node dist/load/on-empty-database.js CHECK.mjs …`. Exits with the check's
- * code.
+ * Runs a check on an empty database that its role owns, appending `--database-url-file FILE` to its
+ * arguments: `node dist/load/on-empty-database.js CHECK.mjs …`. Exits with the check's code.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,7 +1,7 @@
 /**
  * Conventional baseline for the audit log: each event is inserted in its own transaction, and the
  * deciding client appends each record under a lock on the head row. Uses `pg` with named statements
- * and the same tables as Halos.
+ * and tables like Halos's.
  */
 import { readFileSync } from 'node:fs';
 import pg from 'pg';

@@ -1,6 +1,6 @@
 /**
  * Models a fleet with device churn, and the valid responses for each device at any time. Pure: the
- * generator reports each request and response with its time.
+ * generator reports each change as it is requested or acknowledged.
  */
 
 import type { HttpResponse } from '../generators/http-connections.js';

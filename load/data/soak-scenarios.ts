@@ -1,4 +1,4 @@
-/** The request mix of the soak profile: short scenarios that together cover the API's streams. */
+/** The request mix of the soak profile: short scenarios for the main parts of the API. */
 import { randomUUID } from 'node:crypto';
 import { DIALECTS } from './decision-dialects.js';
 

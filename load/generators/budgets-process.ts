@@ -1,6 +1,6 @@
 /**
- * Generator process that sends budget holds, usage reports or checks at maximum rate and validates
- * each response. Runs jobs sequentially.
+ * Generator process that sends budget holds, usage reports, checks or shadow jobs at maximum rate
+ * and validates each response.
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { LatencyHistogram } from '../report/statistics.js';
@@ -9,7 +9,7 @@ import { HttpConnections, type HttpResponse } from './http-connections.js';
 import { serveJobs } from './job-process.js';
 import { awaitResponses, nowMs } from './open-loop.js';
 
-/** The budget that all requests are charged to. */
+/** The budget of all requests except shadow jobs. */
 export const BUDGET = 'load';
 
 export interface BudgetsJob {

@@ -121,8 +121,8 @@ const READ_BUFFER = Buffer.alloc(64 * 1024);
 /** Concurrent handshakes. More would only wait in the server's backlog. */
 const OPENING_MAX = 64;
 /**
- * A connection idle for longer is not reused: the server closes it after 10 s, and a request that
- * races with the close is lost. `docs/operations/reverse-proxy.md` requires the same of proxies.
+ * A connection idle for longer is not reused: the server closes it after about 12 s, and a request
+ * that races with the close is lost. Proxies must do likewise: `docs/operations/reverse-proxy.md`.
  */
 const IDLE_MAX_MS = 5_000;
 /** Served requests are removed from the queue in batches of this size, to amortize the cost. */

@@ -1,4 +1,4 @@
-/** Runs a generator as a separate process that receives one job and returns one result. */
+/** Runs a generator as a separate process that returns one result for each job. */
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { endChild, spawnTracked } from '../harness/child-processes.js';
@@ -7,7 +7,7 @@ import { endChild, spawnTracked } from '../harness/child-processes.js';
 const STOP_GRACE_MS = 2_000;
 
 /**
- * A generator has at most one core for all its threads. Garbage collections must be rare and need
+ * A generator may have only one core for all its threads. Garbage collections must be rare and need
  * few helper threads, or received responses wait for them and appear slow.
  */
 const NODE_OPTIONS = ['--min-semi-space-size=32', '--max-semi-space-size=64', '--v8-pool-size=1'];

@@ -42,7 +42,7 @@ export class ConnectionGroup {
       type: 'open',
       url: this.url,
       path: STREAM_PATH,
-      // A token is limited to 100 connections, so each process has its own tokens.
+      // Connections per token are limited, so each process has its own tokens.
       tokens: this.tokens.filter((_, at) => at % this.processes.length === index),
       count: Math.round(each * (index + 1)) - Math.round(each * index),
       ...(since === undefined ? {} : { since }),

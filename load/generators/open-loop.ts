@@ -8,7 +8,7 @@ import { LatencyHistogram } from '../report/statistics.js';
 
 /** Node's timer resolution. Responses that arrive between ticks also trigger due requests. */
 const TICK_MS = 1;
-/** How long to wait for responses after the last request: the server's longest deadline. */
+/** How long to wait for responses after the last request. The server's deadlines are shorter. */
 const LAST_RESPONSES_MS = 8_000;
 const POLL_MS = 5;
 
@@ -57,7 +57,7 @@ export class OpenLoop {
   }
 }
 
-/** Waits until no request is in flight, or the server's longest deadline has passed. */
+/** Waits until no request is in flight, for at most `LAST_RESPONSES_MS`. */
 export async function awaitResponses(inFlight: () => number): Promise<void> {
   const endMs = nowMs() + LAST_RESPONSES_MS;
   while (inFlight() > 0 && nowMs() < endMs) await wait(POLL_MS);

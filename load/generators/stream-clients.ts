@@ -1,4 +1,4 @@
-/** The parent's handle on a simulated gateway process; see `stream-clients-process.ts`. */
+/** Controls a `stream-clients-process.ts` child, and creates gateway tokens and kills. */
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { mapConcurrently, postJson } from '../data/devices.js';

@@ -1,4 +1,4 @@
-/** Tracks every process that a load run starts, so that none outlives the run, however it ends. */
+/** Spawns child processes that cannot outlive a load run, however it ends. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 
 const running = new Set<ChildProcess>();

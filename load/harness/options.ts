@@ -1,4 +1,4 @@
-/** Parses the command line of `npm run load`. Its only side effect is printing help. */
+/** Parses the command line of `npm run load`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { GENERATOR_NAMES, type GeneratorName } from '../generators/generator.js';
 import { PROFILES, type Profile, profileList, profileNamed } from './profile-list.js';

@@ -23,7 +23,7 @@ export interface ProfileEntry {
   readonly streams?: number;
   /** Budget subjects, for profiles that scale their number. */
   readonly subjects?: number;
-  /** Backend, replicas and connections cannot be overridden. */
+  /** Backend, replicas, connections and rounds cannot be overridden. */
   readonly fixed?: true;
 }
 

@@ -14,7 +14,7 @@ export interface RunContext {
   readonly startedAt: string;
   /** Prints a progress message on stderr. */
   readonly progress: (line: string) => void;
-  /** Registers a cleanup step. Steps always run, in reverse order. */
+  /** Registers a cleanup step. Steps run in reverse order, even if the profile throws. */
   readonly onEnd: (stop: () => Promise<void>) => void;
 }
 

@@ -143,7 +143,7 @@ async function read(url: string, path: string, cookie: string, etag?: string): P
   return response.headers.get('etag') ?? '';
 }
 
-/** The ratio of median times, alternating between the fleets. The first call builds the index. */
+/** The ratio of median times, without each fleet's first call, which builds the index. */
 async function pageRatio(few: Fleet, many: Fleet, page: string, samples: number): Promise<number> {
   const times: [number[], number[]] = [[], []];
   for (let sample = 0; sample <= samples; sample += 1) {

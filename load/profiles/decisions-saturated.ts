@@ -1,4 +1,4 @@
-/** Measures decision throughput at saturation, and CPU time per decision. */
+/** Measures decision throughput, latency and CPU time, paced or at saturation. */
 
 import type { DecisionsJob, DecisionsResult } from '../generators/decisions-process.js';
 import { runJob } from '../generators/job-process.js';

@@ -118,7 +118,7 @@ async function commitReports(
   }
 }
 
-/** Seeding is a thousand times faster than a real fleet, and would outrun the snapshots. */
+/** Seeding waits for this, or it would write reports faster than snapshots compact them. */
 function isCompacted(storage: HaloStorage): boolean {
   if (storage.backend !== 'file') return true;
   return readdirSync(storage.dataDir).filter((name) => name.startsWith('log-')).length === 1;

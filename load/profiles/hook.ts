@@ -78,7 +78,7 @@ export async function runHook(options: LoadOptions, context: RunContext): Promis
   });
 }
 
-/** Throws unless the program succeeds. A hook that prints anything has not allowed its call. */
+/** Throws unless the program succeeds. A hook that prints a decision has not allowed its call. */
 async function node(args: string[], input: string, HOME: string): Promise<void> {
   const child = spawnTracked(process.execPath, args, { env: { HOME } });
   let output = '';

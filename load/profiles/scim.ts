@@ -33,7 +33,7 @@ const FEW = 1_000;
 const IMPORTED = 10_000;
 const LARGE_GROUP = 20_000;
 const SMALL_GROUP = 20;
-/** Long, because five actors replay each user's records. */
+/** Long, because startup replays every user's records. */
 const READY_WITHIN_MS = 180_000;
 /** Each client removes and re-adds its own group member. */
 const CLIENTS = 16;

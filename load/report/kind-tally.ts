@@ -1,4 +1,4 @@
-/** Open-loop latencies by request kind, in the form that the generator process sends. */
+/** Latencies by request kind, in the form that the generator process sends. */
 import type { KindMeasured } from './report.js';
 import { LatencyHistogram, type LatencySamples } from './statistics.js';
 

@@ -55,7 +55,7 @@ export interface LoadReport {
   readonly measured: readonly Measured[];
   /** By kind of request, in profiles that send several. */
   readonly kinds?: readonly KindMeasured[];
-  /** Figures that belong to no single server. Names end with the unit of measure. */
+  /** Figures that belong to no single server. A name ends with its unit, if any. */
   readonly facts: Readonly<Record<string, number>>;
   readonly verdicts: readonly Verdict[];
   /** Every mandatory verdict was met, and with `--enforce` every other one. */
@@ -77,7 +77,7 @@ export function verdict(
   return { what, measured, bound, limit, unit, met, mandatory };
 }
 
-/** Checks that apply to every run: no incorrect or missing responses, and Halos's p95. */
+/** Checks for every measured server: no incorrect or missing responses, and Halos's p95. */
 export function mandatoryVerdicts(measured: readonly Measured[]): Verdict[] {
   return measured.flatMap(({ name, answered, wrong, errors, p95Ms }) => [
     verdict(`${name} responses`, answered, ['at least', 1, ''], true),
@@ -136,7 +136,7 @@ export function isOk(verdicts: readonly Verdict[], enforce: boolean): boolean {
   return verdicts.every(({ met, mandatory }) => met || !(mandatory || enforce));
 }
 
-/** The report as lines of at most 100 columns. */
+/** The report as text for a terminal. */
 export function reportText(report: LoadReport): string {
   return [
     ...settingLines(report),

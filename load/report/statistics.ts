@@ -2,7 +2,7 @@
 
 /** Width of a latency bucket: fine enough for a p95 in tenths of a millisecond. */
 const BUCKET_US = 10;
-/** Latencies above 10 s count as 10 s in percentiles: far beyond every deadline of the server. */
+/** Latencies above 10 s count as 10 s in percentiles: beyond every deadline of the server. */
 const BUCKETS_MAX = 1_000_000;
 
 /** A histogram in serializable form: the nonempty buckets and the exact maximum. */

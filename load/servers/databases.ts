@@ -1,4 +1,4 @@
-/** The PostgreSQL of a load run: one server, a database for Halos and one for the baseline. */
+/** The PostgreSQL of a load run: one server, with a database per installation or baseline. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';

@@ -1,4 +1,4 @@
-/** Starts Halos on the run's PostgreSQL, the setup that most profiles need. */
+/** Starts a PostgreSQL server and Halos replicas on it. */
 
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';

@@ -1,4 +1,4 @@
-/** Starts the Halos server under test, one process per replica, each with its own files. */
+/** Starts the Halos server under test, one process per replica. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-/** Runs rounds of scenarios under load, and checks every guarantee after each. */
+/** Runs rounds of scenarios under load, and checks the guarantees. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ export interface ChaosOptions {
   readonly replicas: number;
   /** Each runs once per round, in an order determined by the seed. */
   readonly scenarios: readonly ScenarioName[];
-  /** Called with a line for each scenario. */
+  /** Called with each line of progress. */
   readonly log: (line: string) => void;
 }
 

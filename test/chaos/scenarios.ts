@@ -100,7 +100,7 @@ const stopped: Scenario = async (scenario) => {
   await pause(dice.between(0, 500));
   const { replica } = await stage.leader(lease);
   const delivers = leasesOf(stage, replica).some(([name]) => name === SINK_LEASE);
-  // In both cases, no request is in transit to the sink when the replica is paused.
+  // Pauses during a held delivery or between two, so that no request is in transit to the sink.
   const inMiddle = lease === SINK_LEASE && (await deliveryUnderWay(stage, replica));
   const isQuiet = inMiddle || !delivers || (await betweenDeliveries(stage, replica));
   const held = leasesOf(stage, replica);

@@ -23,7 +23,7 @@ const LEADER_WITHIN_MS = 10_000;
 export class FaultNotInjected extends Error {}
 
 export class Stage {
-  /** Replica names by process ID (`replica` in the status), including exited processes. */
+  /** Replica names by replica ID (`replica` in the status), including exited processes. */
   private readonly names = new Map<string, string>();
   readonly continued: Continued[] = [];
   readonly stalls = new StallMeter();
@@ -70,7 +70,7 @@ export class Stage {
     }
   }
 
-  /** A holder ID is the process ID, a period, and a candidacy number. */
+  /** A holder ID is the replica ID, a period, and a candidacy number. */
   replicaOf = (holder: string): string | undefined =>
     this.names.get(holder.slice(0, holder.lastIndexOf('.')));
 
@@ -81,7 +81,7 @@ export class Stage {
       const held = this.watcher.last?.leases.get(lease);
       const name = held === undefined ? undefined : this.replicaOf(held.holder);
       const replica = this.site.replicas.find((one) => one.name === name);
-      // A lease that is about to be renewed shows up in a later sample.
+      // If the lease has expired, a later sample shows its next holder.
       if (held !== undefined && held.remainingMs > 0 && replica !== undefined) {
         found = { replica, held };
       }

@@ -1,6 +1,6 @@
 /**
- * Every acknowledged write is visible on every replica. Sends writes of every kind to random
- * replicas, and reads each one back after the round.
+ * Every acknowledged write is visible on every replica. Writes devices, kills, gateways and
+ * decisions on random replicas, and reads them back after the round.
  */
 import type { HaloResponse } from '../fixtures/programs/halo-server.js';
 import type { Dice } from '../simulation/dice.js';

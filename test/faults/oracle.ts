@@ -38,7 +38,7 @@ export interface Violation {
   readonly isLate: boolean;
 }
 
-/** The only valid statuses, under any fault. */
+/** The only valid statuses under any fault, except for OAuth's 400. */
 const STATUSES = new Set([200, 201, 401, 403, 429, 503]);
 /** Writes have the longest deadline, 6 s, and a commit attempt may run past it. */
 const ANSWER_MAX_MS = 12_000;

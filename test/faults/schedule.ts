@@ -17,7 +17,7 @@ export interface Round {
   readonly strikes: readonly ScheduledFault[];
 }
 
-/** The probability that a round has two concurrent faults. */
+/** The probability of a second fault, which is dropped if it has the first one's target. */
 const TWO_AT_ONCE = 0.3;
 /** Longer than every request deadline except a mutation's, and short enough for 200 rounds. */
 const HOLD_MAX_MS = 3_000;

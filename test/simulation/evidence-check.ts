@@ -1,6 +1,6 @@
 /**
  * Checks that commits and audit events match: each change has its event in the same unit of work,
- * and each event has its change. Shares no code with the event producers.
+ * and each event has its change. Expected events are derived from the stored data.
  */
 
 import { generateKeyPairSync } from 'node:crypto';

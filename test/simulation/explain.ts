@@ -129,7 +129,7 @@ class Search<State> {
     return { state, first, nowMs };
   }
 
-  /** Steps that began before any remaining step ended, with non-optional ones first. */
+  /** Steps that began by the earliest end of a remaining non-optional step, in rank order. */
   private candidates({ first, nowMs }: SearchPosition<State>): number[] {
     const found: number[] = [];
     let firstEndMs = Number.POSITIVE_INFINITY;

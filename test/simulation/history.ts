@@ -33,7 +33,7 @@ const UNKNOWN_OUTCOME = new Set(['outcome_unknown', 'connection_lost']);
 /** An authentication that fails with these may still have confirmed the device's first use. */
 const FAILED_READ = new Set([...UNKNOWN_OUTCOME, 'stale', 'deadline_exceeded', 'actor_restarted']);
 
-/** Calls without observable effects. */
+/** Reads that cannot change a device. */
 const READS = new Set<ClientRequest['kind']>(['get', 'list', 'killList', 'fail', 'useToken']);
 
 /** The error codes that reject the request itself, by kind of call. */

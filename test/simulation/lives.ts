@@ -24,11 +24,11 @@ const RETRIED = new Set([
 const TRIES_MAX = 5;
 /** Attempts for the calls that start a lifecycle. */
 const FIRST_TRIES_MAX = 25;
-/** Rounds of use per device, which keeps a run to hundreds of calls. */
+/** Rounds of use per client, which keeps a run to hundreds of calls. */
 const ROUNDS_MAX = 30;
 const CROWDED_ROUNDS_MAX = 70;
 
-/** Gateway authentications per device in a crowded run. */
+/** Gateway authentications per device and replica in a crowded run. */
 const AUTHENTICATIONS_MAX = 100;
 
 /** Relative weights of the actions on a device. */

@@ -15,7 +15,7 @@ const SETTLED_WITHIN_MS = 10_000;
 /** A page small enough for the devices of a run to need several. */
 const PAGE_LIMIT = 3;
 
-/** Waits for recovery, exercises every operation once, and compares all observable state. */
+/** Waits for recovery, runs a new device's lifecycle on each replica, and compares their state. */
 export async function checkQuiet(world: World, lives: readonly Life[]): Promise<void> {
   await world.clock.runUntil(() => world.pendingCount === 0, RECOVERY_MS);
   await world.clock.advance(RECOVERY_MS);

@@ -38,7 +38,7 @@ export interface StoreFaults {
   readonly refuseChance: number;
   /** Decided, but the connection breaks before the commit: `store_unavailable`. */
   readonly breakChance: number;
-  /** The operation succeeds, but its response is lost: `outcome_unknown`. */
+  /** The operation succeeds, but its response is lost: `outcome_unknown` for a commit. */
   readonly loseChance: number;
   /** The process is paused while a storage response is in transit. */
   readonly pauseAfterChance: number;
