@@ -17,7 +17,7 @@ import { TextError } from '../runtime/text/decode-text.js';
 import { parseTokens } from '../runtime/text/secret-lines.js';
 import { type Clock, repeat } from '../runtime/time/clock.js';
 
-/** A removed token works for at most this long; one small read a second costs nothing. */
+/** A valid change takes effect within this time; one small read a second costs nothing. */
 export const ADMIN_TOKENS_POLL_MS = 1_000;
 /** 32 characters of base62 carry 190 bits; anything shorter invites a chosen password. */
 const TOKEN_LENGTH_MIN = 32;

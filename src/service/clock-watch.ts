@@ -1,6 +1,6 @@
 /**
- * Detects skew between the system clock and the database clock. No decision depends on the system
- * clock, but skew is misleading when comparing the logs of two replicas.
+ * Detects skew between the system clock and the database clock. Leases and most expirations use the
+ * database clock, but skew is misleading when comparing the logs of two replicas.
  */
 
 import { FaultSeries } from '../runtime/log/fault-series.js';

@@ -1,6 +1,6 @@
 /**
  * One call to a candidate, bounded in time and size and canceled immediately on abort. It never
- * rejects, and its result never contains the candidate's API key.
+ * rejects, and masks the candidate's API key in the provider's errors.
  */
 import type { Clock } from '../runtime/time/clock.js';
 import type { CandidateRequest } from './candidate-request.js';

@@ -1,6 +1,6 @@
 /**
  * The `--config-file`: candidates, their prices and the spending limit. YAML, and therefore also
- * JSON. Amounts are in microusd; inline prices are per million tokens.
+ * JSON. Numeric amounts are in microusd; inline prices are per million tokens.
  */
 import { dirname, resolve } from 'node:path';
 import {

@@ -71,7 +71,7 @@ export async function* exportedLines(store: Store, wanted?: PairFilter): AsyncGe
   yield* await linesOf(ids);
 }
 
-/** An export line: the encrypted pair, with the ID that is needed to decrypt it. */
+/** An export line: the pair as stored, with the ID that is needed to decrypt it. */
 export function lineOf(id: string, pair: Sealed): string {
   return `${JSON.stringify({ id, ...pair })}\n`;
 }

@@ -129,7 +129,7 @@ export class Worker {
     return this.queuedBytes === 0 || this.queuedBytes + bytes <= queuedBytesMax;
   }
 
-  /** Resolves when all calls are settled. Calls still in flight after `withinMs` are aborted. */
+  /** Waits up to `withinMs` for calls to settle, then aborts the rest and waits briefly more. */
   async stop(withinMs: number): Promise<void> {
     this.isStopping = true;
     await this.settledWithin(withinMs);

@@ -1,5 +1,5 @@
 /**
- * The versioned envelope around all stored data. A release reads `FORMAT_NEWEST` and the previous
+ * The versioned envelope around journal records. A release reads `FORMAT_NEWEST` and the previous
  * format, and writes the one that storage specifies (`halo_store.write_format`), so that old and
  * new releases can run side by side in a rolling upgrade.
  *
@@ -10,7 +10,7 @@
 import { StoreError } from './store-error.js';
 
 export const FORMAT_NEWEST = 2;
-/** The oldest format that it reads, which is the one that the previous release writes. */
+/** The oldest format that this release reads: the one that the previous release writes. */
 export const FORMAT_OLDEST = FORMAT_NEWEST - 1;
 
 export type Format = 1 | 2;

@@ -71,7 +71,7 @@ export interface Hints {
 }
 
 /**
- * Starts listening. Returns undefined without PostgreSQL and a connection that bypasses any pooler.
+ * Starts listening. Returns undefined for the file backend, or a pooler without a direct URL.
  * `onHint` receives the stream, or undefined if any may have changed. Uses one connection in
  * addition to the store's share.
  */

@@ -1,7 +1,7 @@
 /**
  * The storage interface. `file/`, `postgres/` and the tests' model implement it and pass the same
  * contract suite (test/storage/contract.ts). Bodies and values are opaque strings: the package that
- * owns a type encodes it in the envelope from `envelope.ts`.
+ * owns a journal record encodes it in the envelope from `envelope.ts`.
  */
 import type { Fence, LeaseRow } from '../runtime/leases/lease.js';
 import type { CallStore } from './call-store.js';
@@ -269,13 +269,13 @@ export interface Store {
    */
   revisionOf?(position: Position): SharedRevision | undefined;
   /**
-   * Locks, reads, calls `decide`, writes and commits. After a conflict on an `add` or a new row, it
-   * starts over, for at most `COMMIT_ATTEMPTS_MAX` attempts. An error from `decide` is rethrown
-   * after a rollback.
+   * Locks, reads, calls `decide`, writes and commits. After a deadlock, or a conflict on an `add`
+   * or a new row, it starts over, for at most `COMMIT_ATTEMPTS_MAX` attempts. An error from
+   * `decide` is rethrown after a rollback.
    *
    * Fails with `outcome_unknown` if the commit's response was lost. With `store_unavailable`,
    * `history_changed`, `fenced` or `write_refused`, nothing was written; after `write_refused`, a
-   * part of the changes may succeed.
+   * subset of the changes may succeed if retried alone.
    */
   commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed>;
   readonly kv: KeyValue;

@@ -53,11 +53,11 @@ export interface VerificationResult {
    * pinned checkpoint. Otherwise the log is only known to be self-consistent.
    */
   readonly isPinned: boolean;
-  /** The number of records before the finding, or the total if there is none. */
+  /** The number of records; if `tampered` or `unreadable`, only those before the finding. */
   readonly records: number;
   /** The log's ID, if its genesis or a checkpoint provides it. */
   readonly chain?: string;
-  /** The last record that was verified. */
+  /** The last record; absent if `tampered` or `unreadable`. */
   readonly head?: { readonly seq: number; readonly hash: string };
   /** For a database, the events still in the outbox, whose authenticity is not verified. */
   readonly pending?: number;

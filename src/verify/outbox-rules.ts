@@ -1,7 +1,7 @@
 /**
- * The outbox checks that do not need its MAC key: no writer's numbers have a gap, and no row
- * duplicates another's ref. A row's authenticity is checked when it is appended to the log
- * (`docs/reference/audit-format.md`).
+ * The outbox checks that do not need its MAC key: no writer's numbers have a gap, and each
+ * row's ref matches its event and is not in the log yet. A row's authenticity is checked when it is
+ * appended (`docs/reference/audit-format.md`).
  */
 import { REF_PATTERN } from '../audit-format/format.js';
 import { displayValue, type Finding } from './findings.js';

@@ -16,7 +16,7 @@ export interface SignatureBatch {
   readonly count: number;
 }
 
-/** Returns the index of the first invalid signature, or −1. Runs on a CPU pool. */
+/** Returns the index of the first invalid signature, or −1. */
 export function firstBadSignature({ publicKey, claims, count }: SignatureBatch): number {
   const key = publicKeyObject(publicKey);
   for (let index = 0; index < count; index += 1) {

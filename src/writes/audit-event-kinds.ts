@@ -1,5 +1,5 @@
 /**
- * Audit event kinds for administrative actions: their names, originators and data. Each module
+ * Audit event kinds for actions and decisions: their names, originators and data. Each module
  * defines its kinds in its own `audit-events.ts`. A test checks that the table in
  * `docs/reference/audit-events.md` matches. A kind and its fields are permanent, because audit logs
  * contain them. A field that does not apply is null, never absent.

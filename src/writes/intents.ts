@@ -2,7 +2,7 @@
  * A leader's side effects. Immediately before each one, its intent is written under the term's
  * fencing token, so a deposed leader cannot start one: the write is rejected and nothing happens.
  * An effect that may already have run (in an earlier term, or in this one before a crash) is looked
- * up first, and repeated only if its outcome is unknown. Delivery is at least once, and receivers
+ * up first, and repeated unless it is known to be done. Delivery is at least once, and receivers
  * deduplicate by key.
  *
  * One gap remains: a leader that is suspended between its last term check and the effect performs
@@ -56,7 +56,7 @@ export function intentKey(key: string): DocumentKey {
 /**
  * Performs an effect under a term. Rejects with `fenced` if storage finds that the term has ended,
  * which should end the leader's task (see `TermWork`), or with `term_over` if this process knew
- * first. After `effect_unknown`, or an error from the effect or storage, it can be retried.
+ * first. After an error from the effect or storage, it can be retried.
  */
 export async function performFenced(
   { store, effects }: IntentEnvironment,

@@ -16,7 +16,7 @@ export const DATABASE_CODES = [
   'schema_ahead',
   /** A migration or import could not get its table locks. */
   'tables_in_use',
-  /** The migration files are incomplete: the installation is damaged. */
+  /** A migration failed, or the migration files are damaged. */
   'migration_invalid',
   /** A running replica cannot read the newest format yet: replace it first. */
   'replica_too_old',
@@ -116,7 +116,7 @@ const POOLER_MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/no such (user|database)|password|auth/, 'the pooler rejected the role in the URL'],
 ];
 
-/** SQLSTATE classes for bad data, including an oversized key. A part of the batch may succeed. */
+/** SQLSTATE classes for bad data, including an oversized key. Retrying a subset may succeed. */
 const DATA_CLASSES = new Set(['21', '22', '23', '44', '54']);
 /** The schema is not what this release expects. */
 const SCHEMA_CLASS = '42';

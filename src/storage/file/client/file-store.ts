@@ -42,7 +42,7 @@ import { StorageCalls } from './storage-calls.js';
 const REPLAY_PAGE_RECORDS = 500;
 /** Records buffered from one pass over the files for later catch-up pages: about 50 MB. */
 const BACKLOG_RECORDS_MAX = 100_000;
-/** How often a unit of work catches up from the files and retries its lock before it fails. */
+/** How many times a unit of work catches up from the files and relocks before it fails. */
 const BEHIND_ATTEMPTS_MAX = 8;
 
 const NOTHING: readonly StoredRecord[] = [];

@@ -1,5 +1,5 @@
 /**
- * An actor thread's calls to the storage thread: numbered requests with one response each. When the
+ * One thread's calls to the storage thread: numbered requests with one response each. When the
  * port closes because either thread died, all pending calls reject.
  */
 import type { MessagePort } from 'node:worker_threads';
@@ -77,7 +77,7 @@ export class StorageCalls {
 
   /**
    * Pending calls other than writes reject immediately with `store_unavailable`. Writes in flight
-   * are awaited, so that their outcome is known. Idempotent.
+   * are awaited for up to `CLOSE_WAIT_MAX_MS`, so that their outcome is known. Idempotent.
    */
   close(): Promise<void> {
     this.closing ??= this.drain();

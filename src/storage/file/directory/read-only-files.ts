@@ -3,7 +3,7 @@ import type { FileSystem } from './file-system.js';
 
 const nothing = (): void => undefined;
 
-/** Reads pass through. Writes do nothing but report success, so startup repairs are skipped. */
+/** `create` throws. Other writes only report success, so startup repairs are skipped. */
 export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
   return {
     ...fileSystem,

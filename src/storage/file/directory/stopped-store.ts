@@ -1,6 +1,6 @@
 /**
  * Reads a stopped server's data directory for copying. It loads by the same rules as server startup
- * but changes nothing: whatever startup would repair is skipped and reported. Memory use is
+ * but changes nothing: repairs are skipped, and partial writes are reported. Memory use is
  * constant, regardless of data size.
  */
 import { CodedError } from '../../../runtime/failure.js';

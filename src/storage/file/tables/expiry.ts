@@ -1,5 +1,5 @@
-/** Milliseconds since the Unix epoch; null if the row never expires. */
 export interface Expiring {
+  /** Milliseconds since the Unix epoch; null if the row never expires. */
   readonly expiresAtMs: number | null;
 }
 

@@ -62,7 +62,7 @@ const WAITING_WRITES_MAX = 20_000;
 const ROW_WAIT_MAX_MS = 3_000;
 const BATCH_BYTES = 8;
 
-/** The in-memory copy of the durable state. It changes only after a sync. */
+/** The in-memory copy of the durable state. Commits reach it only after a sync. */
 export interface CommitState {
   readonly tables: Tables;
   readonly heads: HeadsWriter;

@@ -1,14 +1,14 @@
 /**
  * The outbox: an audit event becomes durable in the same commit as the change it records. Each row
- * carries a MAC over its text and position (a writer and a number), so an inserted, modified, moved
- * or deleted row is detected when it is appended to the log.
+ * carries a MAC over its text and position (a writer and a number), so an inserted, modified or
+ * moved row, or a gap before it, is detected when it is appended to the log.
  *
  * A writer belongs to one open transaction at a time, so its numbers have no gaps: a rollback
  * releases them, and after an unknown outcome the writer is never reused.
  *
  * A writer is not reused after a restore either. A database restored while this process runs has
  * lost numbers that the writer remembers, and a row after a gap would never be appended. The
- * statement itself rejects the first write after a restore (`isOutboxLoss`), because the epoch is
+ * insert itself rejects the first write after a restore (`isOutboxLoss`), because the epoch is
  * replaced only once the restore is detected.
  */
 import type { Random } from '../../../runtime/random.js';

@@ -101,7 +101,7 @@ const BOUNDS = [
 ];
 /** The same settings per transaction, since a pooler does not preserve session settings. */
 export const SET_FOR_STATEMENTS = setLocal([...STATEMENT_SETTINGS, ...BOUNDS]);
-/** The server drops a client that vanished without closing its connection after ten seconds. */
+/** After ten seconds, the server drops a client that vanished without closing its connection. */
 const NETWORK_SETTINGS = [
   'tcp_keepalives_idle=5',
   'tcp_keepalives_interval=1',
@@ -131,7 +131,7 @@ export function directConfig(
 }
 
 /**
- * The complete pg configuration; only the password file comes from pg's environment. Throws
+ * The pg configuration; pg takes an absent password or `options` from its environment. Throws
  * `database_tls_required` for a remote host without `sslmode=verify-full`, unless `insecureTls` is
  * set, and `database_url_invalid` for a malformed URL.
  */

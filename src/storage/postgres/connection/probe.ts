@@ -1,6 +1,6 @@
 /**
- * Checks that the database is writable, as a client would: over a connection that is reopened about
- * once a second, so that a full server, a changed password, a standby or a hung network all fail
+ * Checks that the database is writable, as a client would: over a connection that is reopened every
+ * 1.5 seconds, so that a full server, a changed password, a standby or a hung network all fail
  * the check. It writes the replica's row, which `migrate --finish` uses to find live replicas.
  *
  * Each connection serves several pings, because opening one costs the server 13 to 17 ms of CPU:

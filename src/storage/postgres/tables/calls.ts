@@ -187,7 +187,7 @@ export class CallTables implements CallStore {
     return this.pruneBefore !== undefined;
   }
 
-  /** Not prepared, so that each plan suits its values. */
+  /** Not prepared, because the text varies with the query. */
   private read(query: string, { all }: Values): Promise<Row[]> {
     return this.connections.read({ name: '', text: query }, all);
   }
