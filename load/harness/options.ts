@@ -148,7 +148,7 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
   const entry = profileNamed(profile);
   const chosen = [raw.backend, raw.replicas, raw.connections, raw.rounds];
   if (entry?.fixed && chosen.some((value) => value !== undefined)) {
-    return `${profile} has a fixed setup: omit backend, replicas and connections`;
+    return `${profile} has a fixed setup: omit backend, replicas, connections and rounds`;
   }
   if (entry?.streams === undefined && raw.streams !== undefined)
     return `${profile} does not support --streams`;

@@ -111,6 +111,8 @@ function decrypt(keyring: Keyring, label: string, encrypted: string): string | u
   const [nonce, tag, data] = parts.map((part) => Buffer.from(part, 'base64url'));
   const key = keyring.find(id);
   if (!key || !nonce || !tag || !data) return undefined;
-  const decipher = createDecipheriv('aes-256-gcm', key.derive(label), nonce).setAuthTag(tag);
+  const options = { authTagLength: 16 };
+  const decipher = createDecipheriv('aes-256-gcm', key.derive(label), nonce, options);
+  decipher.setAuthTag(tag);
   return Buffer.concat([decipher.update(data), decipher.final()]).toString();
 }

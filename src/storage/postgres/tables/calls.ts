@@ -203,8 +203,11 @@ function newest(columns: string, query: CallQuery, values: Values): string {
   }
   for (const name of CALL_FILTERS) {
     const value = filter[name];
-    if (name === 'outcome' && value === FAILED) conditions.push(`outcome <> 'ok'`);
-    else if (value !== undefined) conditions.push(`${columnOf(name)} = ${values.of(value)}`);
+    if (value === undefined) continue;
+    // Plans are generic, so the indexes of failed calls apply only if the text has their condition.
+    if (name === 'outcome' && value !== 'ok') conditions.push(`outcome <> 'ok'`);
+    if (name !== 'outcome' || value !== FAILED)
+      conditions.push(`${columnOf(name)} = ${values.of(value)}`);
   }
   return `
     SELECT ${columns} FROM halo_calls WHERE ${conditions.join(' AND ')}
