@@ -6,7 +6,7 @@ const MIB = 1024 * 1024;
 export const LIMITS = {
   /** The largest request that providers accept. */
   bodyBytes: 32 * MIB,
-  /** All requests and unstreamed responses in memory. */
+  /** Bodies in memory. Unstreamed model responses count, but are not rejected for it. */
   bufferedBytes: 512 * MIB,
   /** An event can carry a generated image, or repeat a whole response. */
   eventBytes: 32 * MIB,

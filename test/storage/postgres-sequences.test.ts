@@ -1,4 +1,4 @@
-/** IDs do not depend on sequences, which may be tuned, reset, or omitted when rows are copied. */
+/** Journal IDs and the order of audit events survive sequences that are tuned, reset or lost. */
 import t, { type Test } from 'tap';
 import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';

@@ -18,7 +18,7 @@ export const currentHeaders = {
   xForwardedFor: '',
 };
 
-/** One pass costs less than three lookups, and detects a repeated `Authorization`. */
+/** One pass costs less than a lookup per header, and detects a repeated `Authorization`. */
 function noteHeader(name: string, value: string): void {
   switch (name.length) {
     case 13:
@@ -57,7 +57,7 @@ function noteHeader(name: string, value: string): void {
   }
 }
 
-/** Joins repeated headers into one list, without an empty element that would count as a hop. */
+/** Joins repeated headers into one list, without a leading separator that would add a hop. */
 function joined(before: string, separator: string, value: string): string {
   return before === '' ? value : before + separator + value;
 }

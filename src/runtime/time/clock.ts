@@ -1,7 +1,7 @@
 /**
  * The clock abstraction, through which the server reads the time and sets timers. A simulation
- * injects another `Clock`. Durations use the monotonic clock; leases and expirations use the
- * storage clock, which is never read here.
+ * injects another `Clock`. Durations use the monotonic clock. Leases and most stored expirations
+ * use the storage clock, which is never read here.
  */
 import { performance } from 'node:perf_hooks';
 

@@ -33,7 +33,10 @@ const FIND: Statement = {
 
 export type Order = 'ASC' | 'DESC';
 
-/** Index: the primary key. A value's length is stored with it, so omitted records are not read. */
+/**
+ * Index: the primary key. `octet_length` reads only a value's header, so large records beyond the
+ * byte limit are not fetched.
+ */
 export function paged(name: string, which: string, limit: string, order: Order): Statement {
   return {
     name: `${name}_${order.toLowerCase()}`,

@@ -21,7 +21,7 @@ export interface InFlight {
 /** A timeout fires up to two periods late; in return, the timer wakes only eight times a second. */
 const CHECK_PERIOD_MS = 125;
 
-/** One per store. It keeps no timer while nothing is in flight. */
+/** One per store. Its timer stops at the first check that finds nothing in flight. */
 export class QueryTimeout {
   private readonly inFlight = new Set<InFlight>();
   private timer: Timer | undefined;
