@@ -1,4 +1,4 @@
-/** The pure parts of the HTTP layer: names, addresses, traces, ETags and JSON. */
+/** Unit tests of small HTTP components, such as addresses, traces, ETags and JSON. */
 import fc from 'fast-check';
 import t from 'tap';
 import { digestOf } from '../../src/credentials/secrets.js';

@@ -1,6 +1,6 @@
 /**
- * The library's own handling of malformed HTTP. It may reject, close or hang, but the process
- * survives, a hanging connection closes within the idle timeout, and nothing reaches an actor.
+ * Malformed, split and pipelined requests. The library may reject a malformed one, close or hang,
+ * but the process survives, the connection closes in time, and no actor is called.
  */
 import { connect } from 'node:net';
 import t from 'tap';

@@ -17,7 +17,7 @@ const WINDOW_MS = 500;
 const OUTAGE_MS = 2_000;
 const AUTHENTICATIONS = '/api/v1/auth/device';
 const CLIENTS_OF_EACH = 16;
-/** Each list request runs its own query, so together they exceed the connection limit. */
+/** Lists query the database, so together they fill the connection pool. */
 const LISTS = '/api/v1/devices';
 const LISTERS_OF_EACH = 12;
 const CONNECTIONS_MAX = 8;
@@ -27,7 +27,7 @@ class Load {
   readonly statuses = new Map<string, number>();
   /** Responses with status 200 since the window began. */
   allowed = 0;
-  /** The servers that allowed a request since then. */
+  /** The URLs that returned 200 since then. */
   readonly served = new Set<string>();
   /** All responses since then. */
   answered = 0;

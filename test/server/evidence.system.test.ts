@@ -69,7 +69,7 @@ async function onPostgres(t: Test): Promise<Site> {
   };
 }
 
-/** Performs every action over HTTP. Returns the issued secrets, none of which may be stored. */
+/** Performs the actions in `KINDS`. Returns the issued secrets, none of which may be stored. */
 async function act(a: HaloServer, b: HaloServer, reason: string): Promise<string[]> {
   const ok = async (server: HaloServer, method: string, path: string, body?: unknown) => {
     const answer = await server.admin(method, path, body);

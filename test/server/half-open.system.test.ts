@@ -4,7 +4,7 @@ import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { proxyOf } from '../fixtures/programs/push-cluster.js';
 
-/** The documented bound. */
+/** A write on such a connection waits for up to 9 s (docs/reference/limits.md). */
 const NOTICED_WITHIN_MS = 10_000;
 
 t.test('half-open connections are noticed and replaced within ten seconds', async (t) => {

@@ -1,4 +1,4 @@
-/** The last log lines of a shutdown, and repeated signals. */
+/** How a server exits: its last log lines, repeated signals, and a hung HTTP thread. */
 import { mkdtempSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';

@@ -50,7 +50,7 @@ async function listThenAuthenticate(server: HaloServer, credential: string): Pro
   return status === 200 ? server.authenticate(credential) : json.code;
 }
 
-/** Sends requests until a thread has died and been replaced. Returns the other results seen. */
+/** Sends requests until a thread has died and been replaced. Returns the failures seen. */
 async function untilReplaced({ server, ask }: Faulty): Promise<string[]> {
   const results = new Set<string>();
   await eventually(

@@ -116,7 +116,7 @@ for (const pooled of [false, true]) {
   );
 }
 
-/** Every store method that reads rows, for use on a populated store. */
+/** Store calls that read rows, for use on a populated store. */
 const READS: Record<string, (store: PostgresStore, view: View) => Promise<unknown>> = {
   catchUp: (store, { position }) => Promise.resolve(store.catchUp(position)),
   replay: (store) => store.replay(['a'], () => undefined),

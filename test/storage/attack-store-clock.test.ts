@@ -1,4 +1,4 @@
-/** Kills stay enforced when an incorrect storage clock is corrected. */
+/** Kills and credentials expire correctly when the storage clock moves back. */
 import t from 'tap';
 import { killListActor } from '../../src/actors/control/kill-list/actor.js';
 import { killList } from '../../src/actors/control/kill-list/contract.js';

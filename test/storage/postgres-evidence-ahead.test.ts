@@ -12,13 +12,13 @@ const LIMIT = 3;
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 
 interface Draining extends EvidenceDatabase {
-  /** A store that has drained first, and has linked the next batch in advance. */
+  /** A store that has drained the first batch and linked the next in advance. */
   readonly ahead: PostgresStore;
   /** The event names of each batch that its linker has received. */
   readonly linked: string[];
 }
 
-/** Queues nine events in three batches, and chains the first batch. */
+/** Queues three batches of events, and chains the first. */
 async function open(t: Test): Promise<Draining> {
   const one = openEvidence(t, await cluster.database());
   const linked: string[] = [];

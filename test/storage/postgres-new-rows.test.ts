@@ -62,7 +62,7 @@ t.test('a unit of work yields to a transaction that would deadlock with it', asy
 
 t.test('a unit of work retries after a deadlock while locking', async (t) => {
   const { other, seen, add, stored } = await open(t);
-  // Which side of a real deadlock PostgreSQL ends depends on timing.
+  // Simulated, because the victim of a real deadlock depends on timing.
   await other.query(`
     CREATE SEQUENCE tries;
     CREATE FUNCTION deadlock_once() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$

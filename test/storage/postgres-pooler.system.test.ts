@@ -1,4 +1,4 @@
-/** Risks of a pooler in transaction mode: leaked session state and partial transactions. */
+/** Risks of a pooler in transaction mode, such as leaked session state and partial writes. */
 import pg from 'pg';
 import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';

@@ -226,7 +226,7 @@ t.test('a ping times out even between two connections', async (t) => {
   const probe = new PostgresProbe({ url: proxy.urlOf(database.url), replica: 'two', clock });
   await probe.ping();
   const pinged = probe.ping();
-  // As in a paused process: no timer remains to end a wait on another connection.
+  // All timers fire, as after a pause, so none remains to end a wait on the next connection.
   for (const due of timers) due();
   await t.rejects(pinged, { code: 'store_unavailable', message: /did not respond within/ });
   await recovers(probe);

@@ -1,4 +1,4 @@
-/** Each administrative action is recorded with its change, on every backend. */
+/** Each action in `ACT_CASES` is recorded with its change, on every backend. */
 import t, { type Test } from 'tap';
 import type { AuditEventKindName } from '../../src/writes/audit-event-kinds.js';
 import { AUDIT_EVENT_KINDS } from '../fixtures/audit/event-kinds.js';

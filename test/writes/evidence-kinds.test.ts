@@ -141,7 +141,7 @@ const TESTED_ELSEWHERE = new Set([
   'sessions',
   'requests',
 ]);
-/** Covers every actor. A missing write is a compile error, and a missing actor fails a test. */
+/** A missing actor fails a test. A missing write is a compile error only in the tables above. */
 const WRITES: Readonly<Record<string, Readonly<Record<string, Evidence>>>> = {
   devices: DEVICES,
   directory: DIRECTORY,

@@ -99,7 +99,7 @@ t.test('leaders paused during effects keep the guarantees, in seeded rounds', as
   t.ok(terms > ROUNDS * 2, `${terms} terms`);
 });
 
-/** One store, one term, and effects that the test controls. */
+/** A store and one term, which the test can end. */
 async function oneTerm(): Promise<{
   store: ModelStore;
   leases: ModelLeases;

@@ -185,7 +185,7 @@ function registerUnits(backend: ContractBackend): void {
   });
 }
 
-/** Only for backends with an outbox. Others append immediately, and `pending` is always 0. */
+/** Backends without an outbox append immediately, so their `pending` is always 0. */
 function registerOutbox(backend: ContractBackend): void {
   const { name } = backend;
 

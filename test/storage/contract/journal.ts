@@ -4,7 +4,7 @@ import { CATCH_UP_PAGE_MAX, type StoredRecord } from '../../../src/storage/store
 import type { ContractBackend } from '../contract.js';
 import { body, keyed, storeTimeMs, unkeyed, View } from './view.js';
 
-/** Written in several commits, so that a page boundary falls inside one. */
+/** Written in several commits. */
 const RECORDS_OVER_A_PAGE = CATCH_UP_PAGE_MAX + 2_500;
 const COMMIT_RECORDS = 2_500;
 

@@ -11,7 +11,7 @@ import type {
 } from '../../../src/storage/store.js';
 import type { ContractStore } from '../contract.js';
 
-/** Bound on any wait in the suite; a store that needs longer fails the test. */
+/** How long `pass` waits for the storage clock before it fails the test. */
 export const WAIT_MAX_MS = 20_000;
 /** A TTL long enough for a test to see the row before it expires, even on a busy machine. */
 export const LIFE_MS = 2_000;
