@@ -121,7 +121,7 @@ const all = readdirSync(sources, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
   .map((name) => name.replace(/\.ts$/, '.js'))
   .sort();
-// Otherwise a renamed file would silently lose its run on the portable front end.
+// A renamed file must not silently drop out of these lists.
 const unknown = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...ON_BOTH_FRONTS].filter(
   (name) => !all.includes(name),
 );

@@ -1,4 +1,4 @@
-/** `halo-server import` rejects these with exit code 3, changing neither database nor files. */
+/** `halo-server import` rejects unusable data, databases and options without changing anything. */
 import { createHash } from 'node:crypto';
 import {
   appendFileSync,
@@ -44,7 +44,7 @@ function copyOf(t: Test): string {
   return copy;
 }
 
-/** A hash of the directory's file names, sizes and contents. */
+/** A hash of the directory's file names and contents. */
 function fingerprint(dataDir: string): string {
   const sum = createHash('sha256');
   for (const name of readdirSync(dataDir, { recursive: true }).map(String).sort()) {
@@ -189,7 +189,7 @@ t.test('any corrupted byte is rejected', async (t) => {
   for (let flip = 0; flip < 200; flip += 1) {
     const path = files[flip % files.length] ?? '';
     const bytes = readFileSync(path);
-    // The last line feed of the newest segment is repaired from the log, as at a server's start.
+    // Spares the last byte: the newest segment's final line feed is repaired from the log.
     const at = below(bytes.length - 1);
     const changed = Buffer.from(bytes);
     changed[at] = (changed[at] ?? 0) ^ (1 << below(8));

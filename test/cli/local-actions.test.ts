@@ -44,7 +44,7 @@ t.test('commands in ordinary spellings get the expected decisions', async (t) =>
 t.test('adding a command to a list or pipeline never weakens the result', async (t) => {
   const seed = Number(process.env['SEED'] ?? 20_240_611);
   t.comment(`seed ${seed}`);
-  // These cannot be followed by an operator on the same line.
+  // Omits the commands that an operator cannot join to others.
   const all = Object.values(COMMANDS)
     .flat()
     .filter((one) => !/^[#!]|&$|EOF$|unterminated/.test(one));

@@ -1,4 +1,4 @@
-/** The output and exit codes of `halo-server migrate` on a real database. */
+/** The output and exit codes of `halo-server migrate` on a real database or data directory. */
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';

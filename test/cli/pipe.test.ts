@@ -1,4 +1,4 @@
-/** Commands whose output pipe is closed, as in `halo devices list | head -1`. */
+/** Commands whose output goes to a closed pipe, as with `| head -1`, or to a full disk. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Hand-edited secret and key files are read in any common encoding. */
+/** Hand-edited secret and key files are read in any common encoding, and mistakes are named. */
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -91,7 +91,7 @@ t.test('halo-gateway routes each unit to the published arm', async (t) => {
   t.teardown(() => gateway.stop(0));
   await eventually(() => gateway.releases?.variant('summarizer', 'ann') !== undefined, 30_000);
   for (const { unit, arm } of vectors.filter((one) => idOf(one) === 'summarizer')) {
-    // `fetch` sends each character of a header as one byte. Only the candidate's provider fails.
+    // `fetch` sends headers as Latin-1, so this sends UTF-8. Only the candidate's provider fails.
     const status = await callModel(Buffer.from(unit).toString('latin1'));
     t.equal(status === 200 ? 'current' : 'candidate', arm, unit);
   }

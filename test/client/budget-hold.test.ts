@@ -1,4 +1,4 @@
-/** Budget holds in the SDK while the control plane is slow, failing or unreachable. */
+/** Budget holds in the SDK: batching, and a slow, failing or unreachable server. */
 import { createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
 import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';

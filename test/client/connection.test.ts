@@ -1,4 +1,4 @@
-/** The kill list and budgets connect in the same way, and recover from a failing callback. */
+/** The budget client's HTTP agent, token changes, repeated requests and spool recovery. */
 import { readdirSync, rmSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { connect } from 'node:net';

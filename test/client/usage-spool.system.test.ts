@@ -318,7 +318,7 @@ t.test('usage that could not be spooled is written later or reported as lost', a
     const { budgets, events } = open(t, server.url, folder);
     await budgets.flush();
     renameSync(folder, `${folder}.away`);
-    // A missing folder would be created again.
+    // A file blocks the path, because a missing folder would be recreated.
     writeFileSync(folder, '');
     budgets.report([use(1), use(2)]);
     if (isMended) rmSync(folder);

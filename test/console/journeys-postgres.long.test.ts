@@ -1,4 +1,4 @@
-/** Every action of the web console, in Chromium, with PostgreSQL and an identity provider. */
+/** The web console's main journeys, in Chromium, with PostgreSQL and an identity provider. */
 import t from 'tap';
 import { hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { ConsoleTab, consolePolicy } from '../fixtures/http/console-tab.js';

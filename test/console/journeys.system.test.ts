@@ -1,4 +1,4 @@
-/** Every action and screen of the web console, in Chromium, with the file backend. */
+/** The web console's main journeys and screens, in Chromium, with the file backend. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type Chromium, hasChromium, startChromium } from '../fixtures/http/chromium.js';
@@ -10,7 +10,7 @@ import { decide, runJourneys, spend } from './journeys.js';
 const MARKUP = '<img src=x onerror=alert(1)>/?#%\u202egpj';
 const POLICY = consolePolicy();
 
-/** Gives every kind of record the same hostile name, and returns the screens that show it. */
+/** Gives many kinds of records the same hostile name, and returns the screens that show it. */
 async function seedMarkup(server: HaloServer): Promise<string[]> {
   const name = encodeURIComponent(MARKUP);
   const post = async (path: string, body: object): Promise<any> =>

@@ -1,4 +1,4 @@
-/** The console's five journeys and its remaining actions. Each verifies its effect. */
+/** The console's main journeys, run on both backends. Each verifies its effect. */
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,7 +17,7 @@ export interface Scene {
 const REASON = { Reason: 'a test' };
 const secretIn = (text: string): string => /halo_[a-z]+_[\w-]+/.exec(text)?.[0] ?? '';
 
-/** Requests a decision as a gateway, so that any user may approve it. */
+/** Requests a decision with the admin token, so that the signed-in users may approve it. */
 export async function decide(
   server: HaloServer,
   agent: string,

@@ -164,7 +164,7 @@ t.test('the commands run by name, even after the folder is moved', (t) => {
   t.end();
 });
 
-/** Starts the installed server with only its data directory writable, and waits until ready. */
+/** Starts the installed server without a home or temporary directory, and waits until ready. */
 async function startInstalled(t: Test, port: number, data: string) {
   const child = spawn('env', [...PLAIN_NODE, ...served(data)], {
     ...nobody,

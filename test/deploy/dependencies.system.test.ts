@@ -1,4 +1,4 @@
-/** Every dependency is documented with its purpose, license and reason. */
+/** Dependencies are documented, pinned and fit the Node version, and the package stays small. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';

@@ -1,4 +1,4 @@
-/** The dashboard's queries are valid PromQL and name only metrics that the programs export. */
+/** The dashboard's queries are valid PromQL, show an outage, and name only exported metrics. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

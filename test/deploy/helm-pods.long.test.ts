@@ -1,6 +1,6 @@
 /**
  * Follows docs/operations/kubernetes.md with the chart's containers: a server with the file
- * backend, an import by the documented Job, and then a cluster with a halo-shadow worker.
+ * backend, an import by the documented Job, a cluster with a halo-shadow worker, and a gateway.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -143,7 +143,7 @@ t.test('every documented option, file and example address exists', async (t) => 
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
   const haloFlags = await haloOptions([]);
   const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
-  // Options of the container engine, `halo-verify` and `halo-shadow`.
+  // Options of the container engine, `halo-verify`, `halo-shadow` and Helm.
   const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...helmFlags];
   const known = new Set([...options, ...haloFlags, ...elsewhere]);
   for (const name of inline) t.ok(known.has(name), `--${name}`);

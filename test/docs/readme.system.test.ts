@@ -43,7 +43,7 @@ function blocksOf(heading: string): { commands: string[]; printed: string[] } {
   return { commands: of('sh'), printed: of('') };
 }
 
-/** Replaces values that vary between runs with placeholders, and normalizes header names. */
+/** Replaces values that vary between runs with placeholders. */
 function normalized(text: string): string {
   return text
     .replaceAll('\r', '')
@@ -56,7 +56,7 @@ function normalized(text: string): string {
     .trim();
 }
 
-/** A PATH where `npx` runs the programs that were compiled with this test. */
+/** An environment where `npx` runs the programs that were compiled with this test. */
 function withNpx(): NodeJS.ProcessEnv {
   const folder = mkdtempSync(join(tmpdir(), 'halo-readme-'));
   const script = `#!/bin/sh\nname=$1; shift\nexec node "${COMPILED}/src/cli/$name.js" "$@"\n`;

@@ -1,4 +1,4 @@
-/** The round counts in `docs/internals/testing.md` match the tests. */
+/** The round counts and test names in `docs/internals/testing.md` match the tests. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
 import { MORE_ROUNDS } from '../runner/more-rounds.js';

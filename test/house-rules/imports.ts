@@ -19,7 +19,7 @@ interface Import {
   readonly isTypeOnly?: boolean;
 }
 
-/** Every import and re-export of a file, dynamic ones and `new URL('…', import.meta.url)` too. */
+/** Every import and re-export of a file, including dynamic and type imports. */
 function importsOf(unit: SourceUnit): Import[] {
   const found: Import[] = [];
   const add = (node: ts.Node, specifier: ts.Expression | undefined): void => {
@@ -219,7 +219,7 @@ const purity: UnitRule = {
   },
 };
 
-/** Returns every cycle as the list of its nodes. */
+/** Returns cycles as lists of nodes. Overlapping cycles may not all be listed. */
 function findCycles(edges: ReadonlyMap<string, readonly string[]>): string[][] {
   const state = new Map<string, 'open' | 'done'>();
   const trail: string[] = [];

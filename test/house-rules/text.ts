@@ -1,4 +1,4 @@
-/** House rules about sizes, names and comments. */
+/** House rules about sizes, names, comments, and the hosts, paths and pages that files mention. */
 import ts from 'typescript';
 import {
   commentsOf,
@@ -234,7 +234,7 @@ const noMachineFacts: TextRule = {
   ],
 };
 
-/** The uppercase Markdown files that exist in the repository. */
+/** The uppercase Markdown files that may be cited. */
 const OWN_PAGES = 'README|CONTRIBUTING|CHANGELOG|SECURITY|STATUS';
 /** Matches ADR numbers, section references, and uppercase pages that are not in the repository. */
 const OUTSIDE_DOCUMENT = new RegExp(

@@ -6,7 +6,7 @@ import type { LoadDevice } from '../../load/data/devices.js';
 import type { ChurnJob, ChurnResult } from '../../load/generators/churn-process.js';
 import { runJob } from '../../load/generators/job-process.js';
 
-/** Several times more than a run revokes, so that one is active even if enrollments are slow. */
+/** Several times more than a run revokes, so some stay active even if enrollments are slow. */
 const devices: LoadDevice[] = Array.from({ length: 100 }, (_, index) => ({
   id: `dev_${index}`,
   user: `user-${index}`,

@@ -65,7 +65,7 @@ t.test('a server stall counts against every request that was due during it', asy
   await loop.run(1_000);
   await awaitResponses(() => out);
   t.equal(latency.count, 400);
-  // 120 requests were due within 300 ms: half of them waited for more than half of it.
+  // 120 requests were due in the 300 ms stall, and 80 (20% of all) waited over 100 ms.
   t.ok(latency.percentile(84) > 100_000, `p84 is ${latency.percentile(84)} µs`);
 });
 

@@ -78,7 +78,7 @@ t.test('a long chain is accepted if it is grouped in parentheses', async (t) => 
   t.not(checked(around('', part, ` || ${part}`, 20)).ready, undefined);
 });
 
-/** Uses a worker thread, as a server does. The main thread throws before the engine breaks. */
+/** Uses a worker, as a server does: the main thread would throw before the engine breaks. */
 async function decideOnThread(asks: readonly ThreadRequest[]): Promise<ThreadResults> {
   const checkedWith = checked(IS_X, 'deadly');
   const policies = checkedWith.ready?.policies.map((one) => ({

@@ -1,6 +1,6 @@
 /**
- * Policy slices decide like the full policy set, and the engine caches a bounded number. `SEED`
- * replays a run, and `ROUNDS` is the number of random policies.
+ * Policy slices decide like the full policy set, and the engine's cache is bounded. `SEED` replays
+ * a run, and `ROUNDS` is the number of random policies.
  */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';

@@ -1,7 +1,7 @@
 /** CPU time as the runner reports it. Unlike wall time, it hardly depends on other load. */
 import { readFileSync } from 'node:fs';
 
-/** Linux reports clock ticks, and fixes their rate for user space. */
+/** Linux reports CPU time in clock ticks of this fixed rate. */
 const TICKS_PER_SECOND = 100;
 
 /** User and system time of this process, and of the descendants that have exited. */

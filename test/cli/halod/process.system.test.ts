@@ -87,7 +87,7 @@ async function listening(t: Test, listener: ReturnType<typeof createServer>): Pr
   return (listener.address() as AddressInfo).port;
 }
 
-/** A CONNECT proxy that requires a password, and connects every target to one loopback port. */
+/** A CONNECT proxy that requires a password, and connects `*.example.com` to a loopback port. */
 function tunnelTo(t: Test, port: number): Promise<number> {
   const login = `Basic ${Buffer.from('ann:p@ss').toString('base64')}`;
   const proxy = createServer().on('connect', ({ headers, url }, client) => {
