@@ -185,7 +185,7 @@ t.test('a kill of a domain ends a tunnel whose credential was rechecked', async 
   const { credential } = await site.device();
   const opened = await openTunnel(address, `api.example.org:${port}`, `Bearer ${credential}`);
   t.equal(opened.outcome, '200');
-  // The response to a recheck names only the caller's targets.
+  // A recheck returns only the caller's kill targets, which must not replace the host.
   let rechecks = 0;
   proxy.watchResponses((chunk) => {
     if (chunk.includes('"admitted":true')) rechecks += 1;

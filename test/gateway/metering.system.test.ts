@@ -1,4 +1,4 @@
-/** Metered holds and waiting, with real clients' traffic and a provider that keeps its own bill. */
+/** Metered holds and waiting, with realistic traffic and a provider that keeps its own bill. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import t from 'tap';

@@ -37,8 +37,7 @@ t.test('every route is charged its reported usage, and counting tokens is free',
 });
 
 t.test('with capacity for ten holds, ten of 200 calls through three gateways run', async (t) => {
-  // Stretch timers: on a busy machine, the burst outlasts the 3 and 4 s timeouts of server
-  // requests.
+  // Stretch timers: on a busy machine, the burst outlasts the 3 s admission timeout.
   const clock: Clock = {
     ...systemClock,
     schedule: (callback, ms) => systemClock.schedule(callback, ms > 1_000 ? 10 * ms : ms),

@@ -1,4 +1,4 @@
-/** How a worker handles each kind of provider response, and what it charges for it. */
+/** A worker's calls: sampling, reservations, provider responses, aborts and charges. */
 import t from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';

@@ -364,7 +364,7 @@ t.test('the check names are unique', async (t) => {
   t.equal(new Set(CHECKS).size, CHECKS.length);
 });
 
-/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to reproduce the performance page's figures. */
+/** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to check memory use on a million records. */
 const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 

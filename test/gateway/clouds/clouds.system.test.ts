@@ -17,7 +17,7 @@ import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
 t.teardown(() => cloud.close());
-// Keep this machine's environment variables from the libraries. This file has its own process.
+// Hide this machine's environment variables from the libraries. This file has its own process.
 const environment = cloud.environment(mkdtempSync(join(site.directory, 'home-')));
 for (const name of Object.keys(process.env)) if (!name.startsWith('TAP')) delete process.env[name];
 Object.assign(process.env, environment);

@@ -17,7 +17,7 @@ t.comment(`seed ${SEED}, ${ROUNDS} rounds`);
 const STEPS = 40;
 const COMMIT_DELAY_MAX_MS = 8_000;
 
-/** Randomly accepts, rejects, delays, hangs until aborted, or accepts without responding. */
+/** Randomly accepts, rejects, accepts up to a minute late, or hangs until aborted. */
 function randomSinkBehavior(world: ExportWorld, random: Random): Receiver['behave'] {
   return (_batch: SinkBatch, signal: AbortSignal) => {
     const dice = random.fraction();
@@ -77,7 +77,7 @@ class Round {
         const dice = this.random.fraction();
         if (dice < 0.1) throw new StoreError('store_unavailable', 'It is away.');
         if (dice < 0.8) return undefined;
-        // Long enough for another replica to take the lease.
+        // Often long enough for another replica to take the lease.
         const ms = this.random.fraction() * COMMIT_DELAY_MAX_MS;
         return new Promise((resolve) => this.world.clock.schedule(resolve, ms));
       },

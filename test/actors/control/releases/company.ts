@@ -120,7 +120,7 @@ class Company {
     return { laptop, calls, variant: this.assign(unit) };
   }
 
-  /** Whether three users can get the candidate at all. */
+  /** Whether the candidate can reach three reporters. */
   get reachesThree(): boolean {
     const { unit, laptops } = this.setting;
     const arms = () => Array.from({ length: laptops }, (_, n) => this.assign(`laptop-${n}`));

@@ -1,4 +1,4 @@
-/** The controller's delay, and the limit and expiry of reports, on both backends. */
+/** The controller's delay and rollbacks, and the limit and expiry of reports; both backends. */
 import { releases } from '../../../../src/actors/control/releases/contract.js';
 import {
   Controller,

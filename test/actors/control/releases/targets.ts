@@ -1,4 +1,4 @@
-/** The target rates from the experiments guide, and a test for each. */
+/** The target rate of each simulated situation, and a test for each. */
 import t from 'tap';
 import { type SITUATIONS, simulate } from './company.js';
 

@@ -102,7 +102,7 @@ function withFlippedSignature(token: string): string {
   return token.slice(0, at) + Buffer.from(hex.slice(0, 64) + s, 'hex').toString('base64url');
 }
 
-/** The same signature bytes, with the unused bits of the last character set. */
+/** The same signature bytes, with an unused bit set in the last character. */
 function withSpareBits(token: string): string {
   return token.slice(0, -1) + String.fromCharCode(token.charCodeAt(token.length - 1) + 1);
 }

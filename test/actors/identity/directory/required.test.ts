@@ -48,7 +48,7 @@ onEachBackend(
     await two.ask(directory).deprovision({ user: 'eve', reason: 'she left', ...ROOT });
     const revoked = async (): Promise<number> =>
       (await one.recorded()).filter(({ kind }) => kind === 'device.revoked').length;
-    // Revocations for both users would be written in the same commit.
+    // Revoking dan's device would happen in the same commit as eve's.
     await until('her device is revoked', async () => (await revoked()) > 0);
     await two.ask(directory).require({ isRequired: false, ...ROOT });
     t.equal(await danCheck(two.ask), 'in');

@@ -38,7 +38,7 @@ t.test('no replica accepts a session after its end is acknowledged', async (t) =
     const [code, end] = ends[index % ends.length]!;
     let hasEnded = false;
     const late: string[] = [];
-    // Repeated, so that both HTTP threads cache the session.
+    // Repeated, so that the HTTP threads cache the session.
     const poll = async (server: HaloServer): Promise<void> => {
       for (let times = 0; times < 10 || !hasEnded; times += 1) {
         const beganAfter = hasEnded;

@@ -25,7 +25,7 @@ function enrollment(token: string): Sent {
   return { body: { token, name: 'laptop', platform: 'linux' } };
 }
 
-/** A failing request for each failure class that has one. */
+/** A failing request for each failure class tested here. */
 const FAILING: Readonly<Record<string, (front: Front) => Promise<Received>>> = {
   device: ({ url }) => call(url, 'GET', AUTH, { bearer: freshSecret('device') }),
   enrolment: ({ url }) => call(url, 'POST', ENROLL, enrollment(freshSecret('enroll'))),

@@ -20,7 +20,7 @@ async function factsOf(server: HaloServer): Promise<LimiterFacts> {
   return status.json.actors.find(({ name }: { name: string }) => name === 'limiter');
 }
 
-/** Reads a current metric value. The status page lags by half a second. */
+/** Reads a current metric value. The status page lags by up to half a second. */
 async function metric(server: HaloServer, sample: string): Promise<number> {
   const text = await (await fetch(`${server.metricsUrl}/metrics`)).text();
   const line = text.split('\n').find((candidate) => candidate.startsWith(`${sample} `));

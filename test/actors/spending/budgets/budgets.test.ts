@@ -320,7 +320,7 @@ onEachBackend('counters survive policy changes, and expire', WANTED, async (one,
   const newer = await one.another(of('7d'));
   const hold = async (replica: BackendReplica, id: string) =>
     (await replica.ask(budgets).hold(holdOf(id, item('spend', 20)))).allowed;
-  // While a new policy rolls out across replicas, neither count resets.
+  // While replicas disagree on the period, neither period's count resets.
   const made: boolean[] = [];
   for (let i = 0; i < 16; i += 1) made.push(await hold([two, newer][i % 2]!, `h${i}`));
   t.equal(made.filter(Boolean).length, 10);

@@ -130,7 +130,7 @@ onEachBackend('the signer must be entitled at redemption', WANTED, async (one, t
 });
 
 onEachBackend('kills and deprovisioning are permanent', WANTED, async (one, two, t) => {
-  // `pass` moves the storage clock ahead of this process's.
+  // Postdated, because `pass` advances the storage clock.
   const ahead = { iat: Math.floor(Date.now() / 1000) + 240 };
   for (const [kind, name, reason] of [
     ['user', 'boss', 'killed'],
