@@ -235,7 +235,7 @@ const noMachineFacts: TextRule = {
 };
 
 /** The uppercase Markdown files that may be cited. */
-const OWN_PAGES = 'README|CONTRIBUTING|CHANGELOG|SECURITY|STATUS';
+const OWN_PAGES = 'README|CONTRIBUTING|CHANGELOG|SECURITY';
 /** Matches ADR numbers, section references, and uppercase pages that are not in the repository. */
 const OUTSIDE_DOCUMENT = new RegExp(
   `\\bADR-\\d|\\b[A-Z]+ §\\d|\\bSTYLE\\b points?|\\b(?!(?:${OWN_PAGES})\\.)[A-Z]+\\.md\\b`,
