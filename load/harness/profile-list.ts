@@ -121,7 +121,7 @@ export const PROFILES = [
     ...SERVERS_IN_TURN,
     name: 'reports',
     title: 'Spend reports',
-    summary: 'reports on 400 days of totals and 1,000 calls for each of --devices users',
+    summary: 'reports on 400 days of totals and 1,000 calls per user',
     backend: 'postgres',
     connections: 4,
     durationSeconds: 9,
