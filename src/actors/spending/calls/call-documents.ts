@@ -3,6 +3,7 @@
  * copy in memory, which is loaded on first use, so that it does not delay startup.
  */
 import { CodedError } from '../../../runtime/failure.js';
+import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import {
   addMeasures,
@@ -27,6 +28,7 @@ import {
   type Store,
   type StoredDocument,
 } from '../../../storage/store.js';
+import { budgetProblems } from '../budgets/problems.js';
 import { CallIndex } from './call-index.js';
 
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
@@ -72,7 +74,8 @@ export class CallDocuments implements CallStore {
       const counted = BigInt(`0x${JSON.parse(found.get(documentName(row))?.body ?? '"0"')}`);
       isNew = (counted & bit) === 0n;
       if (!isNew) return {};
-      if (isFull || fill >= 1) throw new CodedError('store_full', 'No capacity for totals.');
+      if (isFull || fill >= 1)
+        throw problemError(budgetProblems.store_full, 'No capacity for totals.');
       const mark = put(row.kind, series, bitsText(counted | bit), storeTimeMs + BATCH_KEPT_MS);
       return { documents: bit ? [...documents, mark] : documents };
     });
