@@ -153,6 +153,28 @@ t.test('a short call takes one hold, and a long one a hold per step', async (t) 
   t.ok(Math.abs((await spentBy(user)) - billing.bill) <= 2);
 });
 
+t.test('a stream that ends while it waits for a further hold is closed at once', async (t) => {
+  const { user, credential } = await newUser();
+  const [reply, upstream] = await gateway.begin(credential, short('messages'), 1);
+  const { budgets } = gateway.inner;
+  const hold = budgets.hold.bind(budgets);
+  const holds = t.capture(budgets, 'hold', (...given: Parameters<typeof hold>) =>
+    reply.ended.then(() => hold(...given)),
+  );
+  const delta = { type: 'text_delta', text: 'abcd'.repeat(5_000) };
+  const text = event({ type: 'content_block_delta', delta });
+  const length = reply.text.length + text.length;
+  upstream.send(text);
+  await reply.received(length);
+  t.equal(holds().length, 1);
+  // One chunk, so that the relay pauses just after the last event.
+  upstream.send(upstream.events.slice(3).join(''));
+  upstream.response.end();
+  await eventually(() => reply.message.complete, WITHIN_MS);
+  t.match(reply.text, /message_stop"}\n\n$/);
+  await eventually(async () => (await site.spent(user)).held === 0, WITHIN_MS);
+});
+
 /** A stream whose input is estimated at $1.50 and that stays open. */
 async function overestimated(credential: string, usage?: object) {
   const sent = streamOf('messages', { model: 'opus', system: 'x'.repeat(900_000) });

@@ -124,6 +124,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
   }
 
+  /** Pauses or resumes reading from the provider, as the meter requires. */
   proceed(): void {
     const { isPaused } = this;
     this.isPaused = !this.call.meter.advance();
@@ -202,7 +203,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private sweep(): void {
     if (this.isFinished) return;
     this.client.keepAlive(this.progress().elapsedMs);
-    this.meter();
+    this.proceed();
   }
 
   /** Coalesces the events of one read into one write, without adding a delay. */
@@ -226,11 +227,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (splitter.rest.length > this.host.limits.eventBytes) {
       this.cut(invalidResponse('an event that is too large'));
     }
-    this.meter();
-  }
-
-  private meter(): void {
-    if (!this.call.meter.advance()) this.isPaused = true;
+    // Also resumes a response whose last event arrived during a pause, so that its end is read.
+    this.proceed();
   }
 
   private takeEvents(splitter: EventSplitter): string {
