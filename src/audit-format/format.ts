@@ -69,7 +69,7 @@ export const KEY_ID_CHARACTERS = 32;
 
 /** The size limit of an event, in bytes of canonical UTF-8. */
 export const EVENT_BYTES_MAX = 262_144;
-/** Linking adds up to 397 bytes: two hashes, a key ID, a signature, `seq`, a time and names. */
+/** Linking adds at most 397 bytes: two hashes, a key ID, a signature, `seq`, a time and names. */
 export const RECORD_OVERHEAD_BYTES_MAX = 1024;
 /** The longest line of an export, without its line end. */
 export const RECORD_BYTES_MAX = EVENT_BYTES_MAX + RECORD_OVERHEAD_BYTES_MAX;

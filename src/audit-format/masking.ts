@@ -39,7 +39,7 @@ export interface PatternRule {
    */
   readonly pattern: string;
   readonly ignoresCase?: boolean;
-  /** A faster prefilter expression that matches every string that `pattern` matches. */
+  /** A faster, case-sensitive prefilter that matches every string that `pattern` matches. */
   readonly sign?: string;
   readonly treatment: MaskingMode;
 }

@@ -1,6 +1,6 @@
 /**
  * The audit log's own records: genesis, checkpoint, key rotation and accepted restore. Each
- * function returns an encoded event that is linked directly, in both write modes, at exactly the
+ * function returns an encoded event that bypasses the outbox and must be linked at exactly the
  * given head.
  */
 import { CodedError } from '../runtime/failure.js';

@@ -38,7 +38,7 @@ export interface DecideRequest extends ByAdmin {
 }
 
 export interface DecidedRequest {
-  /** False if the request was already decided or has ended. */
+  /** False if nothing changed, because the request's status does not allow the action. */
   readonly isDone: boolean;
   readonly request: RequestView;
   /** The audit record's ref. */

@@ -2,9 +2,9 @@
  * The sessions actor.
  *
  * Owns the `sessions` stream, the KV rows for sign-ins, provider logouts and last-use times, and
- * the encrypted ID tokens. Follows the kill list, the user directory, which ends all of a
- * deprovisioned user's sessions, and access requests, which grant temporary roles. Calls:
- * `contract.ts`. Logic: `decide.ts`.
+ * the encrypted ID tokens. Also binds user names to OIDC identities. Follows the kill list, the
+ * user directory, which ends all of a deprovisioned user's sessions, and access requests, which
+ * grant temporary roles. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed; only unwritten last-use times are lost.
  *

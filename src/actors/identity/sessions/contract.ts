@@ -127,7 +127,7 @@ export interface NoteUse {
   readonly usedAtMs: ReadonlyMap<string, number>;
 }
 
-/** A user's groups, from SCIM and their latest sign-in, and their current roles. */
+/** A user's groups (from SCIM and the latest sign-in), current roles and active session count. */
 export interface UserAccess {
   readonly groups: readonly string[];
   readonly roles: readonly Role[];

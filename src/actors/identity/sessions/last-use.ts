@@ -1,7 +1,7 @@
 /**
- * Session last-use times: collected in memory on the hot path and written in batches to rows that
- * expire after their sessions, never replayed or written per request. Another replica may have
- * written a later time, so these rows are read before a session is rejected as idle.
+ * Session last-use times: collected in memory on the hot path and written in batches to KV rows,
+ * which are not replayed and expire after their sessions. Another replica may have written a later
+ * time, so these rows are read before a session is rejected as idle.
  */
 import type { KeyValue } from '../../../storage/store.js';
 import { RowReader } from '../../../writes/row-reader.js';

@@ -109,7 +109,7 @@ export class SessionsState extends SessionRecords {
   readonly peopleGroups: UserGroups;
   readonly outdated = new OutdatedCredentials();
   readonly bindings: Bindings;
-  /** Names of OIDC sessions that may have no binding yet. */
+  /** Users with an OIDC session whose name may have no binding yet. */
   readonly unseeded = new Set<string>();
 
   constructor(views: Views = EMPTY_VIEWS) {

@@ -83,7 +83,7 @@ export function isSameCount(
 /** Validity by zone. Zones come from policy files, so there are few. */
 const calendarZones = new Map<string, boolean>();
 
-/** Whether periods can be computed in the zone. `Intl` also accepts abbreviations such as PST. */
+/** Whether periods can be computed in the zone. Unlike `Intl`, rejects names such as PST. */
 export function isCalendarZone(zone: string): boolean {
   let isValid = calendarZones.get(zone);
   if (isValid === undefined) {

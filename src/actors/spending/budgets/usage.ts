@@ -34,7 +34,7 @@ export function batchKey({ gateway, batchId }: Omit<AddUsage, 'records'>): Docum
 
 /** A batch's deduplication row. It lets a retry receive the original response. */
 interface CountedBatch extends Pick<AddedUsage, 'late' | 'refused'> {
-  /** Digest of the records with their fields in the order received. All releases compare it. */
+  /** Digest of the records with their fields in the order received, as older servers expect. */
   readonly digest: string;
   /** Digest in canonical field order, if different. A retry may be serialized differently. */
   readonly ordered?: string | undefined;

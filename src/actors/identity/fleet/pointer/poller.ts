@@ -52,7 +52,7 @@ export class PointerPoller {
     }
   }
 
-  /** Fetches once and stores the outcome. Rejects only if storing fails. */
+  /** Fetches once and stores the outcome. A failed fetch is an outcome, and does not reject. */
   async poll(): Promise<void> {
     const { ask, settings, clock, controller = CONTROLLER_DEFAULTS } = this.environment;
     const { fence, signal } = this.term;

@@ -73,7 +73,7 @@ export function personIn(claims: Claims, names: ClaimNames): Person {
   return { user, groups: groups.slice(0, GROUPS_MAX), lacksGroups };
 }
 
-/** A user who can choose their address at the provider could otherwise impersonate another. */
+/** An email address must be verified, or a user who can choose theirs could impersonate another. */
 function needsVerified({ userClaim, trustsEmail }: ClaimNames): boolean {
   return userClaim === 'email' && !trustsEmail;
 }

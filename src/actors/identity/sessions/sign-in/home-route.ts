@@ -1,4 +1,4 @@
-/** The landing page for a browser that signs in without a return address. */
+/** The home page, where a sign-in without a return address lands, and the sign-out page. */
 import { string } from 'superstruct';
 import { escaped, htmlPage, PAGE_HEADERS } from '../../../../http/response/html-page.js';
 import { defineRoute, type Route } from '../../../../http/routes/route.js';

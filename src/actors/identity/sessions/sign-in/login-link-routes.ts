@@ -56,7 +56,7 @@ const createLink = defineRoute({
   ],
   problems: [signInProblems.login_links_off, httpProblems.permanent_role_needed],
   handle: ({ body, caller }, { signIn, clock, random }) => {
-    // A link can name any user and any group.
+    // A temporary admin is rejected, because a link can name any user and any group.
     requirePermanentAdmin(caller);
     if (!signIn.settings.allowsLinks) throw problemError(signInProblems.login_links_off);
     const secret = mintSecret('login', random);

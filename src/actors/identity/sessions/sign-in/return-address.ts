@@ -14,8 +14,8 @@ const PLACEHOLDER_ORIGIN = 'https://here.invalid';
 const CONTROL = /\p{Cc}/u;
 
 /**
- * Returns `requested` if it is a local path or an https URL within `domain`, and `/` otherwise. The
- * result is visible ASCII.
+ * Returns `requested`, normalized, if it is a local path outside `/auth` or an https URL within
+ * `domain`, and `/` otherwise. The result is visible ASCII.
  */
 export function returnAddress(requested: string | undefined, domain: string | null): string {
   if (requested === undefined || requested.length > LENGTH_MAX || CONTROL.test(requested))

@@ -1,6 +1,6 @@
 /**
  * Encrypts data that a replica gives to a browser or to storage and that only replicas may read:
- * AES-256-GCM with a key that each derives from the signing key.
+ * AES-256-GCM with a key that every replica derives from the signing key.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import type { Random } from '../../../../runtime/random.js';

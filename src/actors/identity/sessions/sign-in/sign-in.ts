@@ -108,9 +108,9 @@ export class SignIn {
   }
 
   /**
-   * Rejects an unusable state with `login_state_invalid`, unless the browser has an active session.
-   * In that case the callback is a repeat, or the user signed in from another tab while this one
-   * expired, so it just redirects.
+   * Rejects an unusable state with `login_state_invalid`, unless it can be decrypted and the
+   * browser has an active session. In that case the callback is a repeat, or the user signed in
+   * from another tab while this one expired, so it just redirects.
    */
   async finish(callback: Callback, cookies: Cookies, ask: Ask): Promise<Finished> {
     const provider = this.requireProvider();

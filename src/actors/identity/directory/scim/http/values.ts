@@ -19,7 +19,7 @@ export function valueInvalid(name: string, expected: string): Error {
   return problemError(scimProblems.directory_value_invalid, `${name} must be ${expected}.`);
 }
 
-/** Normalizes a value for storage. Returns undefined for null or an empty string. */
+/** Normalizes a value for storage. Returns undefined if it is null or empty. */
 export function storedValue(attribute: Attribute, value: unknown): unknown {
   if (attribute.isMany !== true) return keptOne(attribute, onlyOne(value));
   if (value === null || value === undefined) return undefined;
