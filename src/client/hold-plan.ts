@@ -6,7 +6,7 @@ const PERSONAL = new Set<BudgetRule['per']>(['user', 'team', 'agent', 'device'])
 
 export interface HoldPlan {
   readonly items: readonly HoldItem[];
-  /** Why the call must be rejected: it would escape a limit because the caller has no subject. */
+  /** Why the call must be rejected: the caller lacks a budget's subject, such as a team. */
   readonly lacking?: string;
 }
 

@@ -6,7 +6,7 @@ export interface HoldItem extends BudgetAmount {
   readonly unit?: 'microusd' | 'tokens' | 'requests';
 }
 
-/** How a hold may overdraw its budgets: as the first of a call, or as a further one. */
+/** A metered hold may overdraw its budgets. `start` is a call's first, `continue` a later one. */
 export type Metering = 'start' | 'continue';
 
 export interface HoldRequest {

@@ -4,7 +4,7 @@ import { Agent as TlsAgent } from 'node:https';
 import { unusedProxy } from '../runtime/proxy-environment.js';
 import type { HttpAgent } from './server-access.js';
 
-/** Idle connections are closed before the server or a proxy closes them under a request. */
+/** Close idle connections early, or a server or proxy could close one just as it is reused. */
 const IDLE_MAX_MS = 4_000;
 
 const defaults: { plain?: Agent; tls?: Agent } = {};

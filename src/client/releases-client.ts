@@ -199,7 +199,7 @@ class ReleasesClient implements Releases {
       for (const resolve of this.waiting.splice(0)) resolve(true);
     }
     const { pollMs = POLL_MS } = this.options;
-    // Only outages are retried quickly: retrying a rejected token would get us rate limited.
+    // Retry the first fetch quickly, but only in an outage: a rejected token gets rate limited.
     const isSoon = this.configs === undefined && result.isAway;
     this.polling = this.clock.schedule(
       () => void this.poll(),

@@ -362,7 +362,7 @@ export class UsageQueue {
     for (const hold of body['late']) this.emit({ type: 'late', hold: String(hold) });
   }
 
-  /** Records of unknown budgets get half the capacity, so that they crowd out no other usage. */
+  /** Records of unknown budgets get at most half the capacity, leaving the rest for other usage. */
   private mayRetry(batch: UsageBatch, rejected: readonly { readonly index: number }[]): boolean {
     if (rejected.length === 0 || batch.refusedSinceMs !== undefined) return true;
     let bytes = bytesOf(rejected.map(({ index }) => batch.records[index] ?? ''));

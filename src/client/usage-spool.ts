@@ -96,7 +96,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     if (isIntact) return;
     this.folder = undefined;
     try {
-      // Files that are left would be adopted, and a partial copy could be counted instead.
+      // Delete the old copies, or another process could adopt a partial one and have it counted.
       for (const batch of this.batches) {
         if (this.save(batch)) rmSync(join(folder.own, batch.id + SUFFIX), { force: true });
       }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { isLoopback } from './option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
-/** In the setup's directory, while `halo up` is ready. */
+/** Relative to the setup directory. It exists while `halo up` is ready. */
 export const RUNNING_FILE = 'data/up.json';
 
 export interface LocalServer {

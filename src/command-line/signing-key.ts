@@ -21,7 +21,7 @@ export async function readPrivateKey(path: string): Promise<KeyObject> {
     const key = createPrivateKey(pem);
     if (key.asymmetricKeyType === 'ed25519') return key;
   } catch {
-    // The library's message can quote the file.
+    // Ignored, because the library's message can quote the key file.
   }
   throw new UsageError(`${path} is not an unencrypted Ed25519 private key in PKCS 8 PEM format`);
 }

@@ -1,4 +1,4 @@
-/** Reads the lines of a text file of any length, in the encodings that editors and Windows use. */
+/** Reads the lines of a UTF-8 or UTF-16LE text file of any length. */
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';

@@ -44,7 +44,7 @@ export class GatewayService implements Service {
     });
   }
 
-  /** Without `servesMetrics`, the caller serves `metricFamilies`. */
+  /** If `servesMetrics` is false, the caller serves `metricFamilies`. */
   async start({ servesMetrics = true } = {}): Promise<void> {
     const { options, log } = this;
     const config = await readGatewayConfig(options.configFile);

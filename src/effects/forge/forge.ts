@@ -204,7 +204,7 @@ export class Forge {
 }
 
 function pullRequestOf({ number, html_url: url, state, merged_at }: Reply['body']): PullRequest {
-  // The console links to this URL.
+  // Accept only HTTP(S), because the console links to this URL.
   if (typeof number !== 'number' || typeof url !== 'string' || !/^https?:\/\//.test(url))
     throw unexpected();
   return { number, url, state: merged_at ? 'merged' : state === 'open' ? 'open' : 'closed' };

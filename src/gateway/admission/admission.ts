@@ -116,7 +116,7 @@ export class Admission {
   async admit(pass: Pass, needs: Needs): Promise<Grant> {
     pass.throwIfEnded();
     const grant = await this.request(pass.presented, pass.key, needs, pass.identified);
-    // The local kill list has every kill that arrived while the request was in flight.
+    // This also ends the pass for a kill that arrived while the request was in flight.
     pass.identify(grant);
     pass.checkedAtMs = this.options.clock.monotonicMs();
     if (pass.hasEnded && grant.hold !== undefined) this.options.client.release(grant.hold);

@@ -1,4 +1,4 @@
-/** A failed admission starts a probe. While probes fail, no call has to wait for a timeout. */
+/** Probes the servers after a failed request. While probes fail, calls skip the server. */
 import { ServerTransport } from '../../client/server-transport.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';

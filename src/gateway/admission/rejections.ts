@@ -10,7 +10,7 @@ export const APPROVAL_HEADER = 'x-halo-approval';
 const POSTURE_HEADER = 'x-halo-posture';
 const POSTURE_REASONS_MAX = 5;
 const HEADER_LENGTH_MAX = 1_000;
-/** SDKs wait at most this long for a retry. */
+/** The longest `Retry-After` that provider SDKs honor. */
 const RETRY_WITHIN_MS = 60_000;
 /** Short, because a retry waits in the gateway again. */
 const BUSY_RETRY_SECONDS = 2;

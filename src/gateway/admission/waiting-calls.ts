@@ -42,7 +42,7 @@ export class WaitingCalls {
     const { clock, limits, queues } = this;
     const key = keyOf(blocked);
     const queue = queues.get(key) ?? [];
-    // One subject gets a quarter of the capacity, so that a runaway agent cannot take all of it.
+    // One subject gets at most a quarter of the capacity, so a runaway agent cannot take it all.
     if (this.count >= limits.waitingCalls || queue.length >= limits.waitingCalls / 4) return;
     const waiter: Waiter = { isDue: false };
     queues.set(key, queue);

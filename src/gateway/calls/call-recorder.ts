@@ -56,7 +56,7 @@ export class CallRecorder {
     const { rejection } = context;
     const identified = this.identify(context);
     const caller = identified?.caller ?? rejection?.facts.caller;
-    // Anyone can send an invalid credential, and must not be able to fill the log with it.
+    // Skip unknown callers, or anyone could fill the activity log with invalid credentials.
     if (caller === undefined && rejection?.code !== 'killed') {
       settle?.();
       return;

@@ -264,7 +264,7 @@ function advice(file: ConfigFile, table: ModelTable) {
     warnings.push('onOutage.credentials has no effect, because requirePosture fails closed.');
   }
   if (models.length === 0) return warnings;
-  // `halo init` relies on the server's budgets, as do other setups with patterns.
+  // Setups with patterns, such as `halo init`'s, rely on the server's budgets and get no warning.
   if (file.budgets.length === 0 && !models.some(({ name }) => isPattern(name))) {
     warnings.push('No budget is listed, so only those with per in budgets.yaml limit spend.');
   } else if (file.budgets.length > 0 && file.budgets.every(({ per }) => per === 'root')) {

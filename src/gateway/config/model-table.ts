@@ -106,7 +106,7 @@ export class ModelTable extends Map<string, Model> {
     return model;
   }
 
-  /** The alias of `claude-sonnet-4-20250514` is `claude-sonnet-4-0`. */
+  /** Adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes `claude-sonnet-4-0`. */
   private undated(requested: string, dialect: Dialect): string {
     const name = requested.replace(ALIAS_SUFFIX, '') || requested;
     return this.catalog?.publishedModels(dialect).includes(`${name}-0`) ? `${name}-0` : name;

@@ -43,8 +43,8 @@ export class JsonObject {
   }
 
   /**
-   * The value of a key; undefined for null. Another spelling is rejected, because some
-   * servers ignore case and others do not.
+   * The value of a key; undefined for null. Throws if the body has the key in another case,
+   * because some servers ignore case and others do not.
    */
   get(key: string): unknown {
     const field = this.fields.get(key.toLowerCase());

@@ -131,7 +131,7 @@ export class Upstream {
     if (start < 0) return this.search;
     const { cloud } = this.settings;
     const passes = (pair: string): boolean => {
-      // A cloud's own parameters select the billed project, or remove usage from a response.
+      // Dropped for clouds, where parameters can select the billed project or hide usage.
       if (cloud !== undefined && (pair !== 'beta=true' || cloud.type === 'vertex')) return false;
       const [name = '', value = ''] = [...new URLSearchParams(pair)][0] ?? [];
       return !this.query.has(name) && !`${name}=${value}`.includes(credential);

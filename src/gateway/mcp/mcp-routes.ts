@@ -184,7 +184,7 @@ export class McpRoutes {
     const { upstream, suffix: path } = route;
     const replaced: [string, string][] = session === undefined ? [] : [[SESSION_HEADER, session]];
     if (callerToken !== undefined) replaced.push([CALLER_HEADER, callerToken]);
-    // With an echoed token, the client could call the server without the gateway.
+    // Mask the caller token: if echoed, it would let the client bypass the gateway.
     const mask = callerToken ? new KeyMask([callerToken], upstream.mask) : upstream.mask;
     const { credential } = pass.presented;
     const rejection = await new Promise<Rejection | undefined>((onEnd) => {

@@ -1,4 +1,4 @@
-/** Reads one JSON-RPC message from a client, and builds the gateway's own. Pure. */
+/** Reads the JSON-RPC messages of clients and servers, and builds the gateway's own. Pure. */
 
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
