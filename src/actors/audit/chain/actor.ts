@@ -2,10 +2,9 @@
  * The audit chainer actor.
  *
  * Owns this replica's writes to the end of the audit log: it chains events from the outbox, one
- * transaction per batch, and writes checkpoints, key rotations and accepted restores. Permission to
- * chain is checked every time, never cached: if another replica is chaining, the result is `busy`
- * and nothing waits. With the file backend, commits chain their own events, which leaves only the
- * signed statements.
+ * transaction per batch, and writes checkpoints, key rotations and accepted restores. There is no
+ * leader: each transaction tries the head lock, and gives up if another replica has it. With the
+ * file backend, commits chain their own events, which leaves only the signed statements.
  *
  * Calls: `contract.ts`. Reads are served from storage, not from memory.
  *
@@ -70,7 +69,7 @@ const TICK_MS = 2_000;
 const WAKE_MS = 50;
 /** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
 const LAST_DRAIN_MAX_MS = 2_000;
-/** Statements are rare, and each read takes one or a few queries. */
+/** Write batches are small, because statements are rare. */
 const BOUNDS = {
   readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
   writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },

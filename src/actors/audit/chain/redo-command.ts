@@ -83,7 +83,7 @@ async function redoAll(
   return { value: done, text, hasFailed };
 }
 
-/** Returns an API error as the outcome, so that the remaining changes still run. */
+/** Returns an error response as the outcome, so that the remaining changes still run. */
 async function perform(api: Api, { method, path, body }: RedoCall): Promise<string> {
   try {
     await (method === 'delete' ? api.delete(path) : api[method](path, body));

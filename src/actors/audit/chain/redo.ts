@@ -1,6 +1,6 @@
 /**
- * Derives the changes lost in a restore from earlier audit records. Pure. For several events on one
- * target, the last one wins.
+ * Turns the audit records that a restore lost into the changes to reapply. Pure. For several events
+ * on one target, the last one wins.
  */
 
 import { textOf } from '../../../command-line/api.js';

@@ -1,7 +1,7 @@
 /**
  * Turns the audit records that need human attention into a message for a Slack incoming webhook.
- * Text from a record appears only as `plain_text`, so it can neither mention a channel nor become a
- * link.
+ * Text from a record appears only as `plain_text` or URL-encoded in a console link, so it can
+ * neither mention a channel nor add a link.
  */
 import { visibleJson } from '../../../runtime/text/invisible.js';
 

@@ -19,7 +19,7 @@ import {
 import { lookUpPosture } from './posture.js';
 
 /**
- * Five attempts supply the facts, a call's index entry, its approval, and a hold or mandates. The
+ * Four retries supply the facts, a call's index entry, its approval, and a hold or mandates. The
  * other five allow for concurrent changes.
  */
 const ATTEMPTS_MAX = 10;

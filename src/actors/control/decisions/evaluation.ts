@@ -111,7 +111,7 @@ export class Evaluation {
     return kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
   }
 
-  /** The caller's teams, user, device, workload and agents, and the agents' owners. */
+  /** The teams, the credential's user, device, workload and agents, and the agents' owners. */
   private partiesBehind(input: NormalizedDecide, teams: readonly string[]): readonly Party[] {
     if (!this.mayBlock) return [];
     const { credential, request } = input;

@@ -2,7 +2,8 @@
  * The kill-list actor.
  *
  * Owns the `kill-list` stream: kills, lifts and expirations. An expiration is a lift that a replica
- * writes once the storage clock has passed it. Calls: `contract.ts`. Logic: `decide.ts`.
+ * writes once the storage clock has passed it. Follows identity bindings, so that a kill covers all
+ * of a user's names. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed. Bounds: `KILL_LIST_ENTRIES_MAX` entries, and the runtime's
  * queues and batches.

@@ -33,7 +33,7 @@ export interface Target {
 
 /**
  * Runs the kill. A target that looks wrong gets a warning and, on a terminal without `skipPrompt`,
- * needs confirmation. Elsewhere the check does not delay the kill. Rejects with `ApiError` if the
+ * needs confirmation. Otherwise the check does not delay the kill. Rejects with `ApiError` if the
  * user declines.
  */
 export async function killChecked<Killed>(

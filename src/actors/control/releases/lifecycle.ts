@@ -1,6 +1,7 @@
 /**
- * The life cycle of a release's experiment and rollout. Pure: a `Transition` turns one state into
- * the next and lists what happened; `decide.ts` stores that and queues the side effects.
+ * The life cycle of a release's two trials: its experiment and its rollout. Pure: a `Transition`
+ * turns one state into the next and lists what happened; `decide.ts` stores that and queues the
+ * side effects.
  */
 import { problemError } from '../../../runtime/problem.js';
 import type { Command, HistoryEntry, Release, Trial, TrialKind, Verdict } from './contract.js';

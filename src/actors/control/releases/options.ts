@@ -7,7 +7,7 @@ export interface ControllerTiming {
   readonly delayMs: number;
 }
 
-/** The delay is two polls of the chart's git-sync sidecar. */
+/** The delay is two polls of the Helm chart's git-sync sidecar. */
 export const CONTROLLER_DEFAULTS: ControllerTiming = { tickMs: 5_000, delayMs: 60_000 };
 
 const group = 'Experiments and rollouts';

@@ -27,7 +27,7 @@ const METRIC_ALPHA = 0.05;
 const RATIO_ALPHA = 0.001;
 /** With fewer effective reporters, the variance estimate is unreliable. */
 const REPORTERS_MIN = 20;
-/** Below this many expected candidate requests, small shares cause false rollbacks. */
+/** With fewer expected candidate requests, the ratio check would cause false rollbacks. */
 const EXPECTED_MIN = 1_000;
 /** Without intervals, a step needs this much in each arm to show that it does no harm. */
 const STEP_REQUESTS_MIN = 100;

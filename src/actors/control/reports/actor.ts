@@ -17,7 +17,7 @@ import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/state.j
 import { type Observe, type Report, reports } from './contract.js';
 import { ReportsDraft, rowsOf } from './state.js';
 
-/** A report locks four rows. */
+/** Bounds the locks of one commit: each report locks four rows. */
 const BOUNDS = { writeBatchMax: 256 };
 
 export function reportsActor(environment: StreamEnvironment): ActorDefinition {

@@ -208,7 +208,7 @@ export class Outbox<Queued extends Job = Job> {
     return 'done';
   }
 
-  /** Jobs also expire while no receiver is configured, so that a new one gets no old events. */
+  /** Time without a configured receiver counts too, so that a new one gets no obsolete events. */
   private hasExpired({ key, atMs }: Job): boolean {
     const { clock, log } = this.environment;
     if (clock.wallMs() - atMs <= KEPT_MS) return false;

@@ -23,8 +23,8 @@ export const CLOSE = {
 export type CloseCode = (typeof CLOSE)[keyof typeof CLOSE];
 
 /**
- * The library copies messages above 16 KB and sends them eight times slower. The remaining kilobyte
- * is for the envelope.
+ * uWebSockets.js copies messages above 16 KB and sends them eight times slower. The remaining
+ * kilobyte is for the frame's other fields.
  */
 const PAGE_ENTRIES_BYTES_MAX = 15 * 1024;
 

@@ -62,7 +62,8 @@ export class KillListFeed {
 
   /**
    * Resolves with the mirror's position once it has everything committed before this call. Calls in
-   * one event-loop iteration share one request. Rejects with a `CodedError` if the actor fails.
+   * one event-loop iteration share one request. Rejects with a `CodedError` if the list is
+   * unavailable.
    */
   caughtUp(): Promise<KillListPosition> {
     if (this.catchingUp !== undefined) return this.catchingUp;

@@ -15,8 +15,8 @@ const PINGS_PER_SECOND = 2;
 const PINGS_AT_ONCE_MAX = 64;
 
 /**
- * The socket's user data. The library copies own properties and drops the prototype, so the class
- * instance must be nested.
+ * The socket's user data. uWebSockets.js copies own properties and drops the prototype, so the
+ * class instance must be nested.
  */
 export interface StreamSocketData {
   readonly stream: PushConnection;

@@ -121,7 +121,7 @@ export class PushConnections {
     else if (version > stream.acknowledged) stream.acknowledged = version;
   }
 
-  /** Rate-limits pings: the library responds to each, so a flood would keep the thread busy. */
+  /** Rate-limits pings: uWebSockets.js responds to each, so a flood would keep the thread busy. */
   pinged(stream: PushConnection): void {
     const nowMs = this.clock.monotonicMs();
     stream.lastReceivedAtMs = nowMs;

@@ -28,7 +28,7 @@ export const SILENT_MAX_MS = 10_000;
 const TICK_LATE_MAX_MS = 1_000;
 const REPORT_PERIOD_MS = 1_000;
 /**
- * The library drops the connection above this message size. It exceeds the protocol's limit, so
+ * uWebSockets.js drops the connection above this message size. It exceeds the protocol's limit, so
  * that an oversized frame can get a close frame with a reason.
  */
 const MESSAGE_BYTES_MAX = 4 * 1024;

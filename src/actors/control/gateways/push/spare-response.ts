@@ -13,7 +13,7 @@ import type {
 import type { Clock } from '../../../../runtime/time/clock.js';
 
 const LOOPBACK = '127.0.0.1';
-/** Timeout of `open`, which normally takes 1 ms. Without a spare, the library only warns. */
+/** Timeout of `open`, which normally takes 1 ms. Without a spare, uWebSockets.js only warns. */
 const OPEN_MAX_MS = 200;
 
 export class SpareResponse {

@@ -62,7 +62,7 @@ export class WebSocketUpgrade {
     this.upgrades = new UpgradeBatch(() => services.streams.anySocket(), services.spare);
   }
 
-  /** The library's `subscription` handler. */
+  /** The `subscription` handler for uWebSockets.js. */
   subscribed(): void {
     this.upgrades.subscribed();
   }

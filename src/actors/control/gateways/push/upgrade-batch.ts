@@ -1,7 +1,7 @@
 /**
  * Upgrades all deferred responses of one event-loop iteration together, without their own cork.
  *
- * The library expects an upgrade to be corked and warns on stderr otherwise. But in this build,
+ * uWebSockets.js expects an upgrade to be corked and warns on stderr otherwise. But in this build,
  * cork keeps treating the socket as an HTTP response after its handler has upgraded it, unless the
  * upgrade moved it to another address. It then reads WebSocket state as the "close after response"
  * flag: under load, one connection in ten was closed immediately. The library's check passes inside

@@ -31,7 +31,7 @@ export interface ExchangeRequest {
 
 export async function readToken(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {
-    // Error output often ends up in CI logs.
+    // Never echo a token: error output often ends up in CI logs.
     if (parseJws(path.trim())) throw new ApiError('expected the path of a file, but got a token');
     throw new ApiError(`cannot read the token in ${path} (${whyUnreadable(error)})`);
   });
