@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `halo-gateway` program: applies kills, budgets and policies to model calls. */
+/** The `halo-gateway` program: applies kills, budgets and policies to models, tools and egress. */
 import { processConsole } from '../command-line/console.js';
 import { runHaloGateway } from './halo-gateway/program.js';
 

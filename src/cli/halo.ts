@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `halo` program: the command-line client for a running server. */
+/** The `halo` program: sets up and runs a local Halos, and manages a running server. */
 import { processConsole } from '../command-line/console.js';
 import { runHalo } from './halo/program.js';
 

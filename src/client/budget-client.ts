@@ -52,8 +52,8 @@ export interface HoldOptions {
   readonly ttlSeconds?: number;
   /**
    * Unique hold ID. Omit it if you can: generated IDs take far less storage. Repeating an ID refers
-   * to the same hold, and fails with `hold_mismatch` once that hold has ended, as it has after a
-   * result with `isAway`.
+   * to the same hold, and fails with `hold_mismatch` once that hold has ended, as it may have after
+   * a denial with `isAway`.
    */
   readonly id?: string;
   /**

@@ -23,7 +23,7 @@ function factsOf(index: number): object {
   };
 }
 
-/** Returns the pointer's URL. The server does not keep the process alive. */
+/** Returns the pointer's URL. The registry does not keep the process alive. */
 async function startRegistry(jws: string): Promise<string> {
   const server = createServer((_request, response) => response.end(jws)).unref();
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -128,7 +128,7 @@ export const accessSample: Sample = {
   },
   async seed(demo) {
     for (const [index, kind, item, reason, verdict] of REQUESTS) {
-      // Requested from the user's first device, because users cannot decide their own requests.
+      // Sent from the user's device, because the admin token cannot decide its own request.
       const credential = demo.deviceCredentials[index * DEVICES.length];
       const { id } = await demo.call<{ id: string }>(
         'POST',

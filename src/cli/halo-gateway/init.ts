@@ -22,7 +22,7 @@ const PRICES_FILE = 'prices.yaml';
 /** Not `policy`, which a running server may be reading. */
 const POLICY_DIR = 'example-policy';
 const INPUT_TOKENS_DEFAULT = 128_000;
-/** The price data has no output limits. */
+/** A placeholder, because the published prices include no output limits. */
 const OUTPUT_TOKENS_DEFAULT = 16_384;
 
 interface StarterProvider {

@@ -1,4 +1,4 @@
-/** Reads the key and checkpoint that an auditor pins from files. */
+/** Reads the files with the key and the checkpoint that an auditor pins. */
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import {
   KEY_ID_CHARACTERS,

@@ -43,7 +43,7 @@ function readinessFacts(readiness: unknown): Record<string, unknown> {
   return { ready: ready === true ? 'yes' : `no: ${oneLine(reasons)}` };
 }
 
-/** Summarizes the leases: the holder of the main one, and how many this replica holds. */
+/** Summarizes the leases: the holder of the controller lease, and how many this replica holds. */
 function leadershipFacts(leader: unknown, leases: unknown): Record<string, unknown> {
   const rows = Array.isArray(leases) ? leases.filter(isRecord) : [];
   const held = rows.filter(({ isLeader }) => isLeader === true).length;

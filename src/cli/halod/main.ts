@@ -30,7 +30,7 @@ export async function run(args: readonly string[]): Promise<number> {
     release = keepProcessAlive();
   };
   process.once('beforeExit', keepAlive);
-  // Any other exit code would let the tool run.
+  // Exit code 2 blocks the call. Any other would let the tool run.
   process.once('uncaughtException', ({ message }) => {
     console.err(`halod: ${printable(message)}\n`);
     process.exit(EXIT_USAGE);

@@ -2,7 +2,7 @@
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Host } from './host.js';
 
-/** Timers pause during sleep, so the daemon waits in steps and compares the clocks. */
+/** Timers pause during system sleep, so the daemon waits in steps and checks the wall clock. */
 const STEP_MS = 10_000;
 /** A step that took this much longer than planned means that the machine slept. */
 const SLEEP_MS_MIN = 30_000;

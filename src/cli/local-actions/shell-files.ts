@@ -33,8 +33,8 @@ const NOT_READ = new Map([
 ]);
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
 /**
- * Longer arguments, such as base64, are treated as data. This is far below `PATH_LENGTH_MAX`, which
- * blocks the call.
+ * Longer arguments, such as base64, are treated as data. Otherwise one that exceeds
+ * `PATH_LENGTH_MAX` would block the call.
  */
 const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
 

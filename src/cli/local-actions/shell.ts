@@ -1,6 +1,7 @@
 /**
  * Finds the commands and files in shell source. It only ever adds actions, so another command can
- * never weaken a result. It guards against mistakes: scripts and interpreters are not inspected.
+ * never weaken a result. It guards against mistakes: script files and interpreters are not
+ * inspected.
  */
 import {
   type Command,
@@ -89,7 +90,7 @@ class Script {
     private readonly isComputed: boolean,
   ) {}
 
-  /** Adds the actions, and returns the source without the contents of here-documents. */
+  /** Adds the actions. Returns the source with patches and here-document data summarized. */
   scan(): string {
     this.visit(parse(this.source));
     let [text, at] = ['', 0];

@@ -47,7 +47,7 @@ export async function readUpOptions(
   });
   const text = (name: string) => flags.text(name) ?? others.text(name);
   const origin = (name: string) => (flags.text(name) === undefined ? others : flags).origin(name);
-  // With the file backend, missing keys are created, and sign-in links work on loopback.
+  // The file backend gets dev mode, which creates missing keys and allows sign-in links.
   const isSingle = text('database-url-file') === undefined;
   const on = (name: string) => (name === 'dev' ? isSingle : others.on(name));
   const server = readServeOptions({ text, origin, on });

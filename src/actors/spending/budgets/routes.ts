@@ -41,7 +41,7 @@ const ITEMS_MAX = 32;
 const HOLDS_MAX = 100;
 /** A full batch locks about half of the actor's rows per commit. */
 const RECORDS_MAX = 1_000;
-/** Fits a batch of records or holds with maximum-length names. */
+/** Fits a full batch of usage records with maximum-length ASCII names. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const TTL_SECONDS_DEFAULT = 900;
 const TTL_SECONDS_MAX = 86_400;

@@ -1,6 +1,7 @@
 /**
  * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
- * has a deadline, and every failure is exit code 2, which blocks the call.
+ * has a deadline, and a failure is exit code 2, which blocks the call. The exception is an outage
+ * after the server has sent `onOutage: allow`.
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '../../../command-line/console.js';

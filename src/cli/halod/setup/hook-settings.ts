@@ -71,7 +71,7 @@ export async function trustCodexHook(
   return { settings, warning: `${why}: check that /hooks in Codex shows it as active` };
 }
 
-/** Undefined if Codex is not installed, or too old to list its hooks. */
+/** Undefined if Codex is not installed, too old to list its hooks, or too slow. */
 async function codexHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[] | undefined> {
   // Without a PATH in `env`, Node would search a default one.
   if (env['PATH'] === undefined) return undefined;
