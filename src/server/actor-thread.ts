@@ -121,7 +121,7 @@ serveControl(
     {
       facts: () => ({
         ...store.facts(),
-        // The values of all threads are summed, but `fill` is global, so only one reports it.
+        // All threads' values are summed, so only one reports `fill`, the used storage capacity.
         ...(data.sweeps ? {} : { fill: 0 }),
         dbOpenConnections: (store.facts()['dbOpenConnections'] ?? 0) + hints.open,
         hintsListening: hints.isListening ? 1 : 0,

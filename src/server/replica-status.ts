@@ -6,7 +6,7 @@ import type { Readiness } from '../http/routes/probe-routes.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type { StatusDocument } from './services.js';
 
-/** A replica that crashed stays listed this long; two renewals in a row may fail. */
+/** A replica that crashed stays listed this long, which outlasts two failed renewals. */
 const TTL_MS = 20_000;
 const RENEW_MS = 5_000;
 const ISSUES_MAX = 20;

@@ -18,7 +18,7 @@ type ThreadOptions = Pick<ServeOptions, 'frontThreads' | 'actorThreads' | 'polic
 /** The default `--database-max-conns` supports this many threads. More would be mostly idle. */
 const ACTOR_THREADS_DEFAULT_MAX = 6;
 
-/** Cedar takes a third of a decision's time, so audit logging gets a separate thread. */
+/** With a policy, decisions and audit logging get separate threads, as both are CPU-heavy. */
 const ACTOR_THREADS_DECIDING_MIN = 2;
 
 /**

@@ -35,8 +35,8 @@ export interface PostgresBackendOptions {
 export type BackendOptions = FileBackendOptions | PostgresBackendOptions;
 
 /**
- * A coarse check. A replica needs at least 5 or 6 connections, and more for each actor thread,
- * which `divideConnections` enforces.
+ * A coarse check. `divideConnections` enforces the real minimum: 3 or 4 connections, plus 2 for
+ * each actor thread.
  */
 const CONNECTION_BOUNDS = { min: 4, max: 1_000 };
 

@@ -10,7 +10,7 @@ import type { Log } from '../runtime/log/log.js';
 import type { Clock } from '../runtime/time/clock.js';
 
 export interface ReadinessSources {
-  /** Checks that storage is writable, with its own 2 s timeout. */
+  /** Checks that storage is writable. On PostgreSQL, it times out after 2 s. */
   readonly probe: () => Promise<void>;
   /** Other reasons for not being ready, as short phrases. */
   readonly problems: () => Promise<readonly string[]>;
@@ -21,7 +21,7 @@ export interface ReadinessSources {
   readonly onCheck: (readiness: Readiness) => Promise<void>;
 }
 
-/** With the probe's 2 s timeout, unwritable storage is reported within 3 s. */
+/** With the probe's 2 s timeout, an unwritable database is reported within 3 s. */
 const POLL_PERIOD_MS = 500;
 /** Checks are more frequent during startup, so that the replica serves as soon as it can. */
 const STARTING_PERIOD_MS = 25;

@@ -12,7 +12,7 @@ export interface ServerStorage {
   storeSource(): { source: StoreSource; transferList: readonly TransferListItem[] };
   /** For the elector. On PostgreSQL it has its own connection. */
   readonly leases: LeaseStore;
-  /** Resolves after a successful write. Rejects within its own timeout. */
+  /** Resolves after a successful write. Has a timeout only on PostgreSQL. */
   probe(): Promise<void>;
   /**
    * How far the system clock is ahead of the authoritative storage clock. 0 for the file backend.

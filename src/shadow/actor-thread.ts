@@ -1,4 +1,4 @@
-/** Entry point of a worker's actor thread: storage, and the actors that reserve and count on it. */
+/** Entry point of `halo-shadow`'s actor thread: storage, and the budget and limiter actors. */
 import { limiterActor } from '../actors/replicas/limiter/actor.js';
 import { shadowBudgetActor } from '../actors/spending/shadow-budget/actor.js';
 import { ActorHost } from '../runtime/actors/actor-host.js';
@@ -41,7 +41,7 @@ const host = new ActorHost(
   },
 );
 const sweeper = sweepRegularly(store, environment);
-// No leases: all workers are equal.
+// No leases: all `halo-shadow` processes are equal.
 const board = new TermBoard(termBoardData([]), systemClock);
 const terms = new ThreadTerms({ ...environment, board, onFenced: () => undefined });
 

@@ -1,4 +1,4 @@
-/** What a worker has learned about a candidate from its responses. */
+/** What this process has learned about a candidate from its responses. */
 import { Price } from '../pricing/price.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type { CallResult } from './call-candidate.js';

@@ -1,4 +1,4 @@
-/** A worker's counters, as plain data for the metrics renderer. */
+/** The counters of `halo-shadow`, as plain data for the metrics renderer. */
 import type { MetricFamily } from '../http/metrics/families.js';
 import type { CallResult } from './call-candidate.js';
 

@@ -1,6 +1,6 @@
 /**
- * A worker's HTTP API: job submission for gateways, and aggregate results. The job token grants
- * both, but no access to the content of requests or responses.
+ * The HTTP API of `halo-shadow`: job submission for gateways, and aggregate results. The job token
+ * grants both, but no access to the content of requests or responses.
  */
 import { array, enums, nullable, optional, unknown } from 'superstruct';
 import { budgetProblems } from '../actors/spending/budgets/problems.js';

@@ -1,4 +1,4 @@
-/** A worker's HTTP thread: its front end and the calls to candidates. */
+/** The HTTP thread of `halo-shadow`: its front end and the calls to candidates. */
 import type { MessagePort } from 'node:worker_threads';
 import { limiter } from '../actors/replicas/limiter/contract.js';
 import { shadowBudget } from '../actors/spending/shadow-budget/contract.js';

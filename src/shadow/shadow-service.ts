@@ -1,4 +1,4 @@
-/** A running worker: the main thread's components and their startup and shutdown order. */
+/** A `halo-shadow` process, or worker: its main thread's components, and their startup order. */
 import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
 import type { ShadowBudgetStatus } from '../actors/spending/shadow-budget/contract.js';
 import { shadowBudget } from '../actors/spending/shadow-budget/contract.js';

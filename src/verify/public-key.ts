@@ -5,7 +5,8 @@
 import { PUBLIC_KEY_PATTERN } from '../audit-format/format.js';
 
 /**
- * The field order of edwards25519 (RFC 8032 §5.1). A key encodes y, below it, and the sign of x.
+ * The field order of edwards25519 (RFC 8032 §5.1). A key encodes the sign of x, and a y that is
+ * less than this.
  */
 const FIELD_ORDER = 2n ** 255n - 19n;
 const SIGN_BIT = 0x80;

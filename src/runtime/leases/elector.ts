@@ -59,9 +59,9 @@ export interface ElectorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Notifies every thread. Must not throw. */
+  /** Notifies the actor threads. Must not throw. */
   readonly onBegin: (fence: Fence) => void;
-  /** Notifies every thread, and resolves when the term's tasks have stopped. */
+  /** Notifies the actor threads, and resolves when the term's tasks have stopped. */
   readonly onEnd: (fence: Fence) => Promise<void>;
 }
 

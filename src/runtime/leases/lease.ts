@@ -49,7 +49,7 @@ export interface ClaimedLease extends LeaseRow {
   readonly stepDownToken: number | null;
 }
 
-/** One row per lease, expired by one clock for all replicas. Every call has a timeout. */
+/** One row per lease, expired by one clock for all replicas. Database calls have a timeout. */
 export interface LeaseStore {
   /**
    * Grants each lease that is free, expired or already the claimant's. Renewing a live lease keeps

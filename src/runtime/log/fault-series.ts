@@ -12,7 +12,7 @@ export class FaultSeries {
   constructor(
     private readonly log: Log,
     private readonly clock: Clock,
-    /** Fields added to both lines, to identify the operation. */
+    /** Fields added to every line, to identify the operation. */
     private readonly context: LogFields = {},
   ) {}
 

@@ -1,11 +1,11 @@
 /**
- * Writes log lines to a descriptor whose reader may stall. Writes never block. Unwritten lines go
- * to a bounded buffer; beyond that they are dropped and counted, because a server must not stall on
- * its log.
+ * Writes log lines to a descriptor whose reader may stall. Writes never block, except on a paused
+ * terminal. Unwritten lines go to a bounded buffer; beyond that they are dropped and counted,
+ * because a server must not stall on its log.
  *
- * A pipe must be non-blocking (`openLog` ensures this), so that a full pipe rejects the
- * write. An asynchronous write would not work: on a blocking pipe it occupies one of the four pool
- * threads that the whole process shares, including for fsync.
+ * A pipe must be non-blocking (`openLog` ensures this), so that a full pipe rejects the write. An
+ * asynchronous write would not work: on a blocking pipe it occupies one of the four pool threads
+ * that the whole process shares, including for fsync.
  */
 import { writeSync } from 'node:fs';
 import type { Clock, Timer } from '../time/clock.js';
@@ -39,7 +39,7 @@ export class LogLines {
     private readonly writeNow: WriteNow = (bytes) => writeSync(1, bytes),
   ) {}
 
-  /** `line` includes its newline. Never blocks or throws. */
+  /** `line` includes its newline. Never throws. */
   write(line: string): void {
     const bytes = Buffer.from(line);
     if (this.waitingBytes + bytes.length > WAITING_BYTES_MAX) {

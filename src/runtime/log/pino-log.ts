@@ -26,8 +26,8 @@ export function droppedLogLines(): number {
 }
 
 /**
- * `name` identifies the thread, and `level` is a pino level. A stalled reader loses lines but
- * blocks nothing (`LogLines`). The main thread must open its log first, which makes standard output
+ * `name` identifies the thread, and `level` is a pino level. A stalled pipe loses lines but blocks
+ * nothing (`LogLines`). The main thread must open its log first, which makes standard output
  * non-blocking for all threads.
  */
 export function openLog(name: string, level: string): Log {

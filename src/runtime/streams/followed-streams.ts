@@ -145,7 +145,7 @@ function isSameServer(one: StoreTypes['position'], other: StoreTypes['position']
   return one.epoch === other.epoch && one.serverStart === other.serverStart;
 }
 
-/** `base` with the greater cursor of each stream. */
+/** `base`, with each stream's greater cursor from `one` and `other`. */
 function furthest<Position extends StoreTypes['position']>(
   one: Position,
   other: Position,

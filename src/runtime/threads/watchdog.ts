@@ -1,6 +1,6 @@
 /**
- * Kills a process whose main thread can no longer exit. The main thread's event loop may be
- * blocked, so its own timers cannot bound a shutdown; a dedicated waiting thread can.
+ * Kills a process whose main thread is stuck or whose shutdown times out. The main thread's event
+ * loop may be blocked, so its own timers cannot bound a shutdown; a dedicated waiting thread can.
  */
 import { Worker } from 'node:worker_threads';
 import { type Log, silentLog } from '../log/log.js';

@@ -23,7 +23,7 @@ export async function checkFleet({
   const facts = actors.find(({ name }) => name === fleet.name) as Partial<FleetFacts> | undefined;
   const failing = facts?.posture?.noncompliant ?? 0;
   const problems = pointer === null ? [] : pointerProblems(pointer, clock.wallMs());
-  // A killed device is noncompliant even in an installation that does not use posture.
+  // Requires a posture policy, because a killed device is noncompliant even without one.
   if (failing > 0 && facts?.hasPosturePolicy) {
     const who = failing === 1 ? '1 device is' : `${failing.toLocaleString('en-US')} devices are`;
     problems.push({

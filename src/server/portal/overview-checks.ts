@@ -43,7 +43,7 @@ async function checkReplicas({ ask, status, readiness }: RouteContext): Promise<
   const own = replicaStatusOf(await status(), readiness());
   const others = (await ask(leader).replicas()).filter(({ id }) => id !== own.id);
   const all = [own, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
-  // Replicas usually share their policy directory and always share the audit backlog.
+  // Report a problem once: replicas share the audit backlog, and usually the policy directory.
   const distinct = new Map<string, Problem>();
   for (const problem of all.flatMap(replicaProblems)) {
     const key = problem.code === 'audit_backlog' ? problem.code : problem.title + problem.detail;

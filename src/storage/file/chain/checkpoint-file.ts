@@ -12,7 +12,10 @@ import { giveToFolderOwner } from '../directory/folder-owner.js';
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
 
-/** Updates are atomic and reread the file first, so two processes on a host can share it. */
+/**
+ * Updates are atomic and reread the file first, so two processes on a host can share it. There is
+ * no lock, so one of two simultaneous updates can be lost.
+ */
 export function checkpointFile(path: string): PublishedCheckpoints {
   const read = async (): Promise<readonly PublishedCheckpoint[]> => {
     let text: string;

@@ -1,5 +1,5 @@
 /**
- * The supervisor's handle on the storage thread of a data directory:
+ * The main thread's handle on the storage thread of a data directory:
  *
  *     const thread = await startStorageThread({ dataDir, log });
  *     thread.onDeath((cause) => …);                     // end the process, or start another

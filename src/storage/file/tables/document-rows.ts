@@ -1,5 +1,5 @@
 /**
- * In-memory documents by kind and ID. Holds create millions of them, so a row repeats neither key,
+ * In-memory documents by kind and ID. Budget holds create millions, so a row repeats neither key,
  * IDs are sorted only for kinds that are listed, and total memory use is tracked.
  */
 import type { DocumentKey, StoredDocument } from '../../store.js';

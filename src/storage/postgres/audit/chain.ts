@@ -1,8 +1,8 @@
 /**
  * The audit log on PostgreSQL. One replica at a time drains the outbox: the one that gets a
  * transaction-level advisory lock, which is requested each time, never waited for, and released
- * with its connection. That replica also locks the head row, as does any writer that bypasses the
- * outbox.
+ * when its transaction ends. That replica also locks the head row, as does any writer that bypasses
+ * the outbox.
  */
 import {
   type ChainedRecord,

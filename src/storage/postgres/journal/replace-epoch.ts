@@ -1,7 +1,6 @@
 /**
- * Starts a new epoch to mark that the database's history has changed. Replicas that are running
- * during a restore detect it themselves; those that start later have no earlier state to compare
- * with.
+ * Lets an operator start a new epoch after a restore. Replicas that are running during a restore do
+ * this themselves, but those that start later cannot detect it.
  */
 import type { Random } from '../../../runtime/random.js';
 import { DatabaseError } from '../database-error.js';
