@@ -3,8 +3,8 @@
  *
  * Owns this replica's writes to the end of the audit log: it chains events from the outbox, one
  * transaction per batch, and writes checkpoints, key rotations and accepted restores. There is no
- * leader: each transaction tries the head lock, and gives up if another replica has it. With the
- * file backend, commits chain their own events, which leaves only the signed statements.
+ * leader: each drain tries the lock on the log's head, and gives up if another replica has it. With
+ * the file backend, commits chain their own events, which leaves only the signed statements.
  *
  * Calls: `contract.ts`. Reads are served from storage, not from memory.
  *
@@ -236,8 +236,8 @@ class AuditChainer implements ActorHandlers {
     try {
       const stopped = await this.auditor.stopped();
       await this.requirePublished();
-      // Wait until the stop event is chained. The replica that holds the outbox lock may be
-      // stopping too, and may have read the outbox before the event was written.
+      // Wait until the stop event is chained. The replica that holds the head lock may be stopping
+      // too, and may have read the outbox before the event was written.
       const settled = settle(this.chain, [stopped], this.environment.clock);
       await Promise.race([settled, this.timeout(LAST_DRAIN_MAX_MS)]);
     } catch (error) {
@@ -261,7 +261,7 @@ class AuditChainer implements ActorHandlers {
     await this.drain().catch((error: unknown) => this.failed(error));
   }
 
-  /** Drains until the outbox is empty or another replica has its lock. Never runs concurrently. */
+  /** Drains until the outbox is empty or another replica is chaining. Never runs concurrently. */
   private drain(): Promise<void> {
     if (this.chain.mode === 'direct') return this.checkpointIfDue();
     this.draining ??= this.drainAll().finally(() => {

@@ -5,7 +5,7 @@
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '../../../storage/evidence-store.js';
 
-/** How long to wait for a server that holds the outbox lock. Longer than a server's tick. */
+/** How long to wait for a server that holds the head lock. Longer than a server's tick. */
 const SETTLE_MAX_MS = 10_000;
 const RETRY_MS = 50;
 
@@ -30,7 +30,7 @@ export async function settle(
   }
 }
 
-/** Drains until the outbox is empty or another process has its lock. Rejects if a drain does. */
+/** Drains until the outbox is empty or another process is chaining. Rejects if a drain does. */
 export async function drainWaiting(store: EvidenceStore): Promise<void> {
   for (;;) {
     const result = await store.drain(DRAIN_BATCH_MAX);

@@ -51,7 +51,7 @@ export const STATUS_KEPT_MS = 90 * 86_400_000;
 
 /** Text as a Markdown code span, in which links, mentions and HTML have no effect. */
 export function code(text: string): string {
-  // Also defuses a forged intent marker for tools that search the raw body.
+  // Breaks up `<!--`, so that text cannot forge the `halos-intent` comment in the raw body.
   const line = text.replace(/\s+/g, ' ').replaceAll('<!--', '<!- -');
   const longest = Math.max(0, ...(line.match(/`+/g) ?? []).map(({ length }) => length));
   const fence = '`'.repeat(longest + 1);

@@ -32,7 +32,7 @@ export const apiKeys = actor(
      * for rechecks of a call that is already running.
      */
     authenticate: read<{ readonly digest: string; readonly allowsExpired: boolean }, KnownKey>(),
-    /** Sorted by ID. Omits revoked keys, and those that a deprovisioning ended. */
+    /** Sorted by ID. Omits keys that are revoked, ended by a deprovisioning or long expired. */
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
     /** Working keys that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),

@@ -181,7 +181,7 @@ const rotateDevice = defineRoute({
   },
 });
 
-/** The path's ID is a safe principal: the actor first checks that it is the device's own. */
+/** The path's ID can scope a device's idempotency key: the actor checks that it is its own ID. */
 function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
   if (caller.kind === 'device') return { caller, principal: `device:${id}` };
   const by = administrator(caller);

@@ -84,7 +84,7 @@ export type DevicesRecord =
   | { readonly type: 'revocation'; readonly revocation: Revocation }
   | { readonly type: 'token-void'; readonly void: TokenVoid | EndedTokens };
 
-/** The stream's content, indexed for each query. Only `devicesView` applies records to it. */
+/** The stream's content, indexed for each query. Only `applyDevicesRecord` changes it. */
 export class DeviceRecords {
   readonly byId = new Map<string, KnownDevice>();
   /** By the digests of current and previous credentials. */
@@ -114,7 +114,7 @@ export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecor
 
 /** The devices actor's state: the shared records, and what only this actor tracks. */
 export class DevicesState extends DeviceRecords {
-  /** This actor enforces kills of devices and users; gateways enforce the other kinds. */
+  /** This actor enforces only kills of devices and users. */
   readonly kills = new KillListState();
   readonly directory: DirectoryState;
   /** Users for whom `revokeEnded` may have something to write. */

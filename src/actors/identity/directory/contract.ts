@@ -131,7 +131,7 @@ export const directory = actor(
     findPeople: read<FindEntries, Found<PersonView>>(),
     getGroup: read<GetGroup, GroupView>(),
     findGroups: read<FindGroups, Found<GroupView>>(),
-    /** Revokes nothing, so unlike the following writes it does not wait for caches. */
+    /** Revokes nothing, so unlike the following writes it has no commit wait. */
     createPerson: write<CreatePerson, PersonView>(),
     createInactivePerson: write<CreatePerson, PersonView>({ revokes: true }),
     changePerson: write<ChangePerson, PersonView>({ revokes: true }),

@@ -31,7 +31,7 @@ export class IssuerKeys {
     private readonly onFailure: (error: unknown) => void,
   ) {}
 
-  /** Without `seeksKey`, an unknown key triggers no refresh. */
+  /** If `seeksKey` is false, an unknown key triggers no refresh. */
   async verify(token: string, seeksKey = true): Promise<Verdict> {
     const isDue = this.clock.monotonicMs() >= this.freshUntilMs;
     const isLoaded = isDue && (await this.refresh());

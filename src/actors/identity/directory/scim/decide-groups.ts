@@ -90,8 +90,9 @@ interface KnownEdit {
 }
 
 /**
- * An unknown ID, such as a deleted user or a nested group, is rejected only in a request that
- * removes no one. Skipping it is safe: Halos assigns the IDs, so no later user can have it.
+ * An unknown ID, such as a deleted user or a nested group, is skipped in a change that removes or
+ * replaces members, and rejected otherwise. Skipping it is safe: Halos assigns the IDs, so no later
+ * user can have it.
  */
 function resolveMembers(
   { scim }: CombinedDraft,

@@ -20,7 +20,7 @@ type Method = 'PUT' | 'PATCH';
 const CONTENT_ERRORS: ReadonlySet<string> = new Set(
   Object.keys(scimProblems).filter((code) => code !== scimProblems.directory_entry_not_found.code),
 );
-/** The most invalid operations to skip. Each costs an exception, and a body can hold millions. */
+/** Gives up after this many invalid operations: each throws, and a body can hold millions. */
 const INVALID_MAX = 1_000;
 
 /** Applies the whole change. If its content is rejected, applies its removals and then throws. */
