@@ -13,9 +13,7 @@ export class CachedClock {
     };
   }
 
-  /**
-   * Bypasses the cache (65 ns), because the process may have been suspended within this iteration.
-   */
+  /** Reads the clock again (65 ns): the process may have been suspended in this iteration. */
   preciselyMs(): number {
     this.nowMs();
     this.readMs = this.clock.monotonicMs();

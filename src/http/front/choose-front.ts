@@ -20,7 +20,7 @@ export interface ChosenFront {
   readonly sharesPort: boolean;
 }
 
-/** The first Node version whose servers can share a port between threads. */
+/** From this major version on, every Node release can share a port between threads. */
 const REUSE_PORT_SINCE = 24;
 
 export function chooseFront(choice: FrontChoice): ChosenFront {

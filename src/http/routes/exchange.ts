@@ -185,7 +185,7 @@ export class Exchange {
   markUpgraded(): void {
     if (this.ended) return;
     this.ended = true;
-    // The library does not report the close of an upgraded connection.
+    // The native library does not report the close of an upgraded connection.
     this.host.metrics.connectionsChanged(-1);
     this.settle(SWITCHING_PROTOCOLS, undefined);
   }

@@ -3,7 +3,7 @@ import { moduleCopy } from '../../runtime/module-copy.js';
 import { inlineNoWasmCalls } from '../../runtime/wasm-calls.js';
 import type { PolicyIssue } from '../validation/issue.js';
 
-/** One engine instance. It holds the slices of at most one policy. */
+/** One engine instance. It holds the slices of at most one policy version. */
 export type Cedar = typeof CedarModule;
 
 export type SourceLocation = Pick<PolicyIssue, 'file' | 'line' | 'column'>;

@@ -63,7 +63,7 @@ export class RequestClasses {
     const shape = this.isPlain(query) ? shapeOf({ context, attrs }) : undefined;
     if (shape === undefined) return undefined;
     const parties = [principal, resource].map(entityKey);
-    // An unnamed resource may be the user whom the principal acts for.
+    // No class if the resource is the principal's user or team, because `in` could then match it.
     if (groups?.[entityKey(principal)]?.some(({ id }) => id === resource.id)) return undefined;
     const memberships = Object.entries(groups ?? {}).map(([key, all]) => [
       parties.includes(key) ? parties.indexOf(key) : key,

@@ -1,6 +1,6 @@
 /**
- * Holds the engine for one policy and replaces it after a crash. A WebAssembly instance that has
- * run out of stack or memory fails permanently, for every request.
+ * Holds the engine for one policy version and replaces it after a crash. A WebAssembly instance
+ * that has run out of stack or memory fails permanently, for every request.
  */
 
 import { type Log, silentLog } from '../../runtime/log/log.js';

@@ -53,7 +53,7 @@ export function idIn({ policies }: Slice, place: string): string {
   return policies[Number(place.replace('policy', ''))]?.id ?? place;
 }
 
-/** An LRU cache of one policy's slices, built on demand. */
+/** An LRU cache of the slices of one policy version, built on demand. */
 export class Slices {
   /** Keyed by policy numbers, such as `3,17`. Most recently used last. */
   private readonly held = new Map<string, Slice>();
