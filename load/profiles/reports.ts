@@ -4,12 +4,12 @@
  * continuously.
  */
 
-import { CallDocuments } from '../../src/actors/spending/calls/call-documents.js';
+import { openCallStore } from '../../src/actors/spending/calls/actor.js';
+import { DAY_MS, TOTALS_DAYS } from '../../src/actors/spending/calls/call-store.js';
 import type { Call } from '../../src/actors/spending/calls/contract.js';
 import { Days } from '../../src/actors/spending/calls/days.js';
 import { dailyTotals } from '../../src/actors/spending/calls/state.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
-import { DAY_MS, TOTALS_DAYS } from '../../src/storage/call-store.js';
 import type { Store } from '../../src/storage/store.js';
 import { postJson } from '../data/devices.js';
 import { sendCalls } from '../generators/model-calls.js';
@@ -61,7 +61,7 @@ function callOf(index: number, users: number, atMs: number): Call {
 }
 
 async function seed(store: Store, users: number): Promise<void> {
-  const calls = store.callTables ?? new CallDocuments(store, systemClock);
+  const calls = openCallStore(store, systemClock);
   const [days, nowMs] = [new Days('UTC'), systemClock.wallMs()];
   for (let ago = TOTALS_DAYS - 1; ago >= 0; ago -= 1) {
     const length = users * MODELS.length;

@@ -4,8 +4,8 @@
  * owns a journal record encodes it in the envelope from `envelope.ts`.
  */
 import type { Fence, LeaseRow } from '../runtime/leases/lease.js';
-import type { CallStore } from './call-store.js';
 import type { EvidenceEvent, EvidenceStore } from './evidence-store.js';
+import type { Sql } from './sql.js';
 
 /** A view's progress in one stream. */
 export interface Cursor {
@@ -139,22 +139,6 @@ export interface Counted {
   readonly expiresAtMs: number | null;
 }
 
-/**
- * A gateway's connections to one replica, and the lowest kill list version acknowledged on them.
- */
-export interface GatewayAck {
-  readonly gateway: string;
-  /** At least 1. */
-  readonly connections: number;
-  readonly ackVersion: number;
-}
-
-export interface GatewayAckRow extends GatewayAck {
-  readonly replicaStart: string;
-  /** Milliseconds since the Unix epoch, on the storage clock. */
-  readonly expiresAtMs: number;
-}
-
 /** The locks and reads of one transaction. Locks are held until it ends. */
 export interface UnitOfWork {
   /** The streams to lock for appending, in any order. */
@@ -280,8 +264,8 @@ export interface Store {
   commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed>;
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
-  /** Dedicated tables for call records and totals. If absent, they are stored as documents. */
-  readonly callTables?: CallStore;
+  /** Only with PostgreSQL. */
+  readonly sql?: Sql;
   /** All leases, including expired ones, sorted by name. */
   leases(): Promise<LeaseRow[]>;
   documents(keys: readonly DocumentKey[]): Promise<StoredDocument[]>;
@@ -298,17 +282,6 @@ export interface Store {
   /** Times are in milliseconds since the Unix epoch, and never move backward. */
   recordLastSeen(seenAtMs: ReadonlyMap<string, number>): Promise<void>;
   sightings(ids: readonly string[]): Promise<Map<string, number>>;
-  /**
-   * Atomically replaces that replica's rows, so a gateway that is not in `acks` is not connected to
-   * it. A single-process backend keeps them in memory, since its connections end with it.
-   */
-  recordGatewayAcks(
-    replicaStart: string,
-    acks: readonly GatewayAck[],
-    ttlMs: number,
-  ): Promise<void>;
-  /** Every live row, ordered by replica and gateway. */
-  gatewayAcks(): Promise<GatewayAckRow[]>;
   /** Deletes at most `limit` expired rows from each table, and returns the total. */
   sweep(limit: number): Promise<number>;
   /**

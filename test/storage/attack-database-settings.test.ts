@@ -1,6 +1,7 @@
 /** Role-level and database-level settings do not affect Halos's guarantees. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
+import { listAcks } from '../../src/actors/control/gateways/ack-table.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { EvidenceReader } from '../../src/storage/postgres/audit/auditor-reader.js';
@@ -126,7 +127,7 @@ const READS: Record<string, (store: PostgresStore, view: View) => Promise<unknow
   list: (store) => store.listDocuments('k', '', 10),
   counters: (store) => store.counters(['c']),
   sightings: (store) => store.sightings(['d']),
-  acks: (store) => store.gatewayAcks(),
+  sql: (store) => listAcks(store.sql),
   leases: (store) => store.leases(),
   find: (store) => store.evidence.find('ev_1'),
   page: (store) => store.evidence.page(-1, 10),

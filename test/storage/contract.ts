@@ -8,7 +8,6 @@ import type { Store } from '../../src/storage/store.js';
 import { registerCounting } from './contract/counting.js';
 import { registerEvidence } from './contract/evidence.js';
 import { registerEvidenceSearch } from './contract/evidence-search.js';
-import { registerGatewayAcks } from './contract/gateway-acks.js';
 import { registerHistory } from './contract/history.js';
 import { registerInterleavings } from './contract/interleavings.js';
 import { registerJournal } from './contract/journal.js';
@@ -52,7 +51,6 @@ export function registerStorageContract(backend: ContractBackend): void {
   registerKeyValue(backend);
   registerTables(backend);
   registerCounting(backend);
-  registerGatewayAcks(backend);
   registerEvidence(backend);
   registerEvidenceSearch(backend);
   registerLeases(backend);

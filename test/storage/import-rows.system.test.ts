@@ -6,7 +6,7 @@ import t from 'tap';
 import { COPIED_TABLES, type CopySource } from '../../src/storage/copied-rows.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import { StoppedStore } from '../../src/storage/file/directory/stopped-store.js';
-import { OTHER_TABLES, tableOf } from '../../src/storage/postgres/import/copied-tables.js';
+import { tableOf } from '../../src/storage/postgres/import/copied-tables.js';
 import { importStore, requireImportable } from '../../src/storage/postgres/import/import.js';
 import type { Store, StoredRecord } from '../../src/storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
@@ -14,6 +14,20 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, openStore } from '../fixtures/postgres/stores.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
+
+/** A table that is neither copied nor listed here fails a test, so a new one needs a decision. */
+const NOT_COPIED = [
+  // Filled by the migrations. The import updates the write format and the audit log's head.
+  ...['halo_store', 'halo_audit_head', 'halo_schema_migrations'],
+  // They describe running processes.
+  ...['halo_leases', 'halo_replicas', 'halo_gateway_acks'],
+  // The file backend has no outbox.
+  ...['halo_evidence_outbox', 'halo_evidence_writers'],
+  // Rebuilt from the audit log.
+  ...['halo_audit_blocks', 'halo_audit_marks'],
+  // Filled from the copied documents.
+  ...['halo_calls', 'halo_call_batches', 'halo_spend'],
+];
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -93,13 +107,13 @@ t.test('the import specifies how every table and column is handled', async (t) =
   for (const { name, columns: found, is_numbered } of columns) {
     const table = copied.get(String(name));
     if (table === undefined) {
-      t.hasProp(OTHER_TABLES, String(name), 'say in copied-tables.ts what becomes of it');
+      t.ok(NOT_COPIED.includes(String(name)), `${name} is known to need no copy`);
       continue;
     }
     t.same(found, [...table.columns].sort(), `copied-tables.ts has the columns of ${name}`);
     t.notOk(is_numbered, `${name}: copied rows would need ALTER TABLE … RESTART`);
   }
-  t.equal(columns.length, copied.size + Object.keys(OTHER_TABLES).length, 'no table is missing');
+  t.equal(columns.length, copied.size + NOT_COPIED.length, 'no table is missing');
 });
 
 t.test('writes are blocked while rows are copied', async (t) => {

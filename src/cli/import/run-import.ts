@@ -1,9 +1,11 @@
 /**
  * Imports a stopped server's data directory into a database: reads, validates, copies and reports.
  */
+
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { alteredHistories } from '../../actors/control/releases/history.js';
+import { MOVE_CALL_DOCUMENTS } from '../../actors/spending/calls/call-tables.js';
 import type { Console } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_REJECTED, exitCodeOf } from '../../command-line/exit-codes.js';
 import { readDatabaseUrl } from '../../command-line/private-file.js';
@@ -99,7 +101,8 @@ async function importAll(
   }
   return withProgress('Copying: ', (onProgress) => {
     const fit = (row: CopiedRow, epoch: string): CopiedRow => adaptRow(row, source.epoch, epoch);
-    return importStore({ ...access, fit, ...(onProgress && { onProgress }) }, source);
+    const steps = { fit, afterCopy: MOVE_CALL_DOCUMENTS, ...(onProgress && { onProgress }) };
+    return importStore({ ...access, ...steps }, source);
   });
 }
 

@@ -19,8 +19,6 @@ import type {
   CounterChange,
   DocumentChange,
   DocumentKey,
-  GatewayAck,
-  GatewayAckRow,
   KvChange,
   KvEntry,
   Position,
@@ -117,15 +115,6 @@ export interface Calls {
     answer: undefined;
   };
   sightings: { request: { readonly ids: readonly string[] }; answer: Map<string, number> };
-  recordAcks: {
-    request: {
-      readonly replicaStart: string;
-      readonly acks: readonly GatewayAck[];
-      readonly ttlMs: number;
-    };
-    answer: undefined;
-  };
-  gatewayAcks: { request: object; answer: GatewayAckRow[] };
   claimLeases: {
     request: { readonly claims: readonly LeaseClaim[]; readonly ttlMs: number };
     answer: ClaimedLease[];

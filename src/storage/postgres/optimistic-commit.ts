@@ -6,6 +6,7 @@
  * and the caller falls back to a locking commit.
  */
 import type { Clock } from '../../runtime/time/clock.js';
+import { flag, integer, type Row } from '../sql.js';
 import type { Changes, Committed, Locked, Position, UnitOfWork } from '../store.js';
 import {
   ENQUEUE_ROWS,
@@ -16,7 +17,6 @@ import {
 import type { Connections, Session, Statement } from './connection/pool.js';
 import { DURABLE, ROUND_TRIP_MAX_MS, runStandalone } from './connection/transaction.js';
 import { outcomeUnknown, provesRollback } from './database-error.js';
-import { flag, integer, type Row } from './row.js';
 
 /**
  * How far the estimate may lag behind the database's clock. A locking commit is also decided a few

@@ -7,8 +7,8 @@
 import type { LeaseRow } from '../../runtime/leases/lease.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import type { CallStore } from '../call-store.js';
 import type { ChainLinker, EvidenceStore } from '../evidence-store.js';
+import type { Sql } from '../sql.js';
 import type {
   CatchUp,
   Changes,
@@ -16,8 +16,6 @@ import type {
   Count,
   Counted,
   DocumentKey,
-  GatewayAck,
-  GatewayAckRow,
   KeyValue,
   Locked,
   Position,
@@ -36,10 +34,8 @@ import { CatchUpReader } from './journal/catch-up-reader.js';
 import { initialPosition } from './journal/journal.js';
 import { replay } from './journal/replay.js';
 import { OptimisticCommitter } from './optimistic-commit.js';
-import { CallTables } from './tables/calls.js';
 import { count, getCounters, getLastSeen, recordLastSeen } from './tables/counters.js';
 import { getDocuments, listDocuments } from './tables/documents.js';
-import { listGatewayAcks, recordGatewayAcks } from './tables/gateway-acks.js';
 import { keyValue } from './tables/key-value.js';
 import { listLeases } from './tables/leases.js';
 import { Epochs, sweep } from './tables/store-row.js';
@@ -73,7 +69,6 @@ export class PostgresStore implements Store {
   readonly isShared = true;
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
-  readonly callTables: CallStore;
   private readonly epochs: Epochs;
   private readonly watch: QueryTimeout;
   private readonly reader: CatchUpReader;
@@ -107,9 +102,12 @@ export class PostgresStore implements Store {
     const outbox = new OutboxWriters(random, evidence?.seal, evidence?.onEnqueued);
     this.runner = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
     this.optimistic = new OptimisticCommitter(this.connections, outbox, clock);
-    this.callTables = new CallTables(this.connections);
     this.kv = keyValue(this.connections);
     this.evidence = evidenceStore(this.connections, evidence?.linker);
+  }
+
+  get sql(): Sql {
+    return this.connections;
   }
 
   facts(): Readonly<Record<string, number>> {
@@ -166,18 +164,6 @@ export class PostgresStore implements Store {
 
   sightings(ids: readonly string[]): Promise<Map<string, number>> {
     return getLastSeen(this.connections, ids);
-  }
-
-  recordGatewayAcks(
-    replicaStart: string,
-    acks: readonly GatewayAck[],
-    ttlMs: number,
-  ): Promise<void> {
-    return recordGatewayAcks(this.connections, replicaStart, acks, ttlMs);
-  }
-
-  gatewayAcks(): Promise<GatewayAckRow[]> {
-    return listGatewayAcks(this.connections);
   }
 
   leases(): Promise<LeaseRow[]> {

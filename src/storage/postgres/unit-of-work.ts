@@ -10,6 +10,7 @@ import { createHash } from 'node:crypto';
 import type { Fence } from '../../runtime/leases/lease.js';
 import type { Random } from '../../runtime/random.js';
 import { advancePosition, lastOfEachKey } from '../journal-changes.js';
+import type { Row } from '../sql.js';
 import {
   CATCH_UP_PAGE_MAX,
   type Changes,
@@ -45,7 +46,6 @@ import {
   numberAppends,
   parseCatchUp,
 } from './journal/journal.js';
-import type { Row } from './row.js';
 import { writeCounters } from './tables/counters.js';
 import {
   foldDocuments,

@@ -6,7 +6,6 @@
 
 import type { Random } from '../../../src/runtime/random.js';
 import type { Clock } from '../../../src/runtime/time/clock.js';
-import { AckTable } from '../../../src/storage/ack-table.js';
 import { FORMAT_NEWEST, type Format } from '../../../src/storage/envelope.js';
 import { LeaseTable } from '../../../src/storage/lease-table.js';
 import {
@@ -52,7 +51,6 @@ export class ModelDatabase {
   writeFormat: Format = FORMAT_NEWEST;
   tables = new ModelTables();
   evidence = new ModelEvidence();
-  readonly acks = new AckTable();
   readonly leases = new LeaseTable();
   private epoch: string;
   private readonly replaced = new Set<string>();

@@ -17,8 +17,6 @@ import type {
   Count,
   Counted,
   DocumentKey,
-  GatewayAck,
-  GatewayAckRow,
   KeyValue,
   KvEntry,
   Locked,
@@ -40,7 +38,6 @@ export type ModelOperation =
   | 'counters'
   | 'count'
   | 'sightings'
-  | 'gatewayAcks'
   | 'leases'
   | 'evidence'
   | 'sweep'
@@ -144,21 +141,6 @@ export class ModelStore implements Store {
       }
       return found;
     });
-  }
-
-  async recordGatewayAcks(
-    replicaStart: string,
-    acks: readonly GatewayAck[],
-    ttlMs: number,
-  ): Promise<void> {
-    return this.run('gatewayAcks', () => {
-      const nowMs = this.database.nowMs();
-      this.database.acks.record(replicaStart, acks, nowMs + ttlMs, nowMs);
-    });
-  }
-
-  async gatewayAcks(): Promise<GatewayAckRow[]> {
-    return this.run('gatewayAcks', () => this.database.acks.live(this.database.nowMs()));
   }
 
   async leases(): Promise<LeaseRow[]> {

@@ -39,7 +39,7 @@ import {
 } from './contract.js';
 import { GatewaysWithCreators } from './creators.js';
 import { decideGateways, GatewaysDraft } from './decide.js';
-import { type ConnectionSummary, OpenConnections } from './open-streams.js';
+import { type ConnectionSummary, OpenConnections } from './open-connections.js';
 import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway, isLiveToken } from './state.js';
 
 export interface GatewaysEnvironment extends StreamEnvironment {
@@ -64,7 +64,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   readonly shares = [directoryView];
   readonly appendsTo = [GATEWAYS_STREAM];
   readonly writes = decideGateways;
-  private readonly streams: OpenConnections;
+  private readonly connections: OpenConnections;
   private epoch = '';
 
   constructor(
@@ -72,7 +72,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     start: string,
   ) {
     const { store, clock, log } = environment;
-    this.streams = new OpenConnections(store, clock, log, start);
+    this.connections = new OpenConnections(store.sql, clock, log, start);
   }
 
   readonly reads: Reads<typeof gateways, GatewaysWithCreators> = {
@@ -100,7 +100,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   }
 
   async background(): Promise<void> {
-    if (this.epoch !== '') await this.streams.flushIfDue(this.epoch);
+    if (this.epoch !== '') await this.connections.flushIfDue(this.epoch);
   }
 
   broadcast(
@@ -126,20 +126,23 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   }
 
   async close(): Promise<void> {
-    await this.streams.close();
+    await this.connections.close();
   }
 
   inspect(state: GatewaysWithCreators): Readonly<Record<string, unknown>> {
     return {
       gateways: state.byId.size,
       removed: state.removals.size,
-      connections: this.streams.connections,
+      connections: this.connections.connections,
     };
   }
 
   private report(state: GatewaysWithCreators, report: GatewayReport, epoch: string): true {
     const isCurrentEpoch = report.epoch === epoch;
-    this.streams.report(isCurrentEpoch ? report : { ...report, gateways: [] }, state.kills.version);
+    this.connections.report(
+      isCurrentEpoch ? report : { ...report, gateways: [] },
+      state.kills.version,
+    );
     return true;
   }
 
@@ -152,7 +155,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     const gateways = [...state.byId.values()]
       .filter((gateway) => after === undefined || byAge(gateway, after) > 0)
       .sort(byAge);
-    const open = await this.streams.open(epoch, storeTimeMs, staleMs !== undefined);
+    const open = await this.connections.open(epoch, storeTimeMs, staleMs !== undefined);
     const isBehind = ({ id }: Gateway): boolean => {
       const ackVersion = open.get(id)?.ackVersion;
       return ackVersion !== undefined && ackVersion < version;

@@ -17,10 +17,11 @@ import {
 import { isWriteOf } from '../../../runtime/actors/contract.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { type CallStore, DAY_MS } from '../../../storage/call-store.js';
 import type { Store } from '../../../storage/store.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { CallDocuments } from './call-documents.js';
+import { type CallStore, DAY_MS } from './call-store.js';
+import { CallTables } from './call-tables.js';
 import { type AddCalls, calls, type ListCalls, type ReportRequest } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
@@ -52,6 +53,10 @@ export function callsActor(environment: CallsEnvironment): ActorDefinition {
   };
 }
 
+export function openCallStore(store: Store, clock: Clock): CallStore {
+  return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock);
+}
+
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly recordsMax: number;
@@ -66,9 +71,9 @@ class CallsActor implements ActorHandlers {
     private readonly clock: Clock,
   ) {
     const { store, callRetention } = environment;
-    this.store = store.callTables ?? new CallDocuments(store, clock);
+    this.store = openCallStore(store, clock);
     this.recordsMax =
-      callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT[store.callTables ? 'tables' : 'documents'];
+      callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT[store.sql ? 'tables' : 'documents'];
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
   }
 

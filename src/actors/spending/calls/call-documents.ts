@@ -6,6 +6,14 @@ import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import {
+  type DocumentChange,
+  documentName,
+  type Store,
+  type StoredDocument,
+} from '../../../storage/store.js';
+import { budgetProblems } from '../budgets/problems.js';
+import { CallIndex } from './call-index.js';
+import {
   addMeasures,
   BATCH_KEPT_MS,
   batchBit,
@@ -21,15 +29,7 @@ import {
   type SpendRow,
   type StoredCall,
   TOTALS_DAYS,
-} from '../../../storage/call-store.js';
-import {
-  type DocumentChange,
-  documentName,
-  type Store,
-  type StoredDocument,
-} from '../../../storage/store.js';
-import { budgetProblems } from '../budgets/problems.js';
-import { CallIndex } from './call-index.js';
+} from './call-store.js';
 
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
 /** Documents per read or deletion: a few milliseconds of work. */

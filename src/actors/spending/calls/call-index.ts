@@ -15,7 +15,7 @@ import {
   type SpendQuery,
   type SpendRow,
   type StoredCall,
-} from '../../../storage/call-store.js';
+} from './call-store.js';
 
 /** Rows between pauses: about a millisecond of work. */
 const ROWS_PER_TURN = 2_000;

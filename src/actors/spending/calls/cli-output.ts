@@ -3,8 +3,8 @@ import { type Column, factsText, printable, tableText } from '../../../command-l
 import { numberText } from '../../../command-line/progress-line.js';
 import type { Received } from '../../../command-line/read-response.js';
 import { csvLine } from '../../../runtime/text/csv.js';
-import { MEASURES } from '../../../storage/call-store.js';
 import { dollarsText } from '../budgets/dollars.js';
+import { MEASURES } from './call-store.js';
 import { call, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof call>;

@@ -8,7 +8,7 @@ import { fetchItems, LIMIT, limitOf, moreText } from '../../../command-line/page
 import { readAs } from '../../../command-line/read-response.js';
 import { delay, systemClock } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
-import { DIMENSIONS, TOTALS_DAYS } from '../../../storage/call-store.js';
+import { DIMENSIONS, TOTALS_DAYS } from './call-store.js';
 import {
   callLine,
   callsCsv,

@@ -1,11 +1,6 @@
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
-import type {
-  CallFilter,
-  CallPosition,
-  SessionRow,
-  SpendQuery,
-} from '../../../storage/call-store.js';
+import type { CallFilter, CallPosition, SessionRow, SpendQuery } from './call-store.js';
 import type { call, spendReport } from './schemas.js';
 
 export type Call = View<typeof call>;

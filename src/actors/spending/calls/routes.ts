@@ -17,13 +17,8 @@ import {
   textLike,
   userName,
 } from '../../../http/schema/schema.js';
-import {
-  type CallPosition,
-  DIMENSIONS,
-  type Grouping,
-  TOTALS_DAYS,
-} from '../../../storage/call-store.js';
 import { budgetProblems } from '../budgets/problems.js';
+import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
 import { type Call, calls } from './contract.js';
 import { callProblems } from './problems.js';
 import { call, callSession, date, dimensions, sentCall, spendReport } from './schemas.js';

@@ -10,7 +10,7 @@ import {
   type SpendQuery,
   type SpendRow,
   TOTALS_DAYS,
-} from '../../../storage/call-store.js';
+} from './call-store.js';
 import type { Call, ReportRequest, SpendReport } from './contract.js';
 import { addDays, type Days, isDay } from './days.js';
 import { callProblems } from './problems.js';

@@ -18,8 +18,6 @@ import {
   type DocumentKey,
   distinctRows,
   documentName,
-  type GatewayAck,
-  type GatewayAckRow,
   type KeyValue,
   type Locked,
   type Position,
@@ -162,18 +160,6 @@ export class FileStore implements Store {
 
   sightings(ids: readonly string[]): Promise<Map<string, number>> {
     return this.calls.call('sightings', { ids });
-  }
-
-  async recordGatewayAcks(
-    replicaStart: string,
-    acks: readonly GatewayAck[],
-    ttlMs: number,
-  ): Promise<void> {
-    await this.calls.call('recordAcks', { replicaStart, acks, ttlMs });
-  }
-
-  gatewayAcks(): Promise<GatewayAckRow[]> {
-    return this.calls.call('gatewayAcks', {});
   }
 
   leases(): Promise<LeaseRow[]> {

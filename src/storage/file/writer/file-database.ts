@@ -9,7 +9,6 @@
 import { getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import type { CodedError } from '../../../runtime/failure.js';
-import { AckTable } from '../../ack-table.js';
 import type { DirectLinker } from '../../chain-linker.js';
 import { FORMAT_NEWEST } from '../../envelope.js';
 import type { StoredHead } from '../../evidence-store.js';
@@ -54,8 +53,6 @@ export class FileDatabase {
   readonly sharedHeads: SharedArrayBuffer;
   readonly units: UnitOfWorkTable;
   readonly tables = new Tables();
-  /** In memory only, because gateway connections end with this process. */
-  readonly acks = new AckTable();
   readonly leases = new LeaseTable();
   private readonly state: CommitState;
   private readonly group: GroupCommit;

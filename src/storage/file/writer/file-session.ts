@@ -108,11 +108,6 @@ export class FileSession {
         return this.counters(request.keys);
       case 'sightings':
         return this.sightings(request.ids);
-      case 'recordAcks': {
-        const { replicaStart, acks, ttlMs } = request;
-        database.acks.record(replicaStart, acks, database.nowMs + ttlMs, database.nowMs);
-        return undefined;
-      }
       case 'claimLeases':
         return request.claims.map((claim) => this.claimLease(claim, request.ttlMs));
       case 'releaseLeases':
@@ -122,8 +117,6 @@ export class FileSession {
         return database.leases.list(database.nowMs);
       case 'chainHead':
         return database.head;
-      case 'gatewayAcks':
-        return database.acks.live(database.nowMs);
       case 'sweep':
         return database.sweep(request.limit);
     }

@@ -5,10 +5,10 @@
  * which would block vacuum.
  */
 import type pg from 'pg';
+import { flag, integer, type Row, rawText, text } from '../../sql.js';
 import { clientConfig, type DatabaseAccess, SET_FOR_NETWORK } from '../connection/client-config.js';
 import { GuardedClient } from '../connection/guarded-client.js';
 import { toStoreError } from '../database-error.js';
-import { flag, integer, type Row, rawText, text } from '../row.js';
 
 /** A row of `halo_audit`. Its other columns should match the fields of `record`. */
 export interface ChainRow {

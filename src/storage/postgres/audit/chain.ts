@@ -15,6 +15,7 @@ import {
   type QueuedEvent,
   type StoredHead,
 } from '../../evidence-store.js';
+import { integer, type Row, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Session, Statement, Write } from '../connection/pool.js';
 import {
@@ -25,7 +26,6 @@ import {
   settleAll,
 } from '../connection/transaction.js';
 import { lines, linesOf } from '../lines.js';
-import { integer, type Row, text } from '../row.js';
 import { evidencePages, headOf } from './pages.js';
 import { PrelinkedBatch } from './prelinked-batch.js';
 import { evidenceIndex } from './search-index.js';

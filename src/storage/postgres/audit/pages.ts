@@ -9,9 +9,9 @@ import {
   PAGE_BYTES_MAX,
   type StoredHead,
 } from '../../evidence-store.js';
+import { integer, type Row, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Statement } from '../connection/pool.js';
-import { integer, type Row, text } from '../row.js';
 
 const HEAD: Statement = {
   name: 'halo_audit_head',

@@ -18,9 +18,9 @@ import {
   type EvidenceStore,
   PAGE_BYTES_MAX,
 } from '../../evidence-store.js';
+import { flag, integer, type Row, text } from '../../sql.js';
 import type { Connections, Statement } from '../connection/pool.js';
 import { lines, linesOf } from '../lines.js';
-import { flag, integer, type Row, text } from '../row.js';
 import { type Order, paged, readHead, readRecords } from './pages.js';
 
 const BLOCK_RECORDS = 1_000;

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type pg from 'pg';
-import { type Row, rawText } from '../row.js';
+import { type Row, rawText } from '../../sql.js';
 import { directConfig } from './client-config.js';
 import { type CurrentServer, type ServerRun, serverMovedError } from './current-server.js';
 import { GuardedClient } from './guarded-client.js';

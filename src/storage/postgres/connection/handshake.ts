@@ -1,8 +1,8 @@
 /** The first query on a new connection: identifies the server and reads a few of its settings. */
 import type pg from 'pg';
+import { flag, integer, type Row, rawText, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import { serverError } from '../database-error.js';
-import { flag, integer, type Row, rawText, text } from '../row.js';
 import { CONNECT_MAX_MS } from './client-config.js';
 import { type ServerRun, serverRun } from './current-server.js';
 

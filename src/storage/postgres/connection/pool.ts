@@ -6,6 +6,8 @@
  * statements are used only on direct connections.
  */
 import pg from 'pg';
+import type { Statement } from '../../sql.js';
+import { type Row, rawText } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import {
   isSerializationFailure,
@@ -14,15 +16,15 @@ import {
   provesRollback,
   toStoreError,
 } from '../database-error.js';
-import { type Row, rawText } from '../row.js';
 import { CONNECT_MAX_MS, directConfig } from './client-config.js';
 import { type CurrentServer, type ServerRun, serverMovedError } from './current-server.js';
 import { GuardedClient } from './guarded-client.js';
 import { handshake, type QueryRow } from './handshake.js';
 import type { QueryTimeout } from './query-timeout.js';
-import { runStandalone, type Statement, type Transactor } from './transaction.js';
+import { runStandalone, type Transactor } from './transaction.js';
 
-export type { Statement, Write } from './transaction.js';
+export type { Write } from './transaction.js';
+export type { Statement };
 
 /** The client's timeout for a single statement: a second more than the server's. */
 export const STATEMENT_MAX_MS = 6_000;

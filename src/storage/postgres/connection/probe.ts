@@ -8,9 +8,9 @@
  */
 import type { Clock } from '../../../runtime/time/clock.js';
 import { FORMAT_NEWEST } from '../../envelope.js';
+import type { Row } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import { DatabaseError, serverError, toStoreError } from '../database-error.js';
-import type { Row } from '../row.js';
 import { clientConfig, type DatabaseAccess } from './client-config.js';
 import { CurrentServer, isNewer, isSame } from './current-server.js';
 import { DedicatedConnection, type DedicatedConnectionOptions } from './dedicated-connection.js';

@@ -1,16 +1,11 @@
 /** Code shared by all transactions: timeouts, sending, commit and rollback. */
+
+import type { Row, Statement } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import { outcomeUnknown, provesRollback } from '../database-error.js';
-import type { Row } from '../row.js';
 import { LOCK_MS, SET_FOR_STATEMENTS, STATEMENT_MS, setLocal } from './client-config.js';
 import { type CurrentServer, startMsOf } from './current-server.js';
 import { SERVER_START } from './handshake.js';
-
-/** A query and its prepared statement name. Changed text needs a new name. */
-export interface Statement {
-  readonly name: string;
-  readonly text: string;
-}
 
 export type Write = readonly [statement: Statement, values: readonly unknown[]];
 

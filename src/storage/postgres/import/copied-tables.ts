@@ -83,31 +83,6 @@ export function tableOf(copied: CopiedTable): {
   return { name: table, columns: columns.map(([name]) => name) };
 }
 
-/**
- * The tables that an import copies no rows into. A test fails for a table that is listed neither
- * here nor above, so every new table needs a decision.
- */
-export const OTHER_TABLES: Readonly<Record<string, 'must be empty' | 'has rows of its own'>> = {
-  // The epoch is kept, and the write format becomes the source's.
-  halo_store: 'has rows of its own',
-  // Set to the source's head.
-  halo_audit_head: 'has rows of its own',
-  halo_schema_migrations: 'has rows of its own',
-  halo_leases: 'must be empty',
-  halo_replicas: 'must be empty',
-  halo_gateway_acks: 'must be empty',
-  // The file backend has no outbox.
-  halo_evidence_outbox: 'must be empty',
-  halo_evidence_writers: 'must be empty',
-  // Rebuilt from the audit log.
-  halo_audit_blocks: 'must be empty',
-  halo_audit_marks: 'must be empty',
-  // Filled from the copied documents: see `call-documents.ts`.
-  halo_calls: 'must be empty',
-  halo_call_batches: 'must be empty',
-  halo_spend: 'must be empty',
-};
-
 /** Rows per statement: few enough that their memory is freed quickly. */
 export const ROWS_MAX = 5_000;
 const CHARACTERS_MAX = 4 * 1024 * 1024;

@@ -17,12 +17,13 @@ import { StoreError } from '../../store-error.js';
 import type { DatabaseAccess } from '../connection/client-config.js';
 import { DatabaseError, provesRollback } from '../database-error.js';
 import { check, connected, locked } from '../migration/migrate.js';
-import { MOVE_CALL_DOCUMENTS } from './call-documents.js';
-import { OTHER_TABLES, ROWS_MAX, TableCopy, tableOf } from './copied-tables.js';
+import { ROWS_MAX, TableCopy, tableOf } from './copied-tables.js';
 
 export interface ImportOptions extends DatabaseAccess {
   /** Rewrites a row for the destination, which has a different epoch. */
   readonly fit?: (row: CopiedRow, epoch: string) => CopiedRow;
+  /** SQL that runs after all rows are copied, in the same transaction. */
+  readonly afterCopy?: string;
   readonly random?: Random;
   /** For tests. Default: `ROWS_MAX`. */
   readonly rowsMax?: number;
@@ -32,6 +33,8 @@ export interface ImportOptions extends DatabaseAccess {
 
 export type ImportedRows = Readonly<Record<CopiedTable, number>>;
 
+/** Every other table of the destination must be empty. */
+const FILLED_BY_MIGRATIONS = ['halo_store', 'halo_audit_head', 'halo_schema_migrations'];
 /** A session that holds a lock for longer is unlikely to release it soon. */
 const LOCK_WAIT_MS = 10_000;
 
@@ -150,7 +153,7 @@ async function readDestination(client: pg.Client): Promise<Destination> {
 
 async function firstNonemptyTable(client: pg.Client): Promise<string | undefined> {
   for (const name of await tables(client)) {
-    if (OTHER_TABLES[name] === 'has rows of its own') continue;
+    if (FILLED_BY_MIGRATIONS.includes(name)) continue;
     if ((await client.query(`SELECT 1 FROM ${name} LIMIT 1`)).rows.length > 0) return name;
   }
   return undefined;
@@ -178,7 +181,7 @@ async function copyAll(
     await client.query(`ANALYZE ${table}`);
     counts[name] = count;
   }
-  await client.query(MOVE_CALL_DOCUMENTS);
+  if (options.afterCopy !== undefined) await client.query(options.afterCopy);
   await requireHead(client, source.head);
   return counts as ImportedRows;
 }

@@ -7,6 +7,7 @@ import type pg from 'pg';
 import type { Random } from '../../../runtime/random.js';
 import { backoffMs } from '../../../runtime/time/backoff.js';
 import type { Clock } from '../../../runtime/time/clock.js';
+import type { Row } from '../../sql.js';
 import { CATCH_UP_PAGE_MAX, type DocumentKey, type Position } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import { type CurrentServer, serverMovedError } from '../connection/current-server.js';
@@ -14,7 +15,6 @@ import { DedicatedConnection } from '../connection/dedicated-connection.js';
 import { storeClosedError } from '../connection/pool.js';
 import type { QueryTimeout } from '../connection/query-timeout.js';
 import { toStoreError } from '../database-error.js';
-import type { Row } from '../row.js';
 import { keyColumns } from '../tables/documents.js';
 import {
   CATCH_UP,

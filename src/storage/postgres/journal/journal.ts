@@ -1,4 +1,5 @@
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
+import { flag, integer, type Row, text } from '../../sql.js';
 import {
   type Append,
   type CatchUp,
@@ -10,7 +11,6 @@ import {
 } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { Statement } from '../connection/pool.js';
-import { flag, integer, type Row, text } from '../row.js';
 
 /**
  * A catch-up read in one statement, and thus one snapshot: the epoch, the server's clock, and each

@@ -2,9 +2,10 @@
  * Counters, which change by a delta, and last-seen times, which only advance. Index: the primary
  * keys.
  */
+
+import { integer, integerOrNull, text } from '../../sql.js';
 import type { Count, Counted, CounterChange } from '../../store.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
-import { integer, integerOrNull, text } from '../row.js';
 
 /**
  * Reads the clock once per existing row, under its lock. With two readings, a counter that expired

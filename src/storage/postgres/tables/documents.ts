@@ -2,10 +2,11 @@
  * Documents: a kind, an id, a body and a version. Index: the primary key (kind, id), also for the
  * listing; the sweep uses halo_documents_expiry.
  */
+
+import { flag, integer, integerOrNull, type Row, text } from '../../sql.js';
 import type { DocumentChange, DocumentKey, StoredDocument } from '../../store.js';
 import { distinctRows } from '../../store.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
-import { flag, integer, integerOrNull, type Row, text } from '../row.js';
 import { encodeTextArray } from '../text-array.js';
 
 const LIVE = '(d.expires_at IS NULL OR d.expires_at > clock_timestamp())';

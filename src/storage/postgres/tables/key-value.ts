@@ -2,11 +2,12 @@
  * Values that expire by the database clock. Index: the primary key; the sweep uses halo_kv_expiry.
  * An expired row is treated as absent until the sweep or a new value removes it.
  */
+
+import { flag, integerOrNull, type Row, text } from '../../sql.js';
 import type { KeyValue, KvChange, KvEntry } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
 import { serverError } from '../database-error.js';
-import { flag, integerOrNull, type Row, text } from '../row.js';
 
 const LIVE = '(expires_at IS NULL OR expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', expires_at) * 1000)::int8";

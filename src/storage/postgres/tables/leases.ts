@@ -18,6 +18,7 @@ import type {
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import { STEP_DOWN_PREFIX } from '../../lease-table.js';
+import { flag, integer, integerOrNull, type Row, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import { clientConfig, type DatabaseAccess } from '../connection/client-config.js';
 import { CurrentServer } from '../connection/current-server.js';
@@ -25,7 +26,6 @@ import { DedicatedConnection } from '../connection/dedicated-connection.js';
 import { LEASES_CHANGED, LEASES_CHANNEL } from '../connection/listener.js';
 import type { Connections, Statement } from '../connection/pool.js';
 import { toStoreError } from '../database-error.js';
-import { flag, integer, integerOrNull, type Row, text } from '../row.js';
 
 /**
  * A new fencing token is at least the current time in milliseconds, so none repeats, even if a

@@ -1,8 +1,8 @@
 /** The single row that identifies the storage, and the sweep of expired rows. */
 import type { Random } from '../../../runtime/random.js';
+import { flag, integer, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Statement } from '../connection/pool.js';
-import { flag, integer, text } from '../row.js';
 
 const REPLACE_EPOCH: Statement = {
   name: 'halo_store_replace_epoch',
@@ -61,10 +61,10 @@ export class Epochs {
 
 /**
  * Skips locked rows instead of waiting for them. Indexes: the partial ones on expires_at, which
- * need the stable `statement_timestamp()`. Gateway acknowledgments are few, and have no such index.
+ * need the stable `statement_timestamp()`.
  */
 const SWEEP: Statement = {
-  name: 'halo_sweep',
+  name: 'halo_sweep_expired',
   text: `
     WITH kv AS (
       DELETE FROM halo_kv WHERE key IN (
@@ -81,14 +81,9 @@ const SWEEP: Statement = {
         SELECT key FROM halo_counters WHERE expires_at <= statement_timestamp()
         ORDER BY expires_at LIMIT $1 FOR UPDATE SKIP LOCKED)
       RETURNING 1
-    ), acks AS (
-      DELETE FROM halo_gateway_acks WHERE (replica_start, gateway) IN (
-        SELECT replica_start, gateway FROM halo_gateway_acks
-        WHERE expires_at <= statement_timestamp() LIMIT $1 FOR UPDATE SKIP LOCKED)
-      RETURNING 1
     )
     SELECT (SELECT count(*) FROM kv) + (SELECT count(*) FROM documents)
-      + (SELECT count(*) FROM counters) + (SELECT count(*) FROM acks)`,
+      + (SELECT count(*) FROM counters)`,
 };
 
 /** Deletes at most `limit` expired rows from each table, and returns the total. */

@@ -1,12 +1,12 @@
 /** Call records and spend reports give the same results on both backends. */
 
-import { CallDocuments } from '../../../../src/actors/spending/calls/call-documents.js';
+import { openCallStore } from '../../../../src/actors/spending/calls/actor.js';
+import { DAY_MS } from '../../../../src/actors/spending/calls/call-store.js';
 import { type Call, calls } from '../../../../src/actors/spending/calls/contract.js';
 import { addDays, Days } from '../../../../src/actors/spending/calls/days.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
-import { DAY_MS } from '../../../../src/storage/call-store.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
 const WANTED = { actors: ['calls'] } as const;
@@ -129,7 +129,7 @@ onEachBackend('calls are filtered and paged, newest first', WANTED, async ({ ask
 });
 
 onEachBackend('pruning drops the oldest records but no total', WANTED, async (one, _, t) => {
-  const open = () => one.store.callTables ?? new CallDocuments(one.store, systemClock);
+  const open = () => openCallStore(one.store, systemClock);
   const records = [5, 4, 3, 2, 1].map((ago) => call({ atMs: NOW_MS - ago }));
   for (const record of records) await one.ask(calls).add({ records: [record] });
   await one.ask(calls).add({ records: [call({ atMs: NOW_MS - 10 * DAY_MS })] });

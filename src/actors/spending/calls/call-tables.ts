@@ -1,7 +1,9 @@
 /**
- * Call records and daily totals. Column names in queries come from fixed lists, never from user
- * input.
+ * Call records and daily totals in PostgreSQL. Column names in queries come from fixed lists, never
+ * from user input.
  */
+
+import { integer, type Row, type Sql, type Statement, text } from '../../../storage/sql.js';
 import {
   BATCH_KEPT_MS,
   batchBit,
@@ -20,9 +22,7 @@ import {
   type SpendQuery,
   type SpendRow,
   type StoredCall,
-} from '../../call-store.js';
-import type { Connections, Statement } from '../connection/pool.js';
-import { integer, type Row, text } from '../row.js';
+} from './call-store.js';
 
 /** Rows per table in one deletion: tens of milliseconds. */
 const PRUNE_MAX = 5_000;
@@ -37,7 +37,7 @@ const TOTAL_FIELDS = [
 ].join(', ');
 
 /** `source` is a FROM clause whose column `r` holds one record as `json`. */
-export function insertCalls(source: string): string {
+function insertCalls(source: string): string {
   return `
     INSERT INTO halo_calls (at_ms, ${CALL_FILTERS.map(columnOf).join(', ')}, microusd, record)
     SELECT "atMs", ${CALL_FILTERS.map((name) => `c."${name}"`).join(', ')},
@@ -48,7 +48,7 @@ export function insertCalls(source: string): string {
 }
 
 /** As `insertCalls`, for totals. They are locked in key order, to prevent deadlocks. */
-export function addTotals(source: string): string {
+function addTotals(source: string): string {
   const sums = MEASURES.map(columnOf).map((name) => `${name} = s.${name} + excluded.${name}`);
   return `
     INSERT INTO halo_spend AS s (${TOTAL_COLUMNS})
@@ -73,6 +73,19 @@ const ADD: Statement = {
     totals AS (${addTotals('fresh, json_array_elements($4::json) AS r')})
     SELECT count(*) FROM fresh`,
 };
+
+const bodies = (kind: string): string =>
+  `(SELECT body::json FROM halo_documents WHERE kind = '${kind}' OFFSET 0)`;
+
+/** After an import, moves what the file backend kept as documents into the tables. */
+export const MOVE_CALL_DOCUMENTS = `
+  ${insertCalls(`${bodies('call-records')} AS d (list), json_array_elements(list) AS r`)};
+  ${addTotals(`${bodies('call-total')} AS d (r)`)};
+  INSERT INTO halo_call_batches (series, counted, expires_at)
+  SELECT id, ('x' || btrim(body, '"'))::bit(1024), expires_at FROM halo_documents
+  WHERE kind = 'call-batches';
+  DELETE FROM halo_documents WHERE kind IN ('call-records', 'call-total', 'call-batches');
+  ANALYZE halo_calls, halo_spend`;
 
 /** Finds the oldest record that the record count limit keeps. Index: the primary key. */
 const OLDEST_KEPT: Statement = {
@@ -118,12 +131,12 @@ export class CallTables implements CallStore {
    */
   private pruneBefore: readonly [atMs: number, requestId: string] | undefined;
 
-  constructor(private readonly connections: Connections) {}
+  constructor(private readonly sql: Sql) {}
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
     const values = [series, bitsText(bit), JSON.stringify(records), JSON.stringify(totals)];
-    const [row = []] = await this.connections.write(ADD, values);
+    const [row = []] = await this.sql.write(ADD, values);
     return integer(row, 0) > 0;
   }
 
@@ -178,18 +191,18 @@ export class CallTables implements CallStore {
 
   async prune({ sinceMs, recordsMax, firstDay }: Retention): Promise<boolean> {
     if (this.pruneBefore === undefined) {
-      const [kept] = await this.connections.read(OLDEST_KEPT, [recordsMax]);
+      const [kept] = await this.sql.read(OLDEST_KEPT, [recordsMax]);
       const isByCount = kept !== undefined && integer(kept, 0) >= sinceMs;
       this.pruneBefore = isByCount ? [integer(kept, 0), text(kept, 1)] : [sinceMs, ''];
     }
-    const [row = []] = await this.connections.write(PRUNE, [...this.pruneBefore, firstDay]);
+    const [row = []] = await this.sql.write(PRUNE, [...this.pruneBefore, firstDay]);
     if (integer(row, 0) < PRUNE_MAX) this.pruneBefore = undefined;
     return this.pruneBefore !== undefined;
   }
 
   /** Not prepared, because the text varies with the query. */
   private read(query: string, { all }: Values): Promise<Row[]> {
-    return this.connections.read({ name: '', text: query }, all);
+    return this.sql.read({ name: '', text: query }, all);
   }
 }
 

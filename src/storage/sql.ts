@@ -1,7 +1,21 @@
-import { StoreError } from '../store-error.js';
+/** Direct access to PostgreSQL, for a module that has tables of its own. */
+import { StoreError } from './store-error.js';
 
 /** The text of each column, as the server sent it. */
 export type Row = readonly (string | null)[];
+
+/** A query and its prepared statement name ('' for none). Changed text needs a new name. */
+export interface Statement {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Each statement is a transaction of its own. Both methods reject with a `StoreError`. */
+export interface Sql {
+  read(statement: Statement, values: readonly unknown[]): Promise<Row[]>;
+  /** Rejects with `outcome_unknown` if the response is lost. */
+  write(statement: Statement, values: readonly unknown[]): Promise<Row[]>;
+}
 
 /** Disables pg's type parsing. */
 export const rawText = { getTypeParser: () => (value: string) => value };

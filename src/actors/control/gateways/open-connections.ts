@@ -1,12 +1,13 @@
 /**
  * Gateways' open WebSocket connections and acknowledgments. HTTP threads report them; they are kept
- * in memory and written in batches to their own table, never replayed or written per ack.
+ * in memory and, with PostgreSQL, shared with the other replicas about once a second.
  */
 
 import { describe } from '../../../runtime/failure.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import type { GatewayAck, Store } from '../../../storage/store.js';
+import type { Sql } from '../../../storage/sql.js';
+import { type GatewayAck, listAcks, recordAcks, sweepAcks } from './ack-table.js';
 import type { GatewayReport } from './contract.js';
 
 /** How often reports are stored, and so roughly how stale other replicas' figures are. */
@@ -40,7 +41,7 @@ export class OpenConnections {
 
   /** `start` is a unique ID for this start of the replica. */
   constructor(
-    private readonly store: Pick<Store, 'recordGatewayAcks' | 'gatewayAcks'>,
+    private readonly sql: Sql | undefined,
     private readonly clock: Clock,
     private readonly log: Log,
     private readonly start: string,
@@ -78,7 +79,7 @@ export class OpenConnections {
       });
     };
     const own = this.replicaStartId(epoch);
-    for (const row of isLocalOnly ? [] : await this.store.gatewayAcks()) {
+    for (const row of isLocalOnly || !this.sql ? [] : await listAcks(this.sql)) {
       // Versions from different epochs are not comparable.
       if (!row.replicaStart.startsWith(`${epoch}.`) || row.replicaStart === own) continue;
       add(row, row.expiresAtMs - ACK_TTL_MS);
@@ -106,9 +107,11 @@ export class OpenConnections {
 
   private async flush(acks: readonly GatewayAck[]): Promise<void> {
     this.flushedAtMs = this.clock.monotonicMs();
-    if (acks.length === 0 && !this.hasRows) return;
+    if (!this.sql || (acks.length === 0 && !this.hasRows)) return;
     try {
-      await this.store.recordGatewayAcks(this.replicaStartId(this.epoch), acks, ACK_TTL_MS);
+      // A replica that crashed leaves its rows behind.
+      if (!this.hasRows) await sweepAcks(this.sql);
+      await recordAcks(this.sql, this.replicaStartId(this.epoch), acks, ACK_TTL_MS);
       this.hasRows = acks.length > 0;
       this.isFailing = false;
     } catch (error) {

@@ -2,7 +2,7 @@
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
  * use documents. Only the calls actor uses it, and never concurrently.
  */
-import { parseNumberedId } from '../runtime/numbered-id.js';
+import { parseNumberedId } from '../../../runtime/numbered-id.js';
 
 export const DIMENSIONS = ['user', 'team', 'agent', 'model', 'provider'] as const;
 export type Dimension = (typeof DIMENSIONS)[number];
