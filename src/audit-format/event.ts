@@ -5,7 +5,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { CodedError } from '../runtime/failure.js';
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
 import {
   CHAIN_KIND_PREFIX,

@@ -1,5 +1,5 @@
 /** Client-side parsing of `halo.kill-list.v1` frames. Pure; an invalid frame yields undefined. */
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord, parseObject } from '../runtime/json.js';
 
 /** The target of a kill: its kind (`device`, `user`, `agent`, `model`, …) and its ID. */
 export interface KillTarget {
@@ -47,13 +47,8 @@ export type Frame = SnapshotFrame | DeltaFrame | HeartbeatFrame;
 
 /** Ignores unknown fields, because newer servers may add some. */
 export function parseFrame(text: string): Frame | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (!isRecord(value) || !isVersion(value['version'])) return undefined;
+  const value = parseObject(text);
+  if (value === undefined || !isVersion(value['version'])) return undefined;
   switch (value['type']) {
     case 'snapshot':
       return isSnapshot(value) ? value : undefined;

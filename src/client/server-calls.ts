@@ -1,5 +1,7 @@
 /** JSON API calls with the gateway token, and what is known about a call after it failed. */
+
 import type { IncomingHttpHeaders } from 'node:http';
+import { parseObject } from '../runtime/json.js';
 import type { Clock } from '../runtime/time/clock.js';
 import { retryAfterMs } from '../runtime/time/retry-after.js';
 import { GatewayToken } from './gateway-token.js';
@@ -110,7 +112,7 @@ function parseOutcome(
   { isValidBody, needsRoute }: CallOptions,
   clock: Clock,
 ): ServerResult | Unavailable {
-  const body = objectIn(text);
+  const body = parseObject(text);
   const code = body?.['code'];
   const isRejection = status >= 400 && status < 500 && typeof code === 'string';
   const lacksRoute = needsRoute === true && status === 404;
@@ -127,13 +129,4 @@ function parseOutcome(
     isInDoubt: status < 300 || (status >= 500 && !NO_EFFECT_CODES.has(String(code))),
     ...(retryInMs === undefined ? {} : { retryAfterMs: retryInMs }),
   };
-}
-
-export function objectIn(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? (value as never) : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -5,6 +5,7 @@
  * Call records are first written into the file of their settlements, as lines that earlier releases
  * skip. When that batch is closed they move to a file of their own, and a last line says so.
  */
+
 import {
   closeSync,
   existsSync,
@@ -17,10 +18,10 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { parseObject } from '../runtime/json.js';
 import type { Random } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type { CallBatch, CallSpool } from './call-queue.js';
-import { objectIn } from './server-calls.js';
 import { SpoolFolder } from './spool-folder.js';
 import { bytesOf, isBatchId, type UsageBatch, type UsageSpool } from './usage-batch.js';
 
@@ -226,7 +227,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const id = name.slice(0, -SUFFIX.length);
     if (!name.endsWith(SUFFIX) || !isBatchId(id)) return undefined;
     const lines = readFileSync(this.pathOf(id), 'utf8').split('\n');
-    const parsed = lines.map((text) => ({ text, value: objectIn(text) }));
+    const parsed = lines.map((text) => ({ text, value: parseObject(text) }));
     const [head] = parsed.flatMap(({ value }) => (value?.['v'] === undefined ? [] : [value]));
     if (head !== undefined && head['v'] !== VERSION) return undefined;
     const records = parsed.flatMap(({ text, value }) => (value && 'at' in value ? [text] : []));
@@ -251,7 +252,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const id = name.slice(0, -CALLS_SUFFIX.length);
     if (!isBatchId(id)) return;
     const lines = readFileSync(this.pathOf(id, CALLS_SUFFIX), 'utf8').split('\n');
-    const records = lines.filter((line) => objectIn(line) !== undefined);
+    const records = lines.filter((line) => parseObject(line) !== undefined);
     if (records.length === 0) this.discard(name);
     else take?.({ id, records, isInDoubt: true });
   }

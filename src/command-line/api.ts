@@ -1,4 +1,4 @@
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord, parseJson } from '../runtime/json.js';
 import { systemRandom, uuidV7 } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
 import { systemClock } from '../runtime/time/clock.js';
@@ -190,14 +190,6 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
 /** For a response that is not in the API's format, which usually means a wrong URL. */
 function notHalos({ url }: Api, what: string): ApiError {
   return new ApiError(`${what} from ${url}: is this a Halos server? Specify another with --url`);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }
 
 export function textOf(value: unknown): string | undefined {

@@ -1,4 +1,4 @@
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import { type Api, textOf } from './api.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parseWholeNumber } from './option-values.js';

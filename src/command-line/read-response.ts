@@ -3,7 +3,7 @@
  * structure is checked: required fields are present, and values have the right JSON type. Unknown
  * fields, unknown enum values and values beyond this version's bounds are accepted.
  */
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import { ApiError } from './api.js';
 
 /** The part of a superstruct struct that is needed here. */

@@ -2,7 +2,7 @@
  * Warns about unknown users, so that a command with a mistyped name does not look like a success.
  */
 
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import { type Api, ApiError } from './api.js';
 import type { Output, ServerCommand } from './command.js';
 import { printable } from './console.js';

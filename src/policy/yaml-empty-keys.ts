@@ -5,7 +5,7 @@
 
 import type { Struct } from 'superstruct';
 import { isMap, isScalar, isSeq, YAMLSeq } from 'yaml';
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 
 export function isEmptyNode(node: unknown): boolean {
   return node === null || (isScalar(node) && node.value === null);

@@ -4,7 +4,7 @@
  */
 
 import type { CallBounds } from '../pricing/price.js';
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import type { Candidate } from './config.js';
 
 export type Json = Readonly<Record<string, unknown>>;

@@ -1,5 +1,5 @@
 /** Parses a provider's error response: the reason, and when to retry. */
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;
 /** A longer pause is more likely a mistake than a rate limit. */

@@ -2,7 +2,7 @@
 
 import { createParser } from 'eventsource-parser';
 import { readUsage, type Usage, UsageReader } from '../pricing/usage.js';
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord, parseJson } from '../runtime/json.js';
 import { isAbsent, type Json } from './candidate-request.js';
 import { StreamedToolCalls } from './streamed-tool-calls.js';
 
@@ -173,12 +173,8 @@ function firstChoice(value: unknown): Json | undefined {
 
 /** Some providers report an error with status 200, in the body or in its choice. */
 function parsed(text: string): Json {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new CallFailure('not_json');
-  }
+  const value = parseJson(text);
+  if (value === undefined) throw new CallFailure('not_json');
   if (!isRecord(value)) throw new CallFailure('not_an_answer');
   const error = [value['error'], firstChoice(value)?.['error']].find(
     (one) => one && !isAbsent(one),

@@ -3,7 +3,7 @@
 import type { ListedPair } from '../actors/spending/shadow-budget/contract.js';
 import { listPairs, pairsOf } from '../actors/spending/shadow-budget/state.js';
 import { CodedError } from '../runtime/failure.js';
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord, parseJson } from '../runtime/json.js';
 import type { Store } from '../storage/store.js';
 import type { PairSummary } from './pair.js';
 import { type PairKey, type Sealed, unseal } from './pair-keys.js';
@@ -88,12 +88,7 @@ export function decryptLine(line: string, number: number, keys: readonly PairKey
 }
 
 function parsedLine(line: string, number: number): Sealed & { readonly id: string } {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    value = undefined;
-  }
+  const value = parseJson(line);
   const isText = (name: string): boolean => isRecord(value) && typeof value[name] === 'string';
   const isSealed = isText('plain') || (isText('keyId') && isText('sealed'));
   if (isText('id') && isSealed && (value as { v?: unknown }).v === 1) {

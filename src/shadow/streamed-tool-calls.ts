@@ -1,5 +1,5 @@
 /** Reassembles tool calls from the fragments in a streamed chat response. */
-import { isRecord } from '../runtime/is-record.js';
+import { isRecord } from '../runtime/json.js';
 import { isAbsent, type Json } from './candidate-request.js';
 
 type Call = Record<string, unknown>;

@@ -2,6 +2,7 @@
  * Builds audit records for a backend: validates queued events, links them and has them signed.
  * Stateless: the newest record identifies the current key.
  */
+
 import {
   type ChainHead,
   EMPTY_CHAIN,
@@ -23,6 +24,7 @@ import {
   type Statement,
 } from '../audit-format/statements.js';
 import { CodedError } from '../runtime/failure.js';
+import { parseJson } from '../runtime/json.js';
 import { type Random, uuidV7 } from '../runtime/random.js';
 import type { Clock } from '../runtime/time/clock.js';
 import type {
@@ -129,12 +131,7 @@ interface TailRecord {
 
 /** Throws `damaged` if the head does not match its record, so nothing is appended after it. */
 function tailRecord({ seq, hash, record }: ChainTail): TailRecord {
-  let found: Partial<TailRecord> | undefined;
-  try {
-    found = JSON.parse(record) as Partial<TailRecord>;
-  } catch {
-    // The parser's message would quote the record, so it is not kept as the cause.
-  }
+  const found = parseJson(record) as Partial<TailRecord> | undefined;
   if (found?.hash === hash && found.data !== undefined) return found as TailRecord;
   throw new CodedError('damaged', `Audit record ${seq} does not match the head of the audit log.`);
 }

@@ -156,3 +156,10 @@ export function checkFollows(
     throw new RangeError(`The ${events.length} events do not match the ${records.length} records.`);
   }
 }
+
+export function tailAfter(tail: ChainTail, chained: readonly ChainedRecord[]): ChainTail {
+  const last = chained.at(-1);
+  if (last === undefined) return tail;
+  const chainId = tail.seq < 0 ? (chained[0]?.hash ?? '') : tail.chainId;
+  return { seq: last.seq, hash: last.hash, record: last.text, chainId };
+}

@@ -3,6 +3,7 @@
  * needs. It does no I/O. Signatures cost a hundred times as much as everything else, so it returns
  * them as claims for the caller to check.
  */
+
 import {
   GENESIS_PREV_HASH,
   KIND_CHECKPOINT,
@@ -12,6 +13,7 @@ import { type Check, displayValue, type Finding, type VerificationResult } from 
 import { CheckpointWitness, type PinnedCheckpoint } from './pinned-checkpoint.js';
 import { isFault, type ReadRecord, readRecordLine } from './record-line.js';
 import {
+  faultOf,
   type IntroducedKey,
   isKnownKind,
   readGenesis,
@@ -303,10 +305,6 @@ function columnFault(read: ReadRecord, columns: RecordColumns): StatementFault |
 function segmentFault(read: ReadRecord, segmentSeq?: number): StatementFault | undefined {
   if (segmentSeq === undefined || segmentSeq === read.seq) return undefined;
   return faultOf('segment', `a segment named ${read.seq}`, segmentSeq);
-}
-
-function faultOf(check: Check, expected: unknown, found: unknown): StatementFault {
-  return { check, expected: displayValue(expected), found: displayValue(found) };
 }
 
 function tampered(seq: number, check: Check, expected: string, found: string): Finding {

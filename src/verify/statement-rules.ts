@@ -163,6 +163,6 @@ function numberOf(data: JsonMembers, name: string): number | undefined {
   return typeof value === 'number' && Number.isSafeInteger(value) ? value : undefined;
 }
 
-function faultOf(check: Check, expected: unknown, found: unknown): StatementFault {
+export function faultOf(check: Check, expected: unknown, found: unknown): StatementFault {
   return { check, expected: displayValue(expected), found: displayValue(found) };
 }

@@ -17,7 +17,7 @@ import { ApiError } from '../../command-line/api.js';
 import type { Output } from '../../command-line/command.js';
 import { printable } from '../../command-line/console.js';
 import { systemUser } from '../../command-line/system-user.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { parseObject } from '../../runtime/json.js';
 import { openData } from '../../service/open-data.js';
 import type { ChainedRecord, EvidenceStore } from '../../storage/evidence-store.js';
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';
@@ -72,13 +72,7 @@ function readQuery(store: EvidenceStore, query: PageQuery): ReturnType<typeof re
 }
 
 function fieldsOf({ seq, ref, text }: ChainedRecord): Fields {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (isRecord(value)) return value;
-  } catch {
-    // Reported as damaged below.
-  }
-  return { seq, ref, damaged: true };
+  return parseObject(text) ?? { seq, ref, damaged: true };
 }
 
 /**

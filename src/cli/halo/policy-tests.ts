@@ -26,7 +26,7 @@ import { canonicalRequest, type PolicyRequest } from '../../policy/request/reque
 import { canonicalUser, isUserType } from '../../policy/request/user-name.js';
 import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { CodedError } from '../../runtime/failure.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { instantMs, isInstant } from '../../runtime/time/instant.js';
 import { localCall } from '../local-actions/tool-calls.js';
 

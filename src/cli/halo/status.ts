@@ -3,7 +3,7 @@ import type { Api } from '../../command-line/api.js';
 import type { CommandOutput } from '../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../command-line/console.js';
 import { formatDuration } from '../../command-line/option-values.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 
 /** Also prints the fields that only a newer server returns. */
 export async function showStatus(api: Api): Promise<CommandOutput> {

@@ -1,4 +1,5 @@
 /** `halod enroll`. Repeating it with the same token resumes it, wherever it was interrupted. */
+
 import { createPublicKey, sign } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -7,6 +8,7 @@ import type { Console } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { whyUnreadable } from '../../command-line/private-file.js';
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
+import { readCapped } from '../../runtime/read-capped.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
 import { secretLines } from '../../runtime/text/secret-lines.js';
 import { AUTHENTICATE, Device } from './device.js';
@@ -140,12 +142,5 @@ async function prompt(input: NodeJS.ReadableStream, console: Console): Promise<s
 }
 
 async function readAll(input: NodeJS.ReadableStream): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of input) {
-    bytes += chunk.length;
-    if (bytes > INPUT_BYTES_MAX) throw new Error('it is too large');
-    chunks.push(Buffer.from(chunk));
-  }
-  return decodeText(Buffer.concat(chunks));
+  return decodeText(await readCapped(input, INPUT_BYTES_MAX, () => new Error('it is too large')));
 }

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
 
 export type Facts = Readonly<Record<string, string | number | boolean | null>>;

@@ -1,4 +1,5 @@
 /** Calls the Halos API. Each call has its own connection, so an idle daemon holds none. */
+
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
@@ -7,6 +8,8 @@ import { connect } from 'node:tls';
 import { type Console, printable } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { isLoopback } from '../../command-line/option-values.js';
+import { parseObject } from '../../runtime/json.js';
+import { readCapped } from '../../runtime/read-capped.js';
 import { delay } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
 import type { Host } from './host.js';
@@ -196,19 +199,8 @@ export class ServerClient {
 
 /** Undefined unless it is a JSON object: a captive portal returns 200 with a page. */
 async function bodyOf(response: IncomingMessage): Promise<object | undefined> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > RESPONSE_BYTES_MAX) throw new Error('the response is too large');
-    chunks.push(chunk);
-  }
-  try {
-    const value: unknown = JSON.parse(Buffer.concat(chunks).toString());
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const tooLarge = (): Error => new Error('the response is too large');
+  return parseObject((await readCapped(response, RESPONSE_BYTES_MAX, tooLarge)).toString());
 }
 
 function reasonOf(error: unknown): string {

@@ -2,6 +2,7 @@
  * The state directory. The identity, key and status files are written only under its lock, and are
  * replaced atomically, so `halod token` and `halod status` read them without the lock.
  */
+
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -18,6 +19,7 @@ import { join } from 'node:path';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
 import { digestOf } from '../../credentials/secrets.js';
+import { parseJson } from '../../runtime/json.js';
 import { type DirectoryLock, lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { writeAll } from '../../storage/file/directory/file-system.js';
 import type { Host } from './host.js';
@@ -203,11 +205,7 @@ function isDeviceKey(pem: string): boolean {
 }
 
 function parsed<T>(text: string): T | undefined {
-  try {
-    return JSON.parse(text.trim()) as T;
-  } catch {
-    return undefined;
-  }
+  return parseJson(text.trim()) as T | undefined;
 }
 
 /** Node has no Unix sockets on Windows. A named pipe also disappears with its process. */

@@ -1,5 +1,5 @@
 /** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 

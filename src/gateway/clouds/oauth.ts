@@ -1,5 +1,5 @@
 /** The OAuth client credentials grant (RFC 6749 §4.4). */
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { bearer, type Credential, failure } from './credential.js';
 import type { TokenClient } from './token-client.js';
 

@@ -1,5 +1,5 @@
 import { createParser } from 'eventsource-parser';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord, parseJson } from '../../runtime/json.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -7,18 +7,10 @@ type Json = Readonly<Record<string, unknown>>;
 export function eventData(events: string): Json[] {
   const found: Json[] = [];
   const onEvent = ({ data }: { readonly data: string }): void => {
-    const value = parsed(data);
+    const value = parseJson(data);
     if (isRecord(value)) found.push(value);
   };
   // The extra LF makes the parser finish an event that ends with CR, instead of waiting for an LF.
   createParser({ onEvent }).feed(`${events}\n`);
   return found;
-}
-
-export function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

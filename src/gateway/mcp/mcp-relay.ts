@@ -1,10 +1,12 @@
 /** Relays one response of an MCP server: event by event if it is streamed, and otherwise whole. */
+
 import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
+import { parseJson } from '../../runtime/json.js';
 import type { Pass } from '../admission/pass.js';
 import { CredentialError } from '../clouds/credential.js';
 import { Rejection } from '../errors.js';
-import { eventData, parsed } from '../http/event-data.js';
+import { eventData } from '../http/event-data.js';
 import { EventSplitter, eventAround } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
@@ -133,7 +135,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
       const message = await this.parts.intercept?.(parse(Buffer.from(part, 'latin1').toString()));
       return message && Buffer.from(JSON.stringify(message)).toString('latin1');
     };
-    if (this.splitter === undefined) return (await replacementOf(latin1, parsed)) ?? latin1;
+    if (this.splitter === undefined) return (await replacementOf(latin1, parseJson)) ?? latin1;
     let output = '';
     for (let start = 0; start < latin1.length; ) {
       const event = latin1.slice(start, eventAround(latin1, start)[1]);

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { type ErrorCode, quoted, Rejection } from '../errors.js';
 import { invalid, JsonObject } from '../http/json-object.js';
 

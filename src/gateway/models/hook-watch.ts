@@ -10,7 +10,7 @@ import type { Caller } from '../../client/admission-types.js';
 import type { ServerAccess } from '../../client/server-access.js';
 import { ServerCalls } from '../../client/server-calls.js';
 import { HOOK_CLIENTS } from '../../policy/local/actions.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { JsonObject } from '../http/json-object.js';
 

@@ -2,7 +2,7 @@
 
 import type { CallBounds, Price } from '../../pricing/price.js';
 import type { Usage } from '../../pricing/usage.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import type { Model } from '../config/config.js';
 import { quoted, Rejection } from '../errors.js';
 import { invalid, type JsonObject } from '../http/json-object.js';

@@ -1,5 +1,5 @@
 /** A provider's errors, and whether another provider could serve the call instead. Pure. */
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { Rejection } from '../errors.js';
 import type { ProviderFailure } from './provider-health.js';
 

@@ -4,12 +4,13 @@
  * with an error. The call is charged exactly once, before the client learns that it has ended.
  * While another provider could still take over, none of this one's events reach the client.
  */
+
 import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
+import { parseJson } from '../../runtime/json.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
-import { parsed } from '../http/event-data.js';
 import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
@@ -304,7 +305,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { status, reader } = this;
     if (status < 300) reader.takeBody(text);
     const error =
-      status < 300 ? reader.error : errorIn(parsed(Buffer.from(text, 'latin1').toString()));
+      status < 300 ? reader.error : errorIn(parseJson(Buffer.from(text, 'latin1').toString()));
     if (this.moves(error)) return;
     if (response.headersSent && error === undefined) {
       this.cut(invalidResponse('a body instead of a stream'));

@@ -3,7 +3,7 @@
  * models. The lists name what is known to be harmless, so that a provider's new feature fails
  * closed.
  */
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { quoted } from '../errors.js';
 import { invalid, type JsonObject } from '../http/json-object.js';
 

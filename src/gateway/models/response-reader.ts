@@ -5,8 +5,8 @@
  */
 
 import { UsageReader } from '../../pricing/usage.js';
-import { isRecord } from '../../runtime/is-record.js';
-import { eventData, parsed } from '../http/event-data.js';
+import { isRecord, parseJson } from '../../runtime/json.js';
+import { eventData } from '../http/event-data.js';
 import { eventAround } from '../http/event-splitter.js';
 import { closingQuote } from '../http/json-object.js';
 import { type ErrorFields, errorBody } from '../http/respond.js';
@@ -79,7 +79,7 @@ export class ResponseReader {
 
   /** Takes a whole unstreamed body. */
   takeBody(text: string): void {
-    const body = parsed(text);
+    const body = parseJson(text);
     this.usage.take(body);
     if (!isRecord(body)) this.isUnreadable = true;
     else if (body['error']) this.error = errorIn(body);

@@ -1,7 +1,7 @@
 /** Sends sampled chat completions to `halo-shadow` after they end. It never delays a call. */
 
 import { Pool } from 'undici';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { type Random, uuidV7 } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';

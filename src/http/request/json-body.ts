@@ -1,5 +1,7 @@
 /** Strict JSON parsing: UTF-8 only, no duplicate keys, no `__proto__`. */
+
 import { isUtf8 } from 'node:buffer';
+import { parseJson } from '../../runtime/json.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
@@ -12,13 +14,8 @@ export function parseJsonBody(bytes: Buffer): unknown {
   const written = bytes.toString('utf8');
   // Windows editors add a byte-order mark, which parsers may ignore (RFC 8259 §8.1).
   const text = written.charCodeAt(0) === BYTE_ORDER_MARK ? written.slice(1) : written;
-  let value: unknown;
-  try {
-    value = JSON.parse(text) as unknown;
-  } catch {
-    // The parser's message quotes the text, which may hold a secret.
-    throw invalid('The body is not JSON.');
-  }
+  const value = parseJson(text);
+  if (value === undefined) throw invalid('The body is not JSON.');
   if (countMembers(value) !== countColons(text)) rejectAmbiguousKeys(text);
   return value;
 }

@@ -7,7 +7,7 @@
 
 import { type object, Struct } from 'superstruct';
 import { canonicalUser } from '../../policy/request/user-name.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { instantMs, isInstant, isUtcTime, timeText } from '../../runtime/time/instant.js';
 import { quickCheck, quickLeaf, quickShape, quickStruct } from './quick-check.js';
 

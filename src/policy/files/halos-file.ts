@@ -6,7 +6,7 @@
 
 import { isMap, isScalar } from 'yaml';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';

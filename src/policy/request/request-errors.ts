@@ -5,7 +5,7 @@
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import {
   ACTION_TYPE,
   BUILT_IN,

@@ -52,21 +52,7 @@ export class ActorMetrics {
   readonly readHandleMs = new Histogram(LATENCY_BOUNDS_MS);
   readonly writeHandleMs = new Histogram(LATENCY_BOUNDS_MS);
 
-  snapshot(): Pick<
-    ActorSnapshot,
-    | 'restarts'
-    | 'rejected'
-    | 'expired'
-    | 'catchUps'
-    | 'catchUpFailures'
-    | 'commits'
-    | 'readBatch'
-    | 'writeBatch'
-    | 'readWaitMs'
-    | 'writeWaitMs'
-    | 'readHandleMs'
-    | 'writeHandleMs'
-  > {
+  snapshot(): Pick<ActorSnapshot, Exclude<keyof ActorMetrics, 'snapshot'>> {
     return {
       restarts: this.restarts,
       rejected: this.rejected,

@@ -28,7 +28,7 @@ import type { RouteContext } from '../../http/routes/route.js';
 import { timeText } from '../../http/schema/schema.js';
 import { checkedArguments } from '../../policy/request/arguments.js';
 import { canonicalRequest } from '../../policy/request/request.js';
-import { isRecord } from '../../runtime/is-record.js';
+import { isRecord } from '../../runtime/json.js';
 import type { AcceptedSettings } from '../../writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
 import { type Found, identify } from './identify.js';

@@ -18,6 +18,7 @@ import { cursorInvalid } from '../../http/routes/paging.js';
 import { onlyUser, type RouteCaller, type RouteContext } from '../../http/routes/route.js';
 import type { PrefixPage } from '../../runtime/collections/key-index.js';
 import { CodedError } from '../../runtime/failure.js';
+import { parseObject } from '../../runtime/json.js';
 import type { Problem } from '../../runtime/problem.js';
 import { gatewayStates } from './gateway-states.js';
 import { findUsers } from './user-routes.js';
@@ -163,11 +164,7 @@ const findAuditRecord = byId(REF_OR_NUMBER, async ({ prefix }, { ask }) => {
 });
 
 function kindIn(record: string): string {
-  try {
-    return String((JSON.parse(record) as { readonly kind: unknown }).kind);
-  } catch {
-    return 'damaged record';
-  }
+  return String(parseObject(record)?.['kind'] ?? 'damaged record');
 }
 
 const findAgent: Find = async ({ prefix, after, limit }, { ask }) => {

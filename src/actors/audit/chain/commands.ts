@@ -27,7 +27,7 @@ import {
 import { readAs } from '../../../command-line/read-response.js';
 import { entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { isRecord } from '../../../runtime/json.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { SINKS_COMMAND } from '../export/commands.js';
 import { exportAudit, fileSink } from './export-command.js';

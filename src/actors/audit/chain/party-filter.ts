@@ -1,5 +1,7 @@
 /** The `actor` and `target` filters. No index covers them, so records are scanned. */
+
 import { canonicalUser } from '../../../policy/request/user-name.js';
+import { parseObject } from '../../../runtime/json.js';
 
 /** A record must match every field that is set. */
 export interface PartyFilter {
@@ -33,7 +35,7 @@ export function partyMatcher({ actor, target }: PartyFilter): (text: string) => 
   );
   return (text) => {
     if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
-    const record = parsed(text);
+    const record = (parseObject(text) ?? {}) as Parties;
     if (actors !== undefined && !actors.includes(record.by?.id)) return false;
     return targets === undefined || targetsOf(record).some((id) => targets.includes(id));
   };
@@ -49,12 +51,4 @@ function targetsOf({ kind, data = {} }: Parties): unknown[] {
   const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
   // The user, teams, device and agents behind a decision.
   return [...ids, ...Object.values(data['caller'] ?? {}).flat()];
-}
-
-function parsed(text: string): Parties {
-  try {
-    return (JSON.parse(text) as Parties | null) ?? {};
-  } catch {
-    return {};
-  }
 }

@@ -4,7 +4,7 @@
  */
 
 import { textOf } from '../../../command-line/api.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { isRecord } from '../../../runtime/json.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Fields } from './source.js';
 

@@ -19,6 +19,7 @@ import {
 import { ENTITY_NAME, entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
 import type { Client } from '../../../runtime/actors/contract.js';
+import { parseJson } from '../../../runtime/json.js';
 import type { Problem } from '../../../runtime/problem.js';
 import type { ChainedRecord, FoundEvidence } from '../../../storage/evidence-store.js';
 import { chainLines } from './chain-lines.js';
@@ -85,12 +86,7 @@ function foundBody(found: FoundEvidence): object {
 
 /** The record's exact stored text, or a `damaged` placeholder if it is not valid JSON. */
 function recordText({ seq, ref, text }: ChainedRecord): string {
-  try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    return JSON.stringify({ seq, ref, damaged: true });
-  }
+  return parseJson(text) === undefined ? JSON.stringify({ seq, ref, damaged: true }) : text;
 }
 
 type AuditQuery = {

@@ -5,7 +5,7 @@
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import type { Api } from '../../../command-line/api.js';
 import { readAs } from '../../../command-line/read-response.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { parseObject } from '../../../runtime/json.js';
 import { auditPage } from './schemas.js';
 
 /** A parsed record. Not validated, because it may be damaged. */
@@ -13,12 +13,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns no fields unless the line is a JSON object. */
 export function parseFields(line: string): Fields {
-  try {
-    const value: unknown = JSON.parse(line);
-    return isRecord(value) ? value : {};
-  } catch {
-    return {};
-  }
+  return parseObject(line) ?? {};
 }
 
 /**

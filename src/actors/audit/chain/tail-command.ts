@@ -3,7 +3,7 @@ import { ApiError, textOf } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
 import { CodedError } from '../../../runtime/failure.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { isRecord } from '../../../runtime/json.js';
 import { type Clock, delay } from '../../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';

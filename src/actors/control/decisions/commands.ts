@@ -26,7 +26,7 @@ import { checkedArguments } from '../../../policy/request/arguments.js';
 import { entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalRequest, type PolicyRequest } from '../../../policy/request/request.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { parseObject } from '../../../runtime/json.js';
 import { adminParty } from '../../../writes/audit-event-kinds.js';
 import { settle } from './approval-flow.js';
 import { listApprovals, revealRequest } from './approvals-command.js';
@@ -199,12 +199,8 @@ function entity(text: string): { type: string; id: string } {
 function jsonObject(given: GivenOptions<string>, name: string): PolicyRequest['context'] {
   const text = given.text(name);
   if (text === undefined) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    if (isRecord(value)) return value as PolicyRequest['context'];
-  } catch {
-    // Reported below.
-  }
+  const value = parseObject(text);
+  if (value !== undefined) return value as PolicyRequest['context'];
   throw new UsageError(`--${name} must be a JSON object`);
 }
 

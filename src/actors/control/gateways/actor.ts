@@ -10,6 +10,7 @@
  * Bounds: `GATEWAYS_MAX` gateways, and the runtime's queues and batches.
  */
 
+import { isLiveSecret } from '../../../credentials/rotation.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { Failure } from '../../../runtime/failure.js';
@@ -40,7 +41,7 @@ import {
 import { GatewaysWithCreators } from './creators.js';
 import { decideGateways, GatewaysDraft } from './decide.js';
 import { type ConnectionSummary, OpenConnections } from './open-connections.js';
-import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway, isLiveToken } from './state.js';
+import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './state.js';
 
 export interface GatewaysEnvironment extends StreamEnvironment {
   readonly clock: Clock;
@@ -181,13 +182,13 @@ function authenticate(
   storeTimeMs: number,
 ): string | Failure {
   const gateway = state.byDigest.get(digest);
-  if (gateway === undefined || !isLiveToken(gateway, digest, storeTimeMs)) return UNKNOWN;
+  if (gateway === undefined || !isLiveSecret(gateway, digest, storeTimeMs)) return UNKNOWN;
   return digest !== gateway.digest || state.use(gateway, storeTimeMs) ? gateway.id : UNKNOWN;
 }
 
 function liveTokens(state: GatewaysWithCreators, storeTimeMs: number): string[] {
   return [...state.byDigest]
-    .filter(([digest, gateway]) => isLiveToken(gateway, digest, storeTimeMs))
+    .filter(([digest, gateway]) => isLiveSecret(gateway, digest, storeTimeMs))
     .map(([digest]) => digest);
 }
 

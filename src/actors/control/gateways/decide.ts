@@ -1,4 +1,5 @@
 import type { Party } from '../../../audit-format/event.js';
+import { overlapOf } from '../../../credentials/rotation.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import type { OverlaidMap } from '../../../runtime/collections/overlaid-map.js';
 import { problemError } from '../../../runtime/problem.js';
@@ -146,7 +147,7 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   // An unused token gets no overlap, because it could not be voided during one.
   const overlap = draft.state.isUnused(gateway) ? 0 : overlapSeconds;
   // A retry replaces only the token from the lost first response.
-  const replaced = before ? {} : overlapOf(gateway, overlap, nowMs);
+  const replaced = before ? {} : overlapOf(gateway.digest, overlap, nowMs);
   const rotated = {
     ...gateway,
     ...replaced,
@@ -188,13 +189,4 @@ function recordReissue({ unit }: GatewaysDraft, { id: gateway, name }: Gateway, 
     by,
     data: { gateway, name },
   });
-}
-
-function overlapOf(
-  { digest }: Gateway,
-  overlapSeconds: number,
-  nowMs: number,
-): Pick<Gateway, 'previousDigest' | 'previousUntilMs'> {
-  if (overlapSeconds === 0) return { previousDigest: undefined, previousUntilMs: 0 };
-  return { previousDigest: digest, previousUntilMs: nowMs + overlapSeconds * 1000 };
 }

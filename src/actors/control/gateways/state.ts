@@ -2,6 +2,7 @@
  * The gateways actor's state: stored records and their pure transitions. A removal has its own key
  * and is permanent: no record of its gateway can undo it.
  */
+import { isLiveSecret } from '../../../credentials/rotation.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { problemError } from '../../../runtime/problem.js';
 import {
@@ -107,13 +108,6 @@ function digestsOf({ digest, previousDigest }: Gateway): readonly string[] {
   return previousDigest === undefined ? [digest] : [digest, previousDigest];
 }
 
-export function isLiveToken(gateway: Gateway, digest: string, storeTimeMs: number): boolean {
-  return (
-    gateway.digest === digest ||
-    (gateway.previousDigest === digest && storeTimeMs < gateway.previousUntilMs)
-  );
-}
-
 /** `applyGatewaysRecord` for actors that follow the stream but do not broadcast. */
 export function followGateways(state: GatewaysState, stored: StoredRecord): void {
   applyGatewaysRecord(state, stored);
@@ -129,7 +123,7 @@ export function requireLiveGateway(
   storeTimeMs: number,
 ): void {
   const gateway = state.byDigest.get(digest);
-  if (gateway?.id === id && isLiveToken(gateway, digest, storeTimeMs)) return;
+  if (gateway?.id === id && isLiveSecret(gateway, digest, storeTimeMs)) return;
   throw problemError(httpProblems.token_unknown);
 }
 

@@ -1,9 +1,10 @@
 /** Checks a device credential against the state, for every actor that authenticates devices. */
+import { isLiveSecret } from '../../../credentials/rotation.js';
 import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import { isEnded } from './generations.js';
 import { deviceProblems } from './problems.js';
-import { type DevicesState, isKilled, isLiveCredential, type KnownDevice } from './state.js';
+import { type DevicesState, isKilled, type KnownDevice } from './state.js';
 
 const UNKNOWN = problemFailure(deviceProblems.device_unknown);
 const REVOKED = problemFailure(deviceProblems.device_revoked);
@@ -17,7 +18,7 @@ export function checkCredential(
 ): KnownDevice | Failure {
   const device = state.byDigest.get(digest);
   if (device === undefined) return UNKNOWN;
-  if (!isLiveCredential(device, digest, nowMs)) return about(device, UNKNOWN, 'replaced');
+  if (!isLiveSecret(device, digest, nowMs)) return about(device, UNKNOWN, 'replaced');
   if (state.revocations.has(device.id) || isEnded(state, device)) return about(device, REVOKED);
   return isKilled(state, device, nowMs) ? about(device, KILLED) : device;
 }

@@ -4,6 +4,7 @@
  * changes the draft.
  */
 
+import { overlapOf } from '../../../credentials/rotation.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import { problemError } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
@@ -328,15 +329,6 @@ function recordRotation(
     by,
     data: { device, user, oldWorksUntil },
   });
-}
-
-function overlapOf(
-  digest: string,
-  overlapSeconds: number,
-  nowMs: number,
-): Pick<Device, 'previousDigest' | 'previousUntilMs'> {
-  if (overlapSeconds === 0) return { previousDigest: undefined, previousUntilMs: 0 };
-  return { previousDigest: digest, previousUntilMs: nowMs + overlapSeconds * 1000 };
 }
 
 function rotatedDevice(draft: DevicesDraft, caller: Caller, id: string): Device {

@@ -1,3 +1,4 @@
+import { isLiveSecret } from '../../../credentials/rotation.js';
 import type { Random } from '../../../runtime/random.js';
 import type { BatchEvidence } from '../../../writes/batch-audit.js';
 import type { BatchValues } from '../../../writes/batch-values.js';
@@ -17,7 +18,6 @@ import {
   type DevicesRecord,
   type DevicesState,
   isKilled,
-  isLiveCredential,
   type Revocation,
   toAppend,
 } from './state.js';
@@ -68,7 +68,7 @@ export class DevicesDraft {
   deviceByCredential(digest: string): Device | undefined {
     const found = this.digests.get(digest);
     const device = found && this.device(found.id);
-    return device && isLiveCredential(device, digest, this.nowMs) ? device : undefined;
+    return device && isLiveSecret(device, digest, this.nowMs) ? device : undefined;
   }
 
   /**

@@ -226,13 +226,6 @@ function outdateAllOf(state: DevicesState, user: string): void {
   for (const ordinal of state.ordinalsOf(user)) outdate(state, state.byOrdinal[ordinal]);
 }
 
-export function isLiveCredential(device: Device, digest: string, storeTimeMs: number): boolean {
-  return (
-    device.digest === digest ||
-    (device.previousDigest === digest && storeTimeMs < device.previousUntilMs)
-  );
-}
-
 export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
   const { kills } = state;
   if (kills.entries.size === 0) return false;

@@ -2,6 +2,7 @@
  * Pre-checks enrollments and rotations in the read queue, so that a brute-force attempt never takes
  * the stream's lock. The write checks again under the lock, and that result is authoritative.
  */
+import { isLiveSecret } from '../../../credentials/rotation.js';
 import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import type { KeyValue } from '../../../storage/store.js';
@@ -10,7 +11,7 @@ import type { Enroll, MayRotate } from './contract.js';
 import { enrollmentTokenKvKey, isTokenLive, type TokenRow } from './decide.js';
 import { type IssuedToken, isTokenEnded, revocationOf } from './generations.js';
 import { deviceProblems } from './problems.js';
-import { type DevicesState, isLiveCredential } from './state.js';
+import type { DevicesState } from './state.js';
 
 const TOKEN_INVALID = problemFailure(deviceProblems.enrollment_token_invalid);
 
@@ -21,7 +22,7 @@ export function mayRotate(
   nowMs: number,
 ): true | Failure {
   const device = state.byDigest.get(credentialDigest);
-  if (device === undefined || !isLiveCredential(device, credentialDigest, nowMs)) {
+  if (device === undefined || !isLiveSecret(device, credentialDigest, nowMs)) {
     return problemFailure(deviceProblems.device_unknown);
   }
   if (revocationOf(state, device)) return problemFailure(deviceProblems.device_revoked);

@@ -4,6 +4,7 @@
  * recently ended requests. Older decisions remain in the audit log.
  */
 
+import { countWhile } from '../../../runtime/collections/key-index.js';
 import { MultiMap } from '../../../runtime/collections/multi-map.js';
 import { EMPTY_VIEWS } from '../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../storage/store.js';
@@ -64,16 +65,8 @@ export function applyRecord(state: RequestsState, stored: StoredRecord): void {
   state.nextSlot = Math.max(state.nextSlot, request.slot + 1);
 }
 
-/** The ID's insertion index. The fast path covers the usual case, a new ID that sorts last. */
 export function insertionIndex(ids: readonly string[], id: string): number {
-  let [from, to] = [0, ids.length];
-  if ((ids.at(-1) ?? '') < id) return to;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if ((ids[middle] ?? '') < id) from = middle + 1;
-    else to = middle;
-  }
-  return from;
+  return countWhile(ids.length, (at) => (ids[at] ?? '') < id);
 }
 
 /**

@@ -1,9 +1,11 @@
 /** Reads a client's `PreToolUse` event, and turns it into the body of a hook call. */
+
 import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { type HookClient, type LocalCall, UnusableCall } from '../../../policy/local/actions.js';
-import { isRecord } from '../../../runtime/is-record.js';
+import { isRecord, parseObject } from '../../../runtime/json.js';
+import { readCapped } from '../../../runtime/read-capped.js';
 import { localCall, toolId } from '../../local-actions/tool-calls.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
@@ -31,19 +33,14 @@ export interface EventSource {
 }
 
 export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of input) {
-    bytes += Buffer.byteLength(chunk);
-    if (bytes > EVENT_BYTES_MAX) throw new UnusableCall('the event is larger than 16 MiB');
-    chunks.push(Buffer.from(chunk));
-  }
-  return Buffer.concat(chunks).toString();
+  const tooLarge = (): Error => new UnusableCall('the event is larger than 16 MiB');
+  return (await readCapped(input, EVENT_BYTES_MAX, tooLarge)).toString();
 }
 
 /** Throws `UnusableCall`. */
 export function bodyOf(text: string, { client, home, gatewayServers }: EventSource): HookBody {
-  const event = parsed(text);
+  const event = parseObject(text.trim());
+  if (event === undefined) throw new UnusableCall('the event is not a JSON object');
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -70,16 +67,6 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
 /** Clients replace punctuation in a server's name with underscores. */
 function isSameName(one: string, other: string): boolean {
   return one.replace(/\W/g, '_') === other.replace(/\W/g, '_');
-}
-
-function parsed(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const event: unknown = JSON.parse(text.trim());
-    if (isRecord(event)) return event;
-  } catch {
-    // Reported below, because the parser's message quotes the text.
-  }
-  throw new UnusableCall('the event is not a JSON object');
 }
 
 /** Also follows a link to a file that does not exist yet, which a write would create. */

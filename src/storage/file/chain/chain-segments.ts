@@ -4,8 +4,10 @@
  * afterward without their own sync. They are synced before a commit log that they duplicate is
  * removed, and repaired from the remaining commit logs when storage opens.
  */
+
 import type { Log } from '../../../runtime/log/log.js';
 import type { ChainedRecord, ChainTail, StoredHead } from '../../evidence-store.js';
+import { tailAfter } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
 import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { unshareFile } from '../directory/unshare-file.js';
@@ -334,13 +336,6 @@ export class ChainLoad {
     const offset = isThere ? (this.segment?.from(seq).offset ?? 0) : 0;
     return damaged(segmentPath(dataDir, firstSeq), seq - firstSeq + 1, offset, what);
   }
-}
-
-export function tailAfter(tail: ChainTail, chained: readonly ChainedRecord[]): ChainTail {
-  const last = chained.at(-1);
-  if (last === undefined) return tail;
-  const chainId = tail.chainId === '' ? (chained[0]?.hash ?? '') : tail.chainId;
-  return { seq: last.seq, hash: last.hash, record: last.text, chainId };
 }
 
 export function chainOf({ seq, hash, chainId }: ChainTail): SnapshotTrailer['chain'] {

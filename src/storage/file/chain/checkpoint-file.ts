@@ -1,5 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { parseObject } from '../../../runtime/json.js';
 import {
   type PublishedCheckpoint,
   type PublishedCheckpoints,
@@ -42,12 +43,8 @@ export function checkpointFile(path: string): PublishedCheckpoints {
 }
 
 function parsed(text: string, path: string): readonly PublishedCheckpoint[] {
-  try {
-    const { checkpoints } = JSON.parse(text) as { checkpoints: unknown };
-    if (Array.isArray(checkpoints) && checkpoints.every(isCheckpoint)) return checkpoints;
-  } catch {
-    // Reported below, without quoting the file.
-  }
+  const { checkpoints } = parseObject(text) ?? {};
+  if (Array.isArray(checkpoints) && checkpoints.every(isCheckpoint)) return checkpoints;
   const message = `${path} is not a valid checkpoint file: restore it, or accept a restore`;
   throw new StoreError('damaged', message);
 }

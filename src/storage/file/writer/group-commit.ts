@@ -9,9 +9,10 @@ import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock, Timer } from '../../../runtime/time/clock.js';
 import type { ChainedRecord, ChainTail } from '../../evidence-store.js';
+import { tailAfter } from '../../evidence-store.js';
 import type { Append, StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';
-import { type ChainSegments, tailAfter } from '../chain/chain-segments.js';
+import type { ChainSegments } from '../chain/chain-segments.js';
 import type { HeadsWriter } from '../heads.js';
 import { type CommitLog, SyncFailure } from '../log/commit-log.js';
 import {

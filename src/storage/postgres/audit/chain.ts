@@ -14,6 +14,7 @@ import {
   type EvidenceStore,
   type QueuedEvent,
   type StoredHead,
+  tailAfter,
 } from '../../evidence-store.js';
 import { integer, type Row, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
@@ -284,13 +285,6 @@ function asAfter(
   return events.map((event) => {
     return { ...event, chainedCount: newest.get(event.writer) ?? event.chainedCount };
   });
-}
-
-function tailAfter(head: ChainTail, records: readonly ChainedRecord[]): ChainTail {
-  const last = records.at(-1);
-  if (last === undefined) return head;
-  const { seq, hash, text: record } = last;
-  return { seq, hash, record, chainId: head.seq === -1 ? (records[0]?.hash ?? '') : head.chainId };
 }
 
 function leaveOutbox(queued: readonly QueuedEvent[], newest: ReadonlyMap<string, number>): Write[] {

@@ -8,7 +8,7 @@ import { canonicalHost, isHostType } from '../../../../policy/request/egress.js'
 import { entityNamed } from '../../../../policy/request/entity-name.js';
 import { canonicalEntity, canonicalUser } from '../../../../policy/request/user-name.js';
 import type { CodedError } from '../../../../runtime/failure.js';
-import { isRecord } from '../../../../runtime/is-record.js';
+import { isRecord } from '../../../../runtime/json.js';
 import { problemError } from '../../../../runtime/problem.js';
 import type { MandateTerms } from './contract.js';
 import { mandateProblems } from './problems.js';

@@ -1,4 +1,5 @@
 /** The `halo.kill-list.v1` wire format: JSON text frames, close codes and reasons. Pure. */
+import { parseObject } from '../../../../runtime/json.js';
 import type { KillEntry } from '../../kill-list/contract.js';
 import { entryOnTheWire } from '../../kill-list/wire-entry.js';
 import type { KillListDelta } from './kill-list-mirror.js';
@@ -78,14 +79,7 @@ export function heartbeatFrame(version: number, asOfMs: number, ageMs: number): 
 
 export function acknowledgedVersion(frame: ArrayBuffer, isBinary: boolean): number | undefined {
   if (isBinary || frame.byteLength > CLIENT_FRAME_BYTES_MAX) return undefined;
-  let message: unknown;
-  try {
-    message = JSON.parse(Buffer.from(frame).toString('utf8'));
-  } catch {
-    return undefined;
-  }
-  if (typeof message !== 'object' || message === null) return undefined;
-  const { type, version } = message as { type?: unknown; version?: unknown };
+  const { type, version } = parseObject(Buffer.from(frame).toString('utf8')) ?? {};
   if (type !== 'ack' || !Number.isSafeInteger(version) || (version as number) < 0) return undefined;
   return version as number;
 }

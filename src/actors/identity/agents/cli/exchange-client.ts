@@ -4,7 +4,7 @@ import { Api, ApiError, textOf } from '../../../../command-line/api.js';
 import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
 import { unexpectedResponse } from '../../../../command-line/read-response.js';
 import { digestOf } from '../../../../credentials/secrets.js';
-import { isRecord } from '../../../../runtime/is-record.js';
+import { isRecord } from '../../../../runtime/json.js';
 import { systemRandom, uuidV7 } from '../../../../runtime/random.js';
 import { firstToken } from '../../../../runtime/text/secret-lines.js';
 import { systemClock } from '../../../../runtime/time/clock.js';

@@ -1,8 +1,10 @@
 /** The cached keys of one workload issuer. The last good keys stay in use during an outage. */
+
 import { compactVerify, createLocalJWKSet, errors, type JWK } from 'jose';
+import { parseObject } from '../../../../runtime/json.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { LoadedKeys } from './jwks-source.js';
-import { EXTERNAL_ALGORITHMS, parseJws, parseMembers } from './jws.js';
+import { EXTERNAL_ALGORITHMS, parseJws } from './jws.js';
 
 /** The shortest caching time, and the pause between refreshes that unknown keys trigger. */
 const REFRESH_PAUSE_MS = 30_000;
@@ -82,7 +84,7 @@ export class IssuerKeys {
 }
 
 function keySetOf(text: string): KeySet {
-  const keys = parseMembers(text)?.['keys'];
+  const keys = parseObject(text)?.['keys'];
   if (!Array.isArray(keys)) throw new Error('the content is not a JSON Web Key Set');
   // A SPIFFE bundle marks its token keys `jwt-svid`; jose accepts only `sig`.
   const usable = (keys as JWK[]).map((key) =>

@@ -1,7 +1,9 @@
 /** Loads a workload issuer's keys from the URL or file in its `workloads.yaml` entry. */
+
 import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { readTextInside, whyUnreadable } from '../../../../command-line/private-file.js';
+import { readCapped } from '../../../../runtime/read-capped.js';
 import { decodeText } from '../../../../runtime/text/decode-text.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { Workload } from '../settings.js';
@@ -52,17 +54,12 @@ async function readResponse(response: IncomingMessage): Promise<LoadedKeys> {
     response.destroy();
     throw new Error(`jwksUrl returned status ${response.statusCode}`);
   }
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > JWKS_BYTES_MAX) throw new Error('jwksUrl returned more than 1 MiB');
-    chunks.push(chunk);
-  }
+  const tooLarge = (): Error => new Error('jwksUrl returned more than 1 MiB');
+  const body = await readCapped(response, JWKS_BYTES_MAX, tooLarge);
   const control = response.headers['cache-control'] ?? '';
   const seconds = /no-store|no-cache/i.test(control) ? '0' : /max-age=(\d+)/i.exec(control)?.[1];
   const maxAgeMs = seconds === undefined ? undefined : Number(seconds) * 1000;
-  return { text: decodeText(Buffer.concat(chunks)), maxAgeMs };
+  return { text: decodeText(body), maxAgeMs };
 }
 
 /** A policy must not be able to send the server's other files to its `jwksUrl`. */

@@ -1,5 +1,5 @@
 /** Strict parsing of compact JWS, before any signature is verified. */
-import { isRecord } from '../../../../runtime/is-record.js';
+import { parseObject } from '../../../../runtime/json.js';
 
 /** For workload tokens and holder proofs. Never `none` or an HMAC. */
 export const EXTERNAL_ALGORITHMS = [
@@ -25,20 +25,11 @@ export function parseJws(text: string): Jws | undefined {
   const signature = Buffer.from(encoded, 'base64url');
   if (signature.toString('base64url') !== encoded) return undefined;
   const [header, payload] = [head, body].map((part) =>
-    parseMembers(Buffer.from(part, 'base64url').toString()),
+    parseObject(Buffer.from(part, 'base64url').toString()),
   );
   // Extensions such as an unencoded payload would change what the signature covers.
   if (header === undefined || payload === undefined || 'crit' in header) return undefined;
   return { header, payload, signed: `${head}.${body}`, signature };
-}
-
-export function parseMembers(text: string): Members | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isRecord(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 export function hasAudience({ aud }: Members, audience: string): boolean {

@@ -1,6 +1,8 @@
 /** Finds the one `workloads.yaml` entry that matches and verifies a workload token. */
+
 import { calculateJwkThumbprint, compactVerify, type JWK } from 'jose';
 import { digestOf } from '../../../../credentials/secrets.js';
+import { parseObject } from '../../../../runtime/json.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
@@ -16,7 +18,6 @@ import {
   type Jws,
   type Members,
   parseJws,
-  parseMembers,
   timeMs,
 } from './jws.js';
 
@@ -137,7 +138,7 @@ export async function verifyHolder(
   sent: { readonly key: string; readonly proof: string; readonly token: string },
   audiences: readonly string[],
 ): Promise<Holder> {
-  const jwk = parseMembers(sent.key) as JWK | undefined;
+  const jwk = parseObject(sent.key) as JWK | undefined;
   const key = jwk && (await calculateJwkThumbprint(jwk).catch(() => undefined));
   if (jwk === undefined || key === undefined || 'd' in jwk || 'k' in jwk) {
     throw rejected('holder_key must be a public JSON Web Key.');

@@ -1,7 +1,9 @@
 /** Downloads the release pointer, with the same address restrictions as webhooks. */
+
 import type { HostLookup } from '../../../../effects/host-lookup.js';
 import { sendPinned } from '../../../../effects/pinned-request.js';
 import { CodedError } from '../../../../runtime/failure.js';
+import { readCapped } from '../../../../runtime/read-capped.js';
 import { decodeText, TextError } from '../../../../runtime/text/decode-text.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import { UNREACHABLE } from './contract.js';
@@ -63,16 +65,8 @@ async function download(registry: Registry, hosts: HostLookup, signal: AbortSign
     const note = response.headers.location === undefined ? '' : ', and redirects are not followed';
     throw unreachable(`returned status ${statusCode}${note}`);
   }
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > POINTER_BYTES_MAX) {
-      throw new CodedError('too_large', `The pointer exceeds ${POINTER_BYTES_MAX} bytes.`);
-    }
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+  const message = `The pointer exceeds ${POINTER_BYTES_MAX} bytes.`;
+  return readCapped(response, POINTER_BYTES_MAX, () => new CodedError('too_large', message));
 }
 
 /** Messages omit the URL, whose query may hold a secret. */

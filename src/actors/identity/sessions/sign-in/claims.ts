@@ -2,7 +2,7 @@
 
 import { name } from '../../../../http/schema/schema.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
-import { isRecord } from '../../../../runtime/is-record.js';
+import { isRecord } from '../../../../runtime/json.js';
 import { problemError } from '../../../../runtime/problem.js';
 import type { ProviderOptions } from './options.js';
 import { signInProblems } from './problems.js';

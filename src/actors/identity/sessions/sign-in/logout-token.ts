@@ -1,5 +1,5 @@
 /** Validates the provider's logout token (OIDC Back-Channel Logout 1.0 §2.6). */
-import { isRecord } from '../../../../runtime/is-record.js';
+import { isRecord } from '../../../../runtime/json.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { problemError } from '../../../../runtime/problem.js';
 import type { SignOutByProvider } from '../contract.js';

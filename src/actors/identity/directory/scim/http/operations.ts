@@ -1,5 +1,5 @@
 /** Parses PATCH operations (RFC 7644 §3.5.2) as real SCIM clients send them. */
-import { isRecord } from '../../../../../runtime/is-record.js';
+import { isRecord } from '../../../../../runtime/json.js';
 import { problemError } from '../../../../../runtime/problem.js';
 import { scimProblems } from '../problems.js';
 import { isPath, type Path, pathInvalid, pathOf } from './paths.js';

@@ -1,4 +1,4 @@
-import { isRecord } from '../../../../../runtime/is-record.js';
+import { isRecord } from '../../../../../runtime/json.js';
 import { problemError } from '../../../../../runtime/problem.js';
 import { CORE_GROUP } from '../attributes.js';
 import { scimProblems } from '../problems.js';

@@ -1,5 +1,5 @@
 import { NAME_LENGTH_MAX } from '../../../../../http/schema/schema.js';
-import { isRecord } from '../../../../../runtime/is-record.js';
+import { isRecord } from '../../../../../runtime/json.js';
 import { problemError } from '../../../../../runtime/problem.js';
 import {
   type Attribute,

@@ -5,7 +5,7 @@
  */
 
 import { CodedError } from '../../../../../runtime/failure.js';
-import { isRecord } from '../../../../../runtime/is-record.js';
+import { isRecord } from '../../../../../runtime/json.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { memberOf, type Operation, operationsIn, simpleValue } from './operations.js';

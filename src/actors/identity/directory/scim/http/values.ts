@@ -1,7 +1,7 @@
 /**
  * Normalizes received values: SCIM clients send strings for booleans and lists for single values.
  */
-import { isRecord } from '../../../../../runtime/is-record.js';
+import { isRecord } from '../../../../../runtime/json.js';
 import { problemError } from '../../../../../runtime/problem.js';
 import { type Attribute, attributeOf } from '../attributes.js';
 import { scimProblems } from '../problems.js';
