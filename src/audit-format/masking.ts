@@ -321,7 +321,8 @@ class Walk {
     for (const [name, member] of Object.entries(value)) {
       const shown = this.freeName(this.maskText(name), members);
       if (shown !== name) this.pointers.add(new ValuePath(place, shown).pointer());
-      members.set(shown, this.maskValue(member, new ValuePath(place, shown, name), depth + 1));
+      const own = new ValuePath(place, shown, name === 'value' ? nameInPair(value) : name);
+      members.set(shown, this.maskValue(member, own, depth + 1));
     }
     // Unlike assignment, `fromEntries` keeps `__proto__` as an ordinary member.
     return Object.fromEntries(members);

@@ -201,6 +201,7 @@ export class UsageQueue {
       this.count.waiting -= unsaved.length;
     }
     this.batches.clear();
+    for (const flush of this.flushes) flush.done();
     // Delivers pending events before the caller can exit the process.
     await new Promise<void>((resolve) => this.options.clock.afterTurn(resolve));
   }

@@ -3,6 +3,8 @@
  * fails much later. Each takes the option name as the user wrote it and throws `UsageError`. A
  * message repeats the value only if it cannot contain a secret.
  */
+import { durationMs, UNIT_MS } from '../runtime/time/duration.js';
+
 import ipaddr = require('ipaddr.js');
 
 import type { Clock } from '../runtime/time/clock.js';
@@ -47,22 +49,13 @@ export function isLoopback(host: string): boolean {
   return ipaddr.isValid(name) && ipaddr.process(name).range() === 'loopback';
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
 /** Parses `500ms`, `15s`, `2m`, `1h` or `7d` into milliseconds. The unit is required. */
 export function parseDurationMs(
   origin: string,
   text: string,
   bounds: { readonly minMs: number; readonly maxMs: number },
 ): number {
-  const parts = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text);
-  const ms = Number(parts?.[1]) * (UNIT_MS[parts?.[2] ?? ''] ?? Number.NaN);
+  const ms = durationMs(text, ['ms', 's', 'm', 'h', 'd']);
   if (Number.isNaN(ms)) {
     throw new UsageError(
       `${origin} must be a duration with a unit, such as 500ms, 15s, 2m, 1h or 7d`,

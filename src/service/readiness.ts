@@ -23,6 +23,8 @@ export interface ReadinessSources {
 
 /** With the probe's 2 s timeout, an unwritable database is reported within 3 s. */
 const POLL_PERIOD_MS = 500;
+/** For the file backend, whose probe has no timeout. Long, because a busy disk can take seconds. */
+const PROBE_MAX_MS = 10_000;
 /** Checks are more frequent during startup, so that the replica serves as soon as it can. */
 const STARTING_PERIOD_MS = 25;
 /** After this long, the reasons for not being ready yet are logged. */
@@ -35,6 +37,8 @@ export class ReadinessWatch {
   private stopped = false;
   private seenReady = false;
   private sinceMs = 0;
+  /** When the running probe began. */
+  private probingSinceMs = Infinity;
   /** Serializes reports, so that an older result cannot overtake a newer one. */
   private reporting: Promise<void> = Promise.resolve();
 
@@ -73,10 +77,12 @@ export class ReadinessWatch {
 
   private async probe(): Promise<void> {
     const before = this.storeProblem;
+    this.probingSinceMs = this.clock.monotonicMs();
     this.storeProblem = await this.sources.probe().then(
       () => undefined,
       (error: unknown) => `storage is not writable: ${toFailure(error).detail ?? 'a fault'}`,
     );
+    this.probingSinceMs = Infinity;
     if (this.storeProblem !== before) await this.report();
   }
 
@@ -101,6 +107,9 @@ export class ReadinessWatch {
 
   private async reasons(): Promise<string[]> {
     const problems = await this.sources.problems();
-    return [...(this.storeProblem === undefined ? [] : [this.storeProblem]), ...problems];
+    const isHung = this.clock.monotonicMs() - this.probingSinceMs > PROBE_MAX_MS;
+    const hung = `storage is not writable: no response for ${PROBE_MAX_MS / 1000} s`;
+    const storeProblem = this.storeProblem ?? (isHung ? hung : undefined);
+    return [...(storeProblem === undefined ? [] : [storeProblem]), ...problems];
   }
 }

@@ -129,6 +129,7 @@ t.test('a secret with no known format is recognized by the text before it', asyn
     env: [{ name: 'DB_PASSWORD', value: VALUE }],
     tags: [{ key: 'api-keys', value: [VALUE] }],
     args: ['--url', 'x', '--token', VALUE],
+    besideMaskedName: { name: 'password', value: VALUE, [`ghp_${'a1'.repeat(18)}`]: 1 },
   };
   t.notMatch(eventOf(data), VALUE);
 });

@@ -202,6 +202,18 @@ t.test('usage older than a week is dropped, because it might count twice', async
   t.equal(server.requests.length, sent);
 });
 
+t.test('close ends a flush that is still waiting', async (t) => {
+  const { server, budgets } = await open(t);
+  server.fault = () => 'silent';
+  budgets.report([use(1)]);
+  let isFlushed = false;
+  void budgets.flush({ timeoutMs: 600_000 }).then(() => {
+    isFlushed = true;
+  });
+  await budgets.close({ timeoutMs: 0 });
+  t.ok(isFlushed);
+});
+
 t.test('close sends the remaining usage and reports what it could not send', async (t) => {
   const { server, budgets, events } = await open(t);
   budgets.report([use(1)]);

@@ -24,7 +24,7 @@ import type { ActorDefinition } from '../../runtime/actors/actor.js';
 import { ActorHost } from '../../runtime/actors/actor-host.js';
 import type { ActorRef } from '../../runtime/actors/ask.js';
 import { type Ask, actorClients } from '../../runtime/actors/contract.js';
-import { CodedError } from '../../runtime/failure.js';
+import { CodedError, toFailure } from '../../runtime/failure.js';
 import { silentLog } from '../../runtime/log/log.js';
 import { systemRandom } from '../../runtime/random.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
@@ -129,9 +129,12 @@ function watchPolicy(policyDir: string | undefined) {
 function lazyActor(host: ActorHost, actor: string, after = Promise.resolve()): ActorRef {
   let opened: Promise<void> | undefined;
   return {
-    ask: (...args) => {
+    ask: (kind, payload, sink, options) => {
       opened ??= after.then(() => host.open());
-      void opened.then(() => host.localRef(actor).ask(...args));
+      opened.then(
+        () => host.localRef(actor).ask(kind, payload, sink, options),
+        (error: unknown) => sink.answered(toFailure(error), 0),
+      );
     },
   };
 }

@@ -1,22 +1,22 @@
 /** The schema of `--config-file`. `docs/reference/model-gateway.md` describes each field. */
+
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
 import { SUBJECT_KINDS } from '../../client/admission-types.js';
 import { flag, fraction, name, wholeNumber, word } from '../../policy/files/yaml-values.js';
+import { durationMs } from '../../runtime/time/duration.js';
 import { parseNetwork } from '../egress/destination.js';
 import { mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
 
 const TOKENS_MAX = 100_000_000;
-const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
-/** Milliseconds of a duration such as `15m`; NaN for anything else. */
-export function durationMs(text: unknown): number {
-  const [, amount, unit = ''] = /^(\d{1,9})(ms|s|m|h)$/.exec(String(text)) ?? [];
-  return Number(amount) * (MS_OF[unit] ?? Number.NaN);
+/** Milliseconds of a duration in this file; NaN if it is invalid. */
+export function configMs(text: unknown): number {
+  return durationMs(text, ['ms', 's', 'm', 'h']);
 }
 
 function duration(example: string, most: string): Struct<string, null> {
   const expected = `must be a duration such as ${example}, up to ${most}`;
-  return define<string>('a duration', (one) => durationMs(one) <= durationMs(most) || expected);
+  return define<string>('a duration', (one) => configMs(one) <= configMs(most) || expected);
 }
 
 const model = object({

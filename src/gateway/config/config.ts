@@ -6,7 +6,7 @@ import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
 import { type Network, parseNetwork } from '../egress/destination.js';
-import { type ConfigFile, configFile, durationMs } from './config-file.js';
+import { type ConfigFile, configFile, configMs } from './config-file.js';
 import type { KeyFile } from './key-file.js';
 import type { Model, Provider } from './model.js';
 import { isPattern, ModelTable } from './model-table.js';
@@ -121,9 +121,9 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     decide,
     requireAgent,
     requirePosture,
-    drainMs: durationMs(file.drain),
+    drainMs: configMs(file.drain),
     onOutage: {
-      credentialsMs: durationMs(onOutage?.credentials ?? '0s'),
+      credentialsMs: configMs(onOutage?.credentials ?? '0s'),
       allowsUnbudgeted: onOutage?.budgets === 'allow',
     },
     shadow: shadow ? shadowOf(shadow, await reloadable(shadow.jobTokenFile, firstToken)) : null,
@@ -228,7 +228,7 @@ async function mcpOf(file: ConfigFile, secret: OpenKey, files: SecretFiles) {
 function egressOf(written: ConfigFile['egress']): EgressConfig {
   const { privateNetworks = [], tunnelsPerCaller = 256, idle = '5m' } = written ?? {};
   const networks = privateNetworks.map((text) => parseNetwork(text) as Network);
-  return { privateNetworks: networks, tunnelsPerCaller, idleMs: durationMs(idle) };
+  return { privateNetworks: networks, tunnelsPerCaller, idleMs: configMs(idle) };
 }
 
 /** A password or a header's value, in which `#`, quotes and spaces have no special meaning. */

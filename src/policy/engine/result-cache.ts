@@ -1,31 +1,24 @@
 /**
  * Caches decisions. Agents repeat the same requests, and a decision depends only on the request.
  */
+
 import { hash } from 'node:crypto';
+import { RecentMap } from '../../runtime/collections/recent-map.js';
 
 /** Per generation. Sized for the repeated requests of a large fleet. */
 const ENTRIES_MAX = 5_000;
 
-/** Caches a pure function. Two generations approximate LRU without tracking the oldest entry. */
-export class ResultCache<Result> {
-  /** Decisions are keyed by `nameOf`, a hash, because requests may contain secrets. */
-  private recent = new Map<string, Result>();
-  private older = new Map<string, Result>();
-
-  get(name: string): Result | undefined {
-    const recent = this.recent.get(name);
-    if (recent !== undefined) return recent;
-    const older = this.older.get(name);
-    if (older !== undefined) this.set(name, older);
-    return older;
+/** Caches a pure function. Decisions are keyed by `nameOf`, because requests may contain secrets. */
+export class ResultCache<Result> extends RecentMap<string, Result> {
+  constructor() {
+    super(ENTRIES_MAX);
   }
 
-  set(name: string, result: Result): void {
-    if (this.recent.size >= ENTRIES_MAX) {
-      this.older = this.recent;
-      this.recent = new Map();
-    }
-    this.recent.set(name, result);
+  /** A hit counts as a new entry, so that results in use stay cached. */
+  override get(name: string): Result | undefined {
+    const result = super.get(name);
+    if (result !== undefined) this.set(name, result);
+    return result;
   }
 }
 

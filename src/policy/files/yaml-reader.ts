@@ -2,6 +2,7 @@
  * Reads one YAML file of a policy directory. Anything unexpected is reported as an issue with its
  * location, so that a typo cannot open a security hole.
  */
+
 import { type Failure, type Struct, validate } from 'superstruct';
 import {
   type Document,
@@ -15,6 +16,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml';
+import { durationMs } from '../../runtime/time/duration.js';
 import type { PolicyFile, PolicyIssue, PolicyIssueCode } from '../validation/issue.js';
 import { isEmptyNode, withEmptyKeys } from '../yaml-empty-keys.js';
 
@@ -26,13 +28,6 @@ export interface YamlLocation {
 
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
-const DURATION = /^(\d{1,9})(s|m|h|d)$/;
-const MS_OF: Readonly<Record<string, number>> = {
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 const NAME_CHARACTERS_MAX = 256;
 /** One wrong bracket can cause thousands of syntax errors. */
 const YAML_FAULTS_MAX = 20;
@@ -193,8 +188,7 @@ export class YamlReader {
 
   /** Parses a duration such as `30m` into ms. `reason` is the error message. */
   duration(node: unknown, leastMs: number, mostMs: number, reason: string): number | undefined {
-    const [, amount, unit = ''] = DURATION.exec(this.text(node) ?? '') ?? [];
-    const ms = Number(amount) * (MS_OF[unit] ?? Number.NaN);
+    const ms = durationMs(this.text(node));
     if (ms >= leastMs && ms <= mostMs) return ms;
     this.at(node, `${reason}, such as 30m`);
     return undefined;

@@ -213,10 +213,9 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   }
 
   problem(): string | undefined {
-    const { silentSinceMs, lastFault } = this;
-    if (silentSinceMs === undefined) return this.behavior.problem?.();
+    const { silentSinceMs = Infinity, lastFault } = this;
     const isSilent = this.context.clock.monotonicMs() - silentSinceMs > SILENCE_MAX_MS;
-    return isSilent ? `cannot read from storage: ${lastFault}` : undefined;
+    return isSilent ? `cannot read from storage: ${lastFault}` : this.behavior.problem?.();
   }
 
   inspect(): Readonly<Record<string, unknown>> {

@@ -1,4 +1,5 @@
 /** `releases.yaml`: the values that teams experiment with and roll out. */
+
 import {
   array,
   defaulted,
@@ -13,6 +14,7 @@ import {
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import type { YamlReader } from '../../../policy/files/yaml-reader.js';
 import { name, word } from '../../../policy/files/yaml-values.js';
+import { durationMs } from '../../../runtime/time/duration.js';
 import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outbox/webhook.js';
 
 /** Keeps a tick short and the configuration that gateways poll small. */
@@ -24,7 +26,6 @@ const STEPS_MAX = 20;
 const FORCED_MAX = 1_000;
 const DAY_MS = 86_400_000;
 const DURATION_MAX_MS = 365 * DAY_MS;
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: DAY_MS };
 
 /** IDs, experiment names and metric names appear in URLs and commands. */
 const IDENTIFIER = /^[A-Za-z0-9][\w.-]{0,63}$/;
@@ -42,11 +43,6 @@ function matching(pattern: RegExp, expected: string): Struct<string, null> {
 
 function numeric(expected: string, test: (value: number) => boolean): Struct<number, null> {
   return checked(expected, (one) => typeof one === 'number' && test(one));
-}
-
-function durationMs(text: string): number {
-  const [, amount, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  return Number(amount) * (UNIT_MS[unit] ?? Number.NaN);
 }
 
 const identifier = matching(IDENTIFIER, IDENTIFIER_EXPECTED);

@@ -1,13 +1,14 @@
 /** `workloads.yaml`: which workloads and users can obtain agent tokens, and with what limits. */
+
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import { flag, name, text } from '../../../policy/files/yaml-values.js';
+import { durationMs } from '../../../runtime/time/duration.js';
 import { ACTOR_AUDIENCE, TTL_DEFAULT_MS, TTL_MAX_MS, words } from './claims.js';
 import type { Grant } from './contract.js';
 
 /** RFC 6749 §3.3. Audiences have the same form, so that both lists can be space-separated. */
 const WORD = /^[!#-[\]-~]{1,256}$/;
-const MS_OF: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
 const LOOPBACK = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])$/;
 
 /** Every customer of these issuers can obtain a token for any audience. */
@@ -30,9 +31,7 @@ const wordList = define<string | string[]>('list of words', (value) => {
 });
 
 function ttlMsOf(value: unknown): number {
-  if (value === undefined) return TTL_DEFAULT_MS;
-  const [, amount, unit = ''] = /^(\d{1,6})([smh])$/.exec(String(value)) ?? [];
-  return Number(amount) * (MS_OF[unit] ?? Number.NaN);
+  return value === undefined ? TTL_DEFAULT_MS : durationMs(value, ['s', 'm', 'h']);
 }
 
 const duration = define<string>('duration', (value) => {

@@ -6,6 +6,7 @@ import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import type { YamlReader } from '../../../policy/files/yaml-reader.js';
 import { flag, name, text, word } from '../../../policy/files/yaml-values.js';
 import { POSTURE_FILE } from '../../../policy/request/posture.js';
+import { durationMs } from '../../../runtime/time/duration.js';
 import { isPublicKey } from '../../../verify/public-key.js';
 import { isScalarFact, OPERATORS, platformOf, type Rule, versionOf } from './rules.js';
 
@@ -18,17 +19,6 @@ const RULES_MAX = 100;
 const VALUES_MAX = 1_000;
 const KEYS_MAX = 16;
 const ED25519_KEY = /^[\w-]{43}$/;
-const MS_OF: Readonly<Record<string, number>> = {
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
-function durationMs(value: unknown): number {
-  const [, amount, unit = ''] = /^(\d{1,9})([smhd])$/.exec(String(value)) ?? [];
-  return Number(amount) * (MS_OF[unit] ?? Number.NaN);
-}
 
 const maxAge = define<string>('duration', (value) => {
   const ms = durationMs(value);

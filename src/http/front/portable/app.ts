@@ -51,6 +51,8 @@ class PortableApp implements TemplatedApp {
   private protocol = '';
   private onConnectionChange: (res: HttpResponse, change: number) => void = () => undefined;
   private readonly idleTimer: Timer;
+  /** As with the native library, the close of an upgraded connection is not reported. */
+  private readonly upgraded = new WeakSet<Duplex>();
 
   /** `sharesPort`: whether other threads listen on the same port. */
   constructor(private readonly sharesPort: boolean) {
@@ -69,7 +71,9 @@ class PortableApp implements TemplatedApp {
     this.server.on('connection', (socket: Socket) => {
       const noResponse = undefined as unknown as HttpResponse;
       this.onConnectionChange(noResponse, 1);
-      socket.once('close', () => this.onConnectionChange(noResponse, -1));
+      socket.once('close', () => {
+        if (!this.upgraded.has(socket)) this.onConnectionChange(noResponse, -1);
+      });
     });
     this.server.on('request', (message, response) => this.serve(message, response));
     this.server.on('upgrade', (message, socket, head) => this.serveUpgrade(message, socket, head));
@@ -157,6 +161,7 @@ class PortableApp implements TemplatedApp {
     }
     const upgrade: Upgrade = (data, protocol) => {
       response.detachSocket(socket as Socket);
+      this.upgraded.add(socket);
       this.open(webSocketRoute.behavior, { message, socket, head }, data, protocol);
     };
     webSocketRoute.behavior.upgrade(new PortableResponse(message, response, upgrade), req, {});

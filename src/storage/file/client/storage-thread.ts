@@ -6,7 +6,7 @@
  *     const connection = thread.connect();              // one for each actor thread
  *     new Worker(…, { workerData: { connection }, transferList: [connection.port] });
  *     // there: new FileStore(connection, systemClock)
- *     await thread.probe();                             // for /readyz; bound it with a timeout
+ *     await thread.probe();                             // for /readyz; it has no timeout
  *     await thread.close();                             // after every FileStore was closed
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';

@@ -142,6 +142,13 @@ export class PushConnections {
     this.pump();
   }
 
+  /** The epoch changed: gateways must reconnect, and get none of the old epoch's cached frames. */
+  replaced(): void {
+    this.deltas.clear();
+    this.cachedSnapshot = undefined;
+    void this.endAll(CLOSE.restart);
+  }
+
   /** Sends the next slot's heartbeats. Call every `TICK_MS`. */
   sendHeartbeats(): void {
     const slot = this.slots[this.nextSlot];

@@ -70,7 +70,7 @@ export class PushServer {
     this.front = Buffer.from(random.bytes(8)).toString('hex');
     this.feed = new KillListFeed(ask(killList), host.clock, {
       changed: () => this.streams.changed(),
-      replaced: () => void this.streams.endAll(CLOSE.restart),
+      replaced: () => this.streams.replaced(),
     });
     this.spare = new SpareResponse(services.library, host.clock);
     this.document = new KillListDocument(this.feed);

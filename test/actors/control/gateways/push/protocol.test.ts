@@ -261,6 +261,29 @@ t.test('a new epoch closes all connections, which restart with a snapshot', asyn
   t.match(again.frames, [{ type: 'snapshot', epoch: push.epoch, version: 1, entries: [] }]);
 });
 
+t.test('the old epoch’s snapshot is not sent if a reconnect finds the new epoch', async (t) => {
+  const push = await start(t);
+  push.kill('a');
+  const client = await push.open();
+  await until(() => client.frames.length > 0);
+  push.epoch = 'fedcba9876543210';
+  push.entries.clear();
+  const again = await push.open();
+  await until(() => again.frames.length > 0);
+  t.match(again.frames[0], { type: 'snapshot', epoch: push.epoch });
+  t.same(again.frames[0]?.entries, []);
+});
+
+t.test('a closed WebSocket is subtracted from the open connections once', async (t) => {
+  const push = await start(t);
+  const snapshot = () => push.front.server.snapshot();
+  const client = await push.open();
+  await until(() => snapshot().push?.streams === 1);
+  client.destroy();
+  await until(() => snapshot().push?.streams === 0);
+  t.equal(snapshot().connections.open, 0);
+});
+
 t.test('shutdown sends every connection a retry delay', async (t) => {
   const push = await start(t);
   const clients = await Promise.all(Array.from({ length: 20 }, () => push.open()));
