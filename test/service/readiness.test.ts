@@ -1,4 +1,4 @@
-/** Readiness when storage neither succeeds nor fails, as with a disk that has stopped responding. */
+/** Readiness when storage neither succeeds nor fails, as with a disk that hangs. */
 import t from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { systemClock } from '../../src/runtime/time/clock.js';

@@ -8,7 +8,7 @@ import { RecentMap } from '../../runtime/collections/recent-map.js';
 /** Per generation. Sized for the repeated requests of a large fleet. */
 const ENTRIES_MAX = 5_000;
 
-/** Caches a pure function. Decisions are keyed by `nameOf`, because requests may contain secrets. */
+/** Caches a pure function. Decisions are keyed by `nameOf`, as requests may contain secrets. */
 export class ResultCache<Result> extends RecentMap<string, Result> {
   constructor() {
     super(ENTRIES_MAX);

@@ -48,6 +48,22 @@ t.test('a provider outage ends no session, and sign-in recovers afterward', asyn
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
 });
 
+t.test('sign-out works if the provider’s logout URL is malformed', async (t) => {
+  const { browser, provider, userOf } = await startSignIn(t);
+  const path = '/.well-known/openid-configuration';
+  const metadata = (await (await fetch(provider.issuer + path)).json()) as object;
+  provider.responses.set(path, [200, { ...metadata, end_session_endpoint: 'not a URL' }]);
+  const ann = browser();
+  await ann.open(LOGIN);
+  const out = await ann.open(`${HOME}/auth/logout`, {
+    method: 'POST',
+    headers: { 'sec-fetch-site': 'same-origin' },
+    until: provider.issuer,
+  });
+  t.ok(out.status < 500 && out.url.startsWith(HOME), `${out.status} at ${out.url}`);
+  t.equal(await userOf(ann), undefined);
+});
+
 t.test('a server that starts without its provider discovers it later', async (t) => {
   const { browser, provider } = await startSignIn(t);
   const { port } = provider;
