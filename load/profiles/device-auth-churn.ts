@@ -1,5 +1,5 @@
 /**
- * A fleet's typical workload at a steady rate on two replicas: most requests authenticate, some
+ * A fleet's typical workload at a steady rate on several replicas: most requests authenticate, some
  * enroll and revoke devices, and a few use invalid credentials. A change acknowledged by one
  * replica must apply immediately on the others: one incorrect response fails the run.
  */

@@ -102,7 +102,7 @@ function encode(
 
 /**
  * Parses a stored event. Throws `evidence_newer` if a newer release wrote it and must append it,
- * and `evidence_unreadable` for anything `encodeEvent` cannot produce, including noncanonical text.
+ * and `evidence_unreadable` for any text that is not a well-formed event in canonical form.
  * Such an event is reported, never skipped.
  */
 export function decodeEvent(text: string): EventParts {

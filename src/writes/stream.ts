@@ -105,7 +105,7 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
   readonly needs?: (batch: readonly WriteAsk[], state: State) => StorageTypes['needs'];
   /** Called after the whole batch is decided, to add changes that combine its writes. */
   readonly decided?: (draft: Draft) => void;
-  /** See `StreamBehavior.broadcast`. */
+  /** The changes since the last call, if any, to send to every HTTP thread. */
   readonly broadcast?: (
     state: State,
     view: ReadView<StorageTypes>,

@@ -55,7 +55,7 @@ export class OpenUnitOfWork {
     return this.locked.writeFormat as Format;
   }
 
-  /** See `Locked.fill`. */
+  /** The used fraction of storage's capacity for documents and counters. */
   get fill(): number {
     return this.locked.fill ?? 0;
   }

@@ -131,6 +131,7 @@ for (const [name, isInstalled, start] of PROXIES) {
     const headers = [`Authorization: ${authorization}`, 'Idempotency-Key: k', 'Content-Length: 2'];
     const paths = ['halod', 'enroll', 'auth/device', 'fleet/reports', 'agent-credentials'];
     paths.push('devices/dev_1/rotate', 'devices/dev_1/posture');
+    paths.push('catalog', 'hooks', 'hooks/calls', 'decisions/ev_1');
     for (const url of paths.map((path) => `/api/v1/${path}`)) {
       t.equal((await send(proxy, `POST ${url}`, [...headers, JSON_TYPE], '{}')).status, 200);
       t.match(halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });
@@ -138,9 +139,13 @@ for (const [name, isInstalled, start] of PROXIES) {
       const passed = names.flatMap((one) => halos.last(one));
       t.same(passed, [authorization, 'k', 'application/json', '127.0.0.1']);
     }
-    await send(proxy, 'POST /api/v1/devices/dev_1/revoke', headers, '{}');
+    const large = [`Authorization: ${authorization}`, 'Content-Length: 1500000', JSON_TYPE];
+    await send(proxy, 'POST /api/v1/hooks/calls', large, ' '.repeat(1_500_000));
+    t.match(halos.requests.at(-1), { bodyBytes: 1_500_000 }, 'a hook’s large call');
+    const others = ['/api/v1/decisions/ev_1/approve', '/api/v1/devices/dev_1/revoke'];
+    for (const url of others) await send(proxy, `POST ${url}`, headers, '{}');
     const reached = application.requests.slice(before).map(({ url }) => url);
-    t.same(reached, ['/api/v1/devices/dev_1/revoke']);
+    t.same(reached, others);
     t.same(halos.last('authorization'), [authorization], 'Halos checks the credential');
     t.same(application.last('authorization'), [], 'the application never sees it');
   });

@@ -164,7 +164,7 @@ t.test('accepted requests are flushed to actors before shedding, once per iterat
 t.test('a few requests are never rejected, however long the iteration', async (t) => {
   const { front, clock } = await start(t);
   await take(front, 1);
-  // Short enough that the actor's responses do not become stale.
+  // A long iteration, but not so long that an authentication in flight is rejected as outdated.
   clock.pass(500);
   t.ok(ALLOWANCE_MAX >= 256, 'many connections are not shed');
   const responses = await take(front, ALLOWANCE_MAX - 1);

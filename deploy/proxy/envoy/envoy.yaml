@@ -94,7 +94,7 @@ static_resources:
                       domains: [agents.example.com]
                       routes:
                         # The routes that halod calls. The rest of the Halos API is for
-                        # administrators. Two routes, because Envoy limits the size of a regex.
+                        # administrators. Three routes, because Envoy limits the size of a regex.
                         - match:
                             {
                               safe_regex:
@@ -112,6 +112,12 @@ static_resources:
                                   regex: "/api/v1/(agent-credentials|catalog|devices/[^/]+/(rotate|posture))",
                                 },
                             }
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                        - match: { safe_regex: { regex: "/api/v1/(hooks|hooks/calls|decisions/[^/]+)" } }
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:

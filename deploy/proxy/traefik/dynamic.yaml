@@ -41,10 +41,10 @@ http:
           {{- end }}{{ end }}
           {{- range $start, $letters := $next }}|{{ $start }}(?:[^{{ $letters }}]|$){{ end }}
           {{- range $keep }}|{{ . }}.{{ end }})
-    # Forward the body complete and with a Content-Length. Halos accepts at most 64 KB.
+    # Forward the body complete and with a Content-Length. A hook's call can have 2 MiB.
     enrollment-body:
       buffering:
-        maxRequestBodyBytes: 65536
+        maxRequestBodyBytes: 2097152
   routers:
     agents:
       # A proxy deletes the headers that Connection lists, which could include the identity. Traefik
@@ -59,7 +59,7 @@ http:
     enrollment:
       rule: >-
         Host(`agents.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/api/v1/(halod|enroll|auth/device|fleet/reports|agent-credentials|catalog|devices/[^/]+/(rotate|posture))$`)
+        && PathRegexp(`^/api/v1/(halod|enroll|auth/device|fleet/reports|agent-credentials|catalog|hooks|hooks/calls|decisions/[^/]+|devices/[^/]+/(rotate|posture))$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [enrollment-headers, enrollment-body]

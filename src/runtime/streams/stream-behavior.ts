@@ -46,7 +46,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   apply(state: State, record: T['record']): void;
   /** Documents that these reads need, fetched together with the catch-up read. */
   prefetch?(batch: readonly WriteAsk[]): readonly T['documentKey'][] | undefined;
-  /** See `ActorHandlers.read`. */
+  /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
   read(state: State, kind: string, payload: unknown, view: ReadView<T>): unknown;
   /** Consecutive writes share a commit only if this returns the same value for them. */
   commitGroup?(ask: WriteAsk): string;
@@ -66,7 +66,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   broadcast?(state: State, view: ReadView<T>, routine: boolean): unknown;
   /** Flushes buffered data at shutdown, or before the actor is replaced. */
   close?(): Promise<void>;
-  /** See `ActorHandlers.problem`. */
+  /** Why the actor cannot serve calls, as a phrase for the readiness check. */
   problem?(): string | undefined;
   inspect(state: State): Readonly<Record<string, unknown>>;
 }

@@ -78,7 +78,7 @@ export class SupervisedThread<Control extends ThreadControl> {
   private remote: Remote<Control> | undefined;
   private lifetime: Lifetime | undefined;
   private exited: Promise<unknown> = Promise.resolve();
-  /** See `ThreadStart.retained`. */
+  /** The thread's last `retain` value, which is passed to its successor. */
   private retained: unknown;
   private readonly intensity = new RestartIntensity(RESTART_BOUNDS);
 

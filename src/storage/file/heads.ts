@@ -167,7 +167,7 @@ export class HeadsReader {
     return Number(Atomics.load(this.words, CLOCK));
   }
 
-  /** See `Locked.fill`. */
+  /** The used fraction of the memory for documents and counters. */
   fill(): number {
     const bytes = Number(Atomics.load(this.words, DOCUMENT_BYTES));
     return bytes / Number(Atomics.load(this.words, DOCUMENT_BYTES_MAX));

@@ -90,8 +90,10 @@ async function perform(api: Api, { method, path, body }: RedoCall): Promise<stri
     return 'done';
   } catch (error) {
     if (!(error instanceof ApiError) || error.problem.status === undefined) throw error;
+    const { status, code } = error.problem;
     // The target was created after the backup, so the restore removed it.
-    if (error.problem.status === 404) return 'is not there any more';
+    if (status === 404 && code !== 'route_unknown') return 'is not there any more';
+    if (code === 'already_decided') return 'has already ended';
     return `failed: ${error.message}`;
   }
 }

@@ -41,12 +41,7 @@ const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => TargetedRedo
   },
   'kill-list.lifted': lifted,
   'kill-list.expired': lifted,
-  'device.revoked': (data) => {
-    const id = idOf(data, 'device');
-    const call = { method: 'post', path: pathOf('devices', id, 'revoke') } as const;
-    const body = { reason: idOf(data, 'reason') };
-    return { name: id, what: `revoke ${id}`, call: { ...call, body } };
-  },
+  'device.revoked': (data) => withReason('devices', idOf(data, 'device'), 'revoke', data),
   'device.enrolled': enrollAgain,
   'device.rotated': enrollAgain,
   'device.reissued': enrollAgain,
@@ -64,6 +59,30 @@ const KINDS: Readonly<Record<string, (data: Data, nowMs: number) => TargetedRedo
     const item = `${idOf(data, 'kind')} ${idOf(data, 'item')}`;
     return { name: id, what: `revoke ${item} from ${idOf(data, 'user')}`, call };
   },
+  'session.ended': (data) => {
+    const sessionId = idOf(data, 'session');
+    const call = {
+      method: 'post',
+      path: pathOf('sessions', 'revoke'),
+      body: { sessionId },
+    } as const;
+    return { name: sessionId, what: `end ${sessionId} of ${idOf(data, 'user')}`, call };
+  },
+  'agent-token.revoked': (data) => {
+    const name = `agent token ${idOf(data, 'jti')}`;
+    const path = pathOf('revocations', idOf(data, 'jti'));
+    const call = { method: 'put', path, body: { reason: idOf(data, 'reason') } } as const;
+    return { name, what: `revoke ${name}`, call };
+  },
+  'mandate.revoked': (data) => withReason('mandates', idOf(data, 'mandate'), 'revoke', data),
+  'decision.withdrawn': (data) => withReason('decisions', idOf(data, 'decision'), 'withdraw', data),
+  'user.relinked': (data) => {
+    const name = `the sign-in of ${idOf(data, 'user')}`;
+    return { name, what: name, advice: 'must be relinked again: halo user relink' };
+  },
+  'directory-group.members-changed': pushAgain,
+  'directory-group.renamed': pushAgain,
+  'directory-group.deleted': pushAgain,
   'api-key.revoked': (data) => {
     const id = idOf(data, 'key');
     const call = { method: 'delete', path: pathOf('api-keys', id), body: {} } as const;
@@ -107,6 +126,16 @@ function userRedo(word: 'deprovision' | 'reinstate', data: Data): TargetedRedo {
   return { name: `user/${user}`, what: `${word} ${user}`, call: { method: 'post', path, body } };
 }
 
+function withReason(collection: string, id: string, verb: string, data: Data): TargetedRedo {
+  const [path, body] = [pathOf(collection, id, verb), { reason: idOf(data, 'reason') }];
+  return { name: id, what: `${verb} ${id}`, call: { method: 'post', path, body } };
+}
+
+function pushAgain(data: Data): TargetedRedo {
+  const advice = 'must be provisioned again by the identity provider';
+  return { name: `group/${idOf(data, 'id')}`, what: `group ${idOf(data, 'group')}`, advice };
+}
+
 function enrollAgain(data: Data): TargetedRedo {
   const id = idOf(data, 'device');
   return { name: id, what: `${id} of ${idOf(data, 'user')}`, advice: 'must enroll again' };
@@ -118,9 +147,9 @@ function newToken(data: Data): TargetedRedo {
 }
 
 export function isRedoable({ kind, by }: Fields): boolean {
-  // Skip an access request that the server ended: it will end it again on its own.
+  // Skip a session or access request that the server ended: it applies the same limits again.
   const isByServer = isRecord(by) && by['type'] === SERVER.type;
-  if (kind === 'access-request.ended' && isByServer) return false;
+  if ((kind === 'access-request.ended' || kind === 'session.ended') && isByServer) return false;
   return typeof kind === 'string' && Object.hasOwn(KINDS, kind);
 }
 

@@ -66,7 +66,7 @@ export interface GatewayList {
   readonly items: readonly GatewayView[];
   /** The cursor for the next page. Absent on the last one. */
   readonly next?: GatewayPosition;
-  /** See `ReadView.staleMs`. */
+  /** Set only if storage could not be read: the time since the last successful read. */
   readonly staleMs?: number;
   readonly epoch: string;
   readonly version: number;

@@ -141,7 +141,7 @@ export interface DevicePage {
   readonly items: readonly DeviceView[];
   /** The `after` of the next page. Absent on the last one. */
   readonly next?: number;
-  /** See `ReadView.staleMs`. */
+  /** Set only if storage could not be read: the time since the last successful read. */
   readonly staleMs?: number;
   readonly epoch: string;
 }

@@ -11,10 +11,10 @@ const DAY_MS = 86_400_000;
  * still finds it.
  */
 const KEPT_MS = 8 * DAY_MS;
-/** Retention of a fully settled hold: long enough to recognize retries. */
+/** Retention of a settled hold whose ID no bitmap records: long enough to recognize retries. */
 const SETTLED_KEPT_MS = DAY_MS;
 
-/** The amount that a hold charged to one budget, and the slot that it went to. */
+/** The amount that a hold charged to one budget, and the budget's time slot that it counts in. */
 export interface HeldItem extends BudgetAmount, Charged {
   readonly isSettled?: true;
 }

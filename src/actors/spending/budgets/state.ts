@@ -50,7 +50,7 @@ interface SentAlert {
 
 /** The usage counted under one definition of the budget. */
 interface Count {
-  /** See `definitionOf`. */
+  /** Identifies the budget's unit and period (`definitionOf`). */
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
   readonly told: { [What in AlertKind]?: SentAlert };
@@ -78,7 +78,7 @@ function hasHolds({ slots }: Count): boolean {
   return Object.values(slots).some(([, held]) => held > 0);
 }
 
-/** The definition and slot to which an amount was charged. */
+/** The budget definition and the slot, a span of time, to which an amount was charged. */
 export interface Charged {
   readonly of: string;
   readonly slot: string;

@@ -91,6 +91,26 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     json.entries.map(({ id }: { id: string }) => id),
     ['rogue'],
   );
+
+  // Records of targets that this server never had. A wrong route or body would be a failure.
+  const uuid = '00000000-0000-7000-8000-000000000000';
+  const gone = 'is not there any more';
+  const others = [
+    ['agent-token.revoked', { jti: `agt_${uuid}` }, 'done'],
+    ['mandate.revoked', { mandate: `mdt_${uuid}` }, gone],
+    ['decision.withdrawn', { decision: `ev_${uuid}` }, gone],
+    ['session.ended', { session: `ses_${uuid}`, user: 'ann' }, gone],
+    ['user.relinked', { user: 'ann' }, 'must be relinked again'],
+    ['directory-group.deleted', { id: 'g', group: 'ops' }, 'must be provisioned again'],
+  ] as const;
+  const lines = others.map(([kind, data]) =>
+    JSON.stringify({ ref: `ev_${uuid}`, kind, data: { ...data, reason: 'r' } }),
+  );
+  writeFileSync(file, lines.join('\n'));
+  const outcomes = (await halo('audit', 'redo', file)).out.split('\n');
+  for (const [at, [kind, , outcome]] of others.entries()) t.match(outcomes[at], outcome, kind);
+  const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
+  t.match(revocations, [{ jti: `agt_${uuid}` }]);
   writeFileSync(file, 'a shopping list\n');
   t.match(await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
 });
