@@ -92,7 +92,7 @@ function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
   return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }
 
-/** Matches the previous release's message for an unknown field, but not an invalid value. */
+/** Matches version 0.1's message for an unknown field, but not an invalid value. */
 function isFieldUnknown({ status, body: { errors } }: ServerResult): boolean {
   if (status !== 422 || !Array.isArray(errors)) return false;
   return errors.some(

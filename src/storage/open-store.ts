@@ -21,7 +21,7 @@ export type StoreSource =
       readonly directUrl?: string;
       readonly pooled: boolean;
       readonly insecureTls: boolean;
-      /** The file that each URL was read from, by URL. */
+      /** The file that each URL was read from, from which new connections take credentials. */
       readonly urlFiles?: Readonly<Record<string, string>>;
       /** This thread's share of the process's connections. */
       readonly connectionsMax: number;

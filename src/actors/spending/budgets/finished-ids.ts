@@ -7,7 +7,7 @@ import { type DocumentKey, documentName } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 
 /**
- * How long a finished ID's row is kept, because replicas of the previous release do not read the
+ * How long a finished ID's row is kept, because replicas of version 0.1 do not read the
  * bitmap. Longer than any request in flight.
  */
 export const FINISHED_ROW_KEPT_MS = 3_600_000;

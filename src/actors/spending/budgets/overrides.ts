@@ -23,7 +23,7 @@ export function liveOverrides(stored: StoredLimit | undefined, nowMs: number): S
   return [outermost, ...covered].filter(({ untilMs }) => untilMs === null || untilMs > nowMs);
 }
 
-/** Omits an empty `covered`. The previous release can read the result. */
+/** Omits an empty `covered`. Version 0.1 can read the result. */
 export function storedOverrides([first, ...covered]: StoredLimit[]): StoredLimit | undefined {
   return first === undefined || covered.length === 0 ? first : { ...first, covered };
 }

@@ -64,7 +64,7 @@ interface StoredUse {
   readonly own?: StoredLimit | undefined;
   /**
    * With a `total` count: the day of the last use, in days since the Unix epoch, rounded up. A
-   * write by the previous release drops this and `retainDays`, so neither is ever stale.
+   * write by version 0.1 drops this and `retainDays`, so neither is ever stale.
    */
   readonly usedOn?: number;
   readonly retainDays?: number | undefined;
