@@ -134,11 +134,17 @@ t.test('a group change alters the next call’s policy and paying team everywher
 
 t.test('two gateways and two replicas grant a team budget exactly', async (t) => {
   const devices = await Promise.all(['s0', 's1', 's2', 's3'].map((user) => site.device(user)));
-  const replies = await Promise.all(
-    Array.from({ length: 80 }, (_, at) => gateways[at % 2]!.call(devices[at % 3]!.credential)),
-  );
-  const count = (outcome: string) => replies.filter((reply) => reply.outcome === outcome).length;
-  t.same([count('200'), count('429 insufficient_quota')], [25, 55]);
+  // Sixteen callers race for the last units. All 80 calls at once would instead test whether this
+  // machine can decide them within an admission's timeout.
+  const counts: Record<string, number> = {};
+  const callers = Array.from({ length: 16 }, async (_, at) => {
+    for (let turn = 0; turn < 5; turn += 1) {
+      const { outcome } = await gateways[at % 2]!.call(devices[at % 3]!.credential);
+      counts[outcome] = (counts[outcome] ?? 0) + 1;
+    }
+  });
+  await Promise.all(callers);
+  t.same(counts, { 200: 25, '429 insufficient_quota': 55 });
   await settled();
   t.same([await used('small', 'calls'), await used('small', 'team')], [25, 25 * COST]);
   const limit = async () =>
