@@ -5,7 +5,13 @@ import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { open, type Reply, requestFor, type Sent, streamOf } from '../fixtures/gateway/client.js';
 import { event } from '../fixtures/gateway/replies.js';
-import { GatewaySite, MODELS, type TestGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
+import {
+  BURST_CLOCK,
+  GatewaySite,
+  MODELS,
+  type TestGateway,
+  WITHIN_MS,
+} from '../fixtures/gateway/site.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { BillingProvider, type Plan } from './fixtures/billing-provider.js';
 import { CLIENTS } from './fixtures/client-sessions.js';
@@ -27,8 +33,7 @@ const usual = site.provider.onCall;
 site.provider.onCall = (call) => (call.headers['x-call'] ? billing.onCall(call) : usual(call));
 let skippedMs = 0;
 const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs };
-const gateways = [await site.gateway(t, { config, clock }), await site.gateway(t, { config })];
-const gateway = gateways[0]!;
+const gateway = await site.gateway(t, { config, clock });
 
 async function newUser(limit = LIMIT) {
   const device = await site.device();
@@ -38,8 +43,8 @@ async function newUser(limit = LIMIT) {
   return device;
 }
 
-async function spentBy(user: string): Promise<number> {
-  for (const one of gateways) await one.settled();
+async function spentBy(user: string, through = [gateway]): Promise<number> {
+  for (const one of through) await one.settled();
   const { used, held } = await site.spent(user);
   assert.equal(held, 0, 'A hold is left.');
   return used;
@@ -119,15 +124,16 @@ const short = (api: 'messages' | 'responses'): Sent =>
 
 t.test('200 runaway streams through two gateways stay below 115% of the limit', async (t) => {
   const { user, credential } = await newUser();
+  const two = await Promise.all([1, 2].map(() => site.gateway(t, { config, clock: BURST_CLOCK })));
   const streams = Array.from({ length: 200 }, (_, index) => {
     const sent = short(index % 4 < 2 ? 'messages' : 'responses');
     const script = { thread: user, outputTokens: 128_000, chunkTokens: 128 };
-    return play(gateways[index % 2]!, credential, sent, script);
+    return play(two[index % 2]!, credential, sent, script);
   });
   const outcomes = new Set((await Promise.all(streams)).map(({ reply }) => reply.outcome));
   t.same(outcomes, new Set(['200 insufficient_quota', '429 insufficient_quota']));
   t.ok(billing.bill < 1.15 * LIMIT, `the bill is ${billing.bill}`);
-  const spent = await spentBy(user);
+  const spent = await spentBy(user, two);
   t.ok(spent >= LIMIT && spent < 1.2 * LIMIT, `${spent} is charged`);
 });
 
