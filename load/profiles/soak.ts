@@ -1,6 +1,6 @@
 /**
- * A steady mix of requests for a long time, to find memory leaks. Reports the heap of each thread of
- * the first server after garbage collection, and how fast it grew in the second half of the run.
+ * A steady mix of requests for a long time, to find memory leaks. Reports the heap of each thread
+ * of the first server after garbage collection, and how fast it grew in the run's second half.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -117,7 +117,8 @@ static_resources:
                             envoy.filters.http.ext_authz:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
                               disabled: true
-                        - match: { safe_regex: { regex: "/api/v1/(hooks|hooks/calls|decisions/[^/]+)" } }
+                        - match:
+                            { safe_regex: { regex: "/api/v1/(hooks|hooks/calls|decisions/[^/]+)" } }
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:

@@ -115,7 +115,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
           adjust: { rows: useRow, decide: adjustUse },
         },
         decided: (draft: BudgetsDraft) => draft.finish(),
-        problem: () => (settings.isAwaited ? 'budgets are not loaded yet' : undefined),
+        problem: () => (settings.isAwaited ? 'is waiting for the policy' : undefined),
         inspect: () => ({ budgets: settings.of(budgetsFile).size }),
       };
     },

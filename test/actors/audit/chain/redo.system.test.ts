@@ -91,7 +91,17 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     json.entries.map(({ id }: { id: string }) => id),
     ['rogue'],
   );
+  writeFileSync(file, 'a shopping list\n');
+  t.match(await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
+});
 
+t.test('redo also repeats other revocations, and lists what it cannot repeat', async (t) => {
+  const installation = newInstallation();
+  const folder = t.testdir();
+  const file = join(folder, 'evidence.jsonl');
+  const server = await HaloServer.start(installation, ['--data-dir', join(folder, 'data')]);
+  t.teardown(() => server.stop('SIGKILL'));
+  const to = ['--url', server.url, '--token-file', installation.tokenFile];
   // Records of targets that this server never had. A wrong route or body would be a failure.
   const uuid = '00000000-0000-7000-8000-000000000000';
   const gone = 'is not there any more';
@@ -107,10 +117,8 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     JSON.stringify({ ref: `ev_${uuid}`, kind, data: { ...data, reason: 'r' } }),
   );
   writeFileSync(file, lines.join('\n'));
-  const outcomes = (await halo('audit', 'redo', file)).out.split('\n');
+  const outcomes = (await runCommand('halo', 'audit', 'redo', file, ...to)).out.split('\n');
   for (const [at, [kind, , outcome]] of others.entries()) t.match(outcomes[at], outcome, kind);
   const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
   t.match(revocations, [{ jti: `agt_${uuid}` }]);
-  writeFileSync(file, 'a shopping list\n');
-  t.match(await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
 });
