@@ -64,14 +64,23 @@ const OWN_PROCESS = [
 const ALONE = [
   'actors/audit/export/hanging-sink',
   'actors/control/gateways/hints',
+  'actors/control/gateways/push/listener',
   'actors/replicas/leader/handover',
+  'cli/halo-chaos',
   'deploy/proxy-nginx-limiter',
+  'deploy/proxy-nginx-servers',
   'faults/short-run',
+  'policy/watch',
   'server/burst',
+  'server/database-faults',
   'server/database-load',
+  'server/evidence-stop',
   'server/half-open',
   'server/shutdown-deadline',
+  'server/stopped-moments',
   'server/unready',
+  'server/upgrade-drill',
+  'storage/postgres-stopped-client',
   'storage/postgres-timing',
 ]
   .map((name) => `${name}.system.test.js`)

@@ -1,7 +1,7 @@
 /** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
+import { AdmissionClient } from '../client/admission-client.js';
 import {
   type Admissions,
-  openAdmissions,
   openReleases,
   type Releases,
   type UsageEvent,
@@ -47,6 +47,8 @@ export interface GatewayParts {
   readonly usageDir: string;
   readonly limits: Limits;
   readonly clock: Clock;
+  /** Times the admissions, holds and usage sent to the control plane. Default: the system clock. */
+  readonly clientClock?: Clock | undefined;
   readonly random: Random;
   readonly log: Log;
   /** Resolves tunnel hosts. Default: the operating system's resolver. */
@@ -238,7 +240,8 @@ function following<Settings extends object>(current: () => Settings): Settings {
   return Object.defineProperties({}, Object.fromEntries(getters)) as Settings;
 }
 
-function openUsage({ serverUrls: url, token, usageDir: folder, log }: GatewayParts): Admissions {
+function openUsage(parts: GatewayParts): Admissions {
+  const { serverUrls: url, token, usageDir: folder, log, clientClock = systemClock } = parts;
   const onEvent = (event: UsageEvent): void => {
     const { type, ...facts } = event;
     if (type === 'lost' || type === 'refused') log.error({ type, ...facts }, 'Usage not counted.');
@@ -246,7 +249,7 @@ function openUsage({ serverUrls: url, token, usageDir: folder, log }: GatewayPar
     else if (type === 'delayed') log.warn(facts, 'Usage delivery is delayed.');
   };
   try {
-    return openAdmissions({ url, token, folder, onEvent });
+    return new AdmissionClient({ url, token, folder, onEvent }, clientClock, parts.random);
   } catch (error) {
     const message = `--usage-dir ${folder} cannot be used (${whyUnreadable(error)}).`;
     throw new CodedError('usage_dir_unusable', message);

@@ -1,6 +1,6 @@
 /**
- * The lifecycle that all serving programs share. A program opens its storage, metrics listener and
- * threads in `open`; this class reports readiness and shuts everything down in the right order.
+ * The lifecycle that the server and `halo-shadow` share. Each opens its storage, metrics listener
+ * and threads in `open`; this class reports readiness and shuts everything down in order.
  */
 import type { Remote } from 'comlink';
 import type { ListenAddress } from '../command-line/option-values.js';
@@ -90,7 +90,7 @@ export abstract class ThreadedService<
       Promise.race([step, delay(clock, stepMs())]);
     await within(this.readinessWatch?.drain());
     for (const step of this.stepsBeforeDrain()) await within(step());
-    if (readyFile !== null) await removeReadyFile(readyFile);
+    if (readyFile !== null) await within(removeReadyFile(readyFile));
     const drain = async (front: Remote<Control>): Promise<void> =>
       (front as Remote<DrainableControl>).drain(leftMs());
     await within(this.supervisor?.eachFront(drain, stepMs()));

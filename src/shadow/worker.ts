@@ -129,10 +129,10 @@ export class Worker {
     return this.queuedBytes === 0 || this.queuedBytes + bytes <= queuedBytesMax;
   }
 
-  /** Waits up to `withinMs` for calls to settle, then aborts the rest and waits briefly more. */
+  /** Waits for running calls, and aborts the rest early enough for them to settle in time. */
   async stop(withinMs: number): Promise<void> {
     this.isStopping = true;
-    await this.settledWithin(withinMs);
+    await this.settledWithin(withinMs - ABORT_SETTLE_MS);
     for (const { aborting } of this.calls.values()) {
       aborting.abort('stopped' satisfies FailureReason);
     }

@@ -279,7 +279,7 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
       out += chunk.toString();
     });
     const enough = server.requests.length + 1 + Math.floor(random.fraction() * 2);
-    await until(() => out !== '' && server.requests.length >= enough);
+    await until(() => out.split('\n').length > 130 && server.requests.length >= enough);
     gateway.kill('SIGKILL');
     await ended;
     t.notMatch(out, /\{/, 'no event');

@@ -15,6 +15,7 @@ import {
   HaloServer,
   type Installation,
   newInstallation,
+  READY_WITHIN_MS,
 } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
@@ -57,7 +58,7 @@ async function portOf(gateway: ChildProcess): Promise<string> {
   gateway.stdout?.on('data', (chunk: Buffer) => {
     out += chunk.toString();
   });
-  await until(() => out !== '', 20_000);
+  await until(() => out !== '', READY_WITHIN_MS);
   return out.trim();
 }
 

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { delta, snapshot, startScripted } from '../fixtures/mocks/kill-list.js';
-import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
+import { HaloServer, newInstallation, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
 keepAlive(t);
@@ -106,7 +106,7 @@ t.test('the documented commands create a token, kill an agent and see it denied'
   gateway.stderr.on('data', (chunk: Buffer) => {
     err += chunk.toString();
   });
-  await until(() => out !== '', 20_000);
+  await until(() => out !== '', READY_WITHIN_MS);
   const there = killing.replaceAll('127.0.0.1:9090', `127.0.0.1:${out.trim()}`);
   const { stdout } = await run('sh', ['-ec', there], { cwd: folder, env });
   t.match(stdout, /known {4}by every connected gateway\nHTTP\/1\.1 403 [\s\S]*killed: leaked\n/);

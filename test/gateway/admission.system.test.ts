@@ -131,7 +131,7 @@ t.test('a kill of any party in a token’s chain ends its response and spares ot
 
 t.test('a call that awaits its hold during a kill is never forwarded', async (t) => {
   const [proxy, url] = await site.proxy(t);
-  const delayed = await site.gateway(t, { serverUrls: [url] });
+  const delayed = await site.gateway(t, { serverUrls: [url], isPatient: true });
   const { user, credential } = await site.device();
   let deliver: (() => void) | undefined;
   proxy.watchResponses((chunk, { client }) => {

@@ -47,6 +47,8 @@ const begun = (call: ProviderCall, end: () => void): void => {
   if (!json.stream) end();
   else response.writeHead(200, { 'content-type': 'text/event-stream' }).write(events[0], end);
 };
+const KEEP_ALIVES = /^(event: ping\n.*\n\n|: waiting\n\n)+/;
+
 const FAULTS: Readonly<Record<string, ((call: ProviderCall) => void) | undefined>> = {
   'a closed port': undefined,
   'a reset connection': (call) => begun(call, () => call.response.destroy()),
@@ -80,7 +82,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
           const { status, text } = await gateway.call(credential, index % 2 ? plain : stream);
           return index % 2
             ? status === 200 && /usage/.test(text)
-            : text === eventsFor(PATHS[api]).join('');
+            : text.replace(KEEP_ALIVES, '') === eventsFor(PATHS[api]).join('');
         }),
       );
     t.same(new Set(await callAll()), new Set([true]), 'each client has one whole response');
@@ -168,7 +170,7 @@ t.test('a withheld stream is kept alive, and a later error becomes its event', a
       const reply = await opening;
       await reply.received(1);
       upstream.response.end(event({ type: 'error', error: OVERLOADED }));
-      const text = (await reply.ended).text.replace(/^(event: ping\n.*\n\n|: waiting\n\n)+/, '');
+      const text = (await reply.ended).text.replace(KEEP_ALIVES, '');
       if (!expected) t.equal(text, eventsFor(PATHS[api]).join(''), api);
       else t.match(text, new RegExp(`^event: (error|response\\.failed)\n.*${expected.source}`));
     }

@@ -5,13 +5,7 @@ import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { open, type Reply, requestFor, type Sent, streamOf } from '../fixtures/gateway/client.js';
 import { event } from '../fixtures/gateway/replies.js';
-import {
-  BURST_CLOCK,
-  GatewaySite,
-  MODELS,
-  type TestGateway,
-  WITHIN_MS,
-} from '../fixtures/gateway/site.js';
+import { GatewaySite, MODELS, type TestGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { BillingProvider, type Plan } from './fixtures/billing-provider.js';
 import { CLIENTS } from './fixtures/client-sessions.js';
@@ -124,7 +118,9 @@ const short = (api: 'messages' | 'responses'): Sent =>
 
 t.test('200 runaway streams through two gateways stay below 115% of the limit', async (t) => {
   const { user, credential } = await newUser();
-  const two = await Promise.all([1, 2].map(() => site.gateway(t, { config, clock: BURST_CLOCK })));
+  // No call may give up waiting for the others' holds, however long they take.
+  const limits = { waitMs: 600_000 };
+  const two = await Promise.all([1, 2].map(() => site.gateway(t, { config, limits })));
   const streams = Array.from({ length: 200 }, (_, index) => {
     const sent = short(index % 4 < 2 ? 'messages' : 'responses');
     const script = { thread: user, outputTokens: 128_000, chunkTokens: 128 };
@@ -214,11 +210,10 @@ t.test('a stream continues through an overdraft, and borrows a sibling’s surpl
 t.test('a silent stream is metered by its time, and cut with the budget error', async (t) => {
   const { user, credential } = await newUser(STEP);
   const [reply] = await gateway.begin(credential, short('responses'), 1);
-  const skipping = setInterval(() => {
-    skippedMs += 9_000;
-  }, 100);
+  skippedMs += 100_000;
+  await eventually(async () => (await site.spent(user)).held >= 2 * STEP, WITHIN_MS, 'a hold');
+  skippedMs += 200_000;
   await reply.ended;
-  clearInterval(skipping);
   t.equal(reply.outcome, '200 insufficient_quota');
   t.match(reply.text, /is full: \$0\.00 of \$0\.1024 are spent, and running calls hold \$0\.2/);
   t.ok((await spentBy(user)) >= 2 * STEP);

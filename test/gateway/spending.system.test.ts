@@ -4,7 +4,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { claimsOf } from '../fixtures/agents/issuer.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST, eventsFor } from '../fixtures/gateway/replies.js';
-import { BURST_CLOCK, GatewaySite, MODELS, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { GatewaySite, MODELS, WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -37,7 +37,7 @@ t.test('every route is charged its reported usage, and counting tokens is free',
 });
 
 t.test('with capacity for ten holds, ten of 200 calls through three gateways run', async (t) => {
-  const options = { clock: BURST_CLOCK, limits: { waitMs: 0 } };
+  const options = { limits: { waitMs: 0 } };
   const gateways = await Promise.all([1, 2, 3].map(() => site.gateway(t, options)));
   const { user, credential } = await site.device();
   await site.setLimit(user, 11 * HOLD - 1);

@@ -247,7 +247,7 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
 
 t.test('a team’s kill ends its members’ calls, also one that is being admitted', async (t) => {
   const [proxy, url] = await site.proxy(t);
-  const slow = await site.gateway(t, { config, serverUrls: [url] });
+  const slow = await site.gateway(t, { config, serverUrls: [url], isPatient: true });
   const [hal, ivy] = [await member('hal'), await member('ivy')];
   const [running] = await gateways[1]!.begin(hal.token, streamOf('chat'));
   await slow.call(ivy.token);

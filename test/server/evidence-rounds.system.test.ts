@@ -23,6 +23,8 @@ const CLIENTS = 12;
 const LOAD_MS = 1_200;
 /** Longer than a paused replica can hold a lock. */
 const STOPPED_MAX_MS = 3_000;
+/** A round lasts until more than this many decisions were answered. */
+const ANSWERS_MIN = 10;
 
 interface Replica {
   server: HaloServer;
@@ -63,10 +65,11 @@ class Site {
     return from[Math.floor(this.random.fraction() * from.length)] as T;
   }
 
-  /** Runs one client. Every ref that it receives must be durable. */
-  ask(untilMs: number): Promise<void> {
+  /** Runs one client for a round. Every ref that it receives must be durable. */
+  ask(): Promise<void> {
+    const [untilMs, wanted] = [Date.now() + LOAD_MS, this.answered.answers + ANSWERS_MIN];
     return this.answered.ask(
-      () => Date.now() >= untilMs,
+      () => Date.now() >= untilMs && this.answered.answers > wanted,
       () => ({
         server: this.pick(this.replicas).server,
         amount: this.random.fraction() < 0.2 ? 500 : 5,
@@ -113,15 +116,12 @@ t.test(
     const site = new Site(halo, seededRandom(SEED), policy);
     await site.open();
     for (let round = 1; round <= ROUNDS; round += 1) {
-      const untilMs = Date.now() + LOAD_MS;
-      const clients = Array.from({ length: CLIENTS }, () => site.ask(untilMs));
+      const clients = Array.from({ length: CLIENTS }, () => site.ask());
       const what = await site.fault();
       await Promise.all(clients);
       const { answers, rejected } = site.answered;
       t.comment(`round ${round}: ${what}; ${answers} answers, ${rejected} rejected`);
       await site.answered.check();
     }
-    const { answers } = site.answered;
-    t.ok(answers > ROUNDS * 10, `${answers} answers`);
   },
 );

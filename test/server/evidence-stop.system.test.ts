@@ -1,4 +1,7 @@
-/** When all replicas stop together, no audit event is left in the outbox. */
+/**
+ * When all replicas stop together, no audit event is left in the outbox. Runs alone: a stopping
+ * replica drains for only two seconds.
+ */
 import t from 'tap';
 import { holdDrains } from '../fixtures/postgres/drain-lock.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';

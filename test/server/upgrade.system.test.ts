@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import { eventually, HaloServer } from '../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { olderBuild } from './fixtures/older-build.js';
 
 const PROGRAM = new URL('../../src/cli/halo-server.js', import.meta.url).pathname;
@@ -55,7 +55,11 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   }
   const late = HaloServer.spawn(installation, halo.storage(), [], olderBuild(1));
   t.teardown(() => late.stop('SIGKILL'));
-  await eventually(() => /incompatible|format/.test(late.output), 20_000, 'the format error');
+  await eventually(
+    () => /incompatible|format/.test(late.output),
+    READY_WITHIN_MS,
+    'the format error',
+  );
   t.notOk(late.output.includes('"Ready."'), 'an older binary never serves what it cannot read');
 });
 

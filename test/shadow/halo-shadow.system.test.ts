@@ -34,7 +34,7 @@ t.test('spending survives a worker restart, and a new scope starts at zero', asy
   const provider = await openProvider(t, { quick: completing('Hi', [10, 5]), slow: silent });
   const shadow = installShadow(t, provider.url, ['quick', 'slow'], LIMIT);
   const data = ['--data-dir', join(shadow.folder, 'data')];
-  const worker = await shadow.start(data, ['--shutdown-grace', '0s']);
+  const worker = await shadow.start(data, ['--shutdown-grace', '3s']);
   t.equal((await worker.call('POST', '/api/v1/shadow-jobs', { body: jobBody('a') })).status, 401);
   // Quick calls release their unused reservation; slow ones fill the budget.
   let held = 0;

@@ -131,7 +131,7 @@ t.test('an audit log verifies while it is being written', async (t) => {
     while (writing) await one.replica.record('test.concurrent');
   });
   let records = 0;
-  for (let round = 0; round < 15; round += 1) {
+  for (let round = 0; round < 15 || records <= 50; round += 1) {
     const { exitCode, result } = await verify(['--database-url-file', one.urlFile]);
     t.equal(exitCode, 0, JSON.stringify(result));
     t.ok(result.records >= records);
@@ -139,7 +139,6 @@ t.test('an audit log verifies while it is being written', async (t) => {
   }
   writing = false;
   await Promise.all(writers);
-  t.ok(records > 50, `${records} records`);
 });
 
 t.test('a read error gives no verdict and does not reveal the database URL', async (t) => {

@@ -29,14 +29,14 @@ import { silentLog } from '../../runtime/log/log.js';
 import { systemRandom } from '../../runtime/random.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import { type ThreadEvidence, threadEvidence } from '../../server/audit/thread-recorder.js';
-import { PolicyWatch, policyPool } from '../../server/policy/policy-watch.js';
+import { CHECK_MAX_MS, PolicyWatch, policyPool } from '../../server/policy/policy-watch.js';
 import { openData } from '../../service/open-data.js';
 import { requireKey } from '../../storage/chain-linker.js';
 import { AcceptedSettings } from '../../writes/accepted-settings.js';
 import { sharedEvidenceNumbers } from '../../writes/audit-counters.js';
 
-/** The time allowed for loading the policy and recording it in the audit log. */
-const POLICY_WAIT_MAX_MS = 10_000;
+/** The time for validating the policy, as in a server, and recording it in the audit log. */
+const POLICY_WAIT_MAX_MS = CHECK_MAX_MS + 10_000;
 const POLICY_POLL_MS = 20;
 
 /**

@@ -1,4 +1,4 @@
-/** Line icons on a 24-unit grid. They are decorative: text next to them carries the meaning. */
+/** Line icons on a 24-unit grid. Screen readers skip them, so each needs a label next to it. */
 import type { VNode } from 'preact';
 
 const RING = 'M3 12a9 9 0 1 0 18 0a9 9 0 1 0-18 0';

@@ -18,7 +18,8 @@ export class TextError extends Error {
 /** Signs of a wrong encoding: the replacement character, and NUL. */
 const MISDECODED = '\uFFFD\0';
 /**
- * Control characters, unusual line separators, zero-width characters and bidirectional controls.
+ * Control characters, unusual line separators, soft hyphens, zero-width spaces, and controls that
+ * reorder text. Joiners and direction marks are allowed: emoji and some languages need them.
  */
 const INVISIBLE = '\\p{Cc}\\p{Zl}\\p{Zp}\u00AD\u200B\u2060\uFEFF\u202A-\u202E\u2066-\u2069';
 const FORBIDDEN = new RegExp(`(?![\t\n])[${MISDECODED}${INVISIBLE}]`, 'u');

@@ -29,7 +29,7 @@ const NOTHING_RETAINED: RetainedPolicy = { last: undefined, retain: () => undefi
  */
 const STABLE_MS = 2_000;
 /** The largest policy validates in seconds. A policy that exceeds this time is rejected. */
-const CHECK_MAX_MS = 60_000;
+export const CHECK_MAX_MS = 60_000;
 /** If validation could not run, it is retried after this delay, or when a file changes. */
 const CHECK_RETRY_MS = 60_000;
 

@@ -211,6 +211,15 @@ function registerFencedInterleavings(backend: ContractBackend): void {
       };
       const written = await Promise.all(['a', 'b', 'c'].map(writer));
       const view = await View.replay(opened.store, ['s']);
+      // On a busy machine every short term can expire before its first write.
+      await pass(opened, SHORT_TTL_MS + 50);
+      const leases = opened.leases();
+      for (const who of ['d', 'e']) {
+        const fence = await claim(leases, who);
+        await view.commit({ fence }, () => ({ appends: [unkeyed('s', fence.token)] }));
+        await leases.release([fence]);
+        written.push(1);
+      }
       const tokens = view.applied.map((record) => JSON.parse(record.body)[2] as number);
       t.equal(
         tokens.length,

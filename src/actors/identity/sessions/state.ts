@@ -72,7 +72,7 @@ export interface KnownSession extends Session {
   notedAtMs: number;
 }
 
-/** The stream's content. Only `sessionsView` applies records to it. */
+/** The content of the sessions stream. */
 export class SessionRecords {
   readonly bySlot: (KnownSession | undefined)[] = [undefined];
   readonly byId = new Map<string, KnownSession>();

@@ -76,7 +76,7 @@ function suggestionsOf(
 }
 
 interface Findings {
-  /** Undefined while a lookup has not succeeded. */
+  /** Undefined while the lookup is pending, or if it failed with anything but 404. */
   readonly isKnown: boolean | undefined;
   readonly fact?: string | VNode | undefined;
 }

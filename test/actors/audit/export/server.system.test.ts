@@ -4,7 +4,14 @@ import t from 'tap';
 import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { act } from '../fixtures/chained-acts.js';
-import { allDelivered, open, openSite, SECRET, sinksOf } from '../fixtures/forwarding-site.js';
+import {
+  allDelivered,
+  cursorSaved,
+  open,
+  openSite,
+  SECRET,
+  sinksOf,
+} from '../fixtures/forwarding-site.js';
 import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
 const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
@@ -75,17 +82,25 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
     await act(other, 1, 200 + attempt);
   }
   await allDelivered(t, site, receiver);
-  t.equal((await leader.call('GET', '/readyz')).status, 200, 'the replica is ready');
+  const isReady = async () => (await leader.call('GET', '/readyz')).status === 200;
+  await eventually(isReady, 20_000, 'the resumed replica is ready');
   const repeats = receiver.records.length - receiver.kept.length;
   t.ok(repeats <= 10, `${repeats} duplicates`);
 });
 
-t.test('a graceful stop of every replica causes no duplicates', async (t) => {
+t.test('a graceful stop between deliveries causes no duplicates', async (t) => {
   const site = await openSite(t);
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 20);
-  await allDelivered(t, site, receiver);
-  for (const server of servers) t.equal(await server.stop('SIGTERM'), 0);
+  for (const server of servers) {
+    // The stop of one replica is itself an event, which the other one delivers.
+    const isChained = async () =>
+      (await site.database.sql('SELECT 1 FROM halo_evidence_outbox')).length === 0;
+    await eventually(isChained, 20_000, 'an empty outbox');
+    await allDelivered(t, site, receiver);
+    await cursorSaved(server);
+    t.equal(await server.stop('SIGTERM'), 0);
+  }
   const last = await site.add();
   await act(last, 5, 50);
   await allDelivered(t, site, receiver);

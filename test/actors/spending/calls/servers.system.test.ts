@@ -44,9 +44,12 @@ t.test('without a role, a user sees only their own calls', async (t) => {
 });
 
 t.test('an import keeps records, totals and which batches were counted', async (t) => {
-  const paths = ['/calls', '/spend?by=day,user', '/calls/sessions?user=bob'];
-  const read = (from: HaloServer) =>
-    Promise.all(paths.map(async (path) => (await from.admin('GET', `/api/v1${path}`)).json));
+  // A fixed range, because the default one changes at midnight.
+  const [from, to] = [-1, 1].map((days) => new Date(Date.now() + days * 86_400_000).toISOString());
+  const range = `from=${from?.slice(0, 10)}&to=${to?.slice(0, 10)}`;
+  const paths = ['/calls', `/spend?by=day,user&${range}`, '/calls/sessions?user=bob'];
+  const read = (one: HaloServer) =>
+    Promise.all(paths.map(async (path) => (await one.admin('GET', `/api/v1${path}`)).json));
   const before = await read(server);
   t.equal(before[1].total.microusd, 75);
   await server.stop();
