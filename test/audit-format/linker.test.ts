@@ -8,6 +8,7 @@ import { KIND_CHECKPOINT, KIND_GENESIS, KIND_KEY_ROTATED } from '../../src/audit
 import { type Keyring, parseKeyring } from '../../src/audit-format/keyring.js';
 import { MASKING_LABEL, prepareMasking } from '../../src/audit-format/masking.js';
 import { seededRandom } from '../../src/runtime/random.js';
+import { threadEvidence } from '../../src/server/audit/thread-recorder.js';
 import {
   directLinker,
   keyAfter,
@@ -111,6 +112,17 @@ t.test('an external signer produces the same records, with one request per batch
     hashes.slice(1).map(() => Buffer.alloc(64)),
   );
   await t.rejects(async () => short.link(EMPTY, events), { message: 'Record 5 was not signed.' });
+});
+
+t.test('a server signs a small batch without a worker, and a large one on workers', async (t) => {
+  const replica = { id: 'one', version: '1' };
+  const data = { signingKeyPem: pems[0], checkpointFile: '', shared: new Int32Array(2), replica };
+  const { store, close } = threadEvidence(data, optionsOf(one, 7));
+  await close();
+  const events = queued(one, eventsOf(optionsOf(one, 3), 50));
+  const few = events.slice(0, 5);
+  t.same(await store.linker?.link(EMPTY, few), directLinker(optionsOf(one, 7)).link(EMPTY, few));
+  await t.rejects(async () => store.linker?.link(EMPTY, events), { code: 'actor_restarted' });
 });
 
 t.test('the newest record determines the next signing key', async (t) => {

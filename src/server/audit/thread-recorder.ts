@@ -4,7 +4,7 @@
  * outbox, and whether adding is allowed.
  */
 
-import { SIGNATURE_BYTES } from '../../actors/audit/chain/cpu-tasks.js';
+import { SIGNATURE_BYTES, type SignBatch, signHashes } from '../../actors/audit/chain/cpu-tasks.js';
 import type { ChainingEnvironment } from '../../actors/audit/chain/environment.js';
 import { DEFAULT_MASKING } from '../../audit-format/default-masking.js';
 import { outboxMac } from '../../audit-format/event.js';
@@ -36,7 +36,7 @@ export interface ThreadEvidenceData {
  * Signing and verification are short tasks. More workers would only take CPU from other threads.
  */
 const WORKERS_MAX = 2;
-/** About 0.5 ms of signing. A smaller batch is not worth sending to a second worker. */
+/** About 0.5 ms of signing. A smaller batch is not worth sending to a worker. */
 const SIGNING_BATCH_MIN = 20;
 
 export interface ThreadEvidence {
@@ -60,7 +60,7 @@ export function threadEvidence(
     recorder,
     store: {
       seal: sealOf(keyring),
-      linker: pooledLinker(parts, (keyId, hashes) => signHashes(pool, { pem, keyId, hashes })),
+      linker: pooledLinker(parts, (keyId, hashes) => signBatch(pool, { pem, keyId, hashes })),
       onEnqueued: () => void Atomics.add(shared, ENQUEUED, 1),
     },
     chaining: {
@@ -76,11 +76,12 @@ export function threadEvidence(
   };
 }
 
-/** Uses all workers in parallel, because the log's head stays locked until the last signature. */
-async function signHashes(
-  pool: CpuPool,
-  { hashes, ...key }: { pem: string; keyId: string; hashes: readonly string[] },
-): Promise<Uint8Array[]> {
+/**
+ * The log's head stays locked until the last signature. So a large batch uses all workers in
+ * parallel, and a small one none, since an idle process would first have to start one.
+ */
+async function signBatch(pool: CpuPool, { hashes, ...key }: SignBatch): Promise<Uint8Array[]> {
+  if (hashes.length < SIGNING_BATCH_MIN) return signaturesIn(signHashes({ ...key, hashes }));
   const each = Math.max(SIGNING_BATCH_MIN, Math.ceil(hashes.length / WORKERS_MAX));
   const parts: Promise<Uint8Array>[] = [];
   for (let first = 0; first < hashes.length; first += each) {
