@@ -18,8 +18,11 @@ import { cpuSeconds } from './runner/cpu-time.js';
 import { MORE_ROUNDS } from './runner/more-rounds.js';
 import type { FileResult } from './runner/run-files.js';
 
-/** CI has two cores, and a test file spends half its time waiting on leases, processes or disk. */
-const JOBS = 4;
+/**
+ * CI has two cores, and a test file spends half its time waiting on leases, processes or disk.
+ * A system test runs several servers, so three fill the cores, and a fourth would only starve them.
+ */
+const JOBS = process.argv.includes('--system') ? 3 : 4;
 /** Enough files to pay for loading the modules once, and few enough to balance the jobs. */
 const FILES_PER_PROCESS_MAX = 12;
 /**
@@ -66,6 +69,7 @@ const ALONE = [
   'actors/control/gateways/hints',
   'actors/control/gateways/push/listener',
   'actors/replicas/leader/handover',
+  'actors/spending/budgets/replicas',
   'cli/halo-chaos',
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',

@@ -112,6 +112,8 @@ export interface EvidenceStore {
   append(statement: ChainStatement): Promise<readonly ChainedRecord[]>;
   /** Reads the log and the outbox in one snapshot, so that an event being moved is not missed. */
   find(ref: string): Promise<FoundEvidence | undefined>;
+  /** Like `find` for each ref, in at most one round trip to a database. */
+  findAll(refs: readonly string[]): Promise<readonly (FoundEvidence | undefined)[]>;
   /**
    * Records after `afterSeq`, in order. Returns fewer than `limit` at the end of the log, or if
    * they exceed `PAGE_BYTES_MAX`.

@@ -171,6 +171,7 @@ export class ModelStore implements Store {
       drain: async (limit) => this.drain(limit),
       append: async (statement) => this.appendEvidence(statement),
       find: (ref) => run(() => database.evidence.find(ref)),
+      findAll: (refs) => run(() => refs.map((ref) => database.evidence.find(ref))),
       page: (afterSeq, limit) => run(() => database.evidence.page(afterSeq, limit)),
       pageBack: (beforeSeq, limit) => run(() => database.evidence.pageBack(beforeSeq, limit)),
       search: (search) => run(() => database.evidence.search(search)),

@@ -120,6 +120,20 @@ function registerUnits(backend: ContractBackend): void {
     t.equal(await other.evidence.find(happened('never').ref), undefined);
   });
 
+  t.test(`${name}: chained, pending and unknown refs are found together`, async (t) => {
+    const { store } = await open(t, backend);
+    const chained = await record(store, 'one', 'two');
+    await settle(store);
+    const refs = [
+      ...(await record(store, 'three')),
+      happened('never').ref,
+      ...chained.toReversed(),
+    ];
+    const found = await store.evidence.findAll(refs);
+    t.same(found.map(Boolean), [true, false, true, true]);
+    t.strictSame(found, await Promise.all(refs.map((ref) => store.evidence.find(ref))));
+  });
+
   t.test(`${name}: a decision that throws leaves no audit event`, async (t) => {
     const { store } = await open(t, backend);
     const evidence = [happened('lost')];

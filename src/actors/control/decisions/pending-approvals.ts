@@ -19,16 +19,32 @@ export async function waitingApprovals(
   let last = after;
   for (let scanned = 0; scanned < DOCUMENTS_SCANNED_MAX; scanned += DOCUMENTS_PER_READ) {
     const documents = await approvalsAfter(store, last);
-    for (const document of documents) {
-      const { status, expiresAtMs, isMasked: masked = false } = approvalOf(document.body);
-      const asked = status === 'pending' ? await decisionOf(store, document.id) : undefined;
-      if (asked !== undefined && items.length === limit) return { items, next: last };
-      last = document.id;
-      if (asked !== undefined) items.push({ ref: document.id, asked, masked, expiresAtMs });
+    const pending = documents.filter(({ body }) => approvalOf(body).status === 'pending');
+    // Reads one more than a page, which shows whether there is a next page.
+    while (pending.length > 0 && items.length <= limit) {
+      items.push(...(await described(store, pending.splice(0, limit + 1 - items.length))));
+    }
+    if (items.length > limit) {
+      return { items: items.slice(0, limit), next: items[limit - 1]?.ref ?? after };
     }
     if (documents.length < DOCUMENTS_PER_READ) return { items };
+    last = documents.at(-1)?.id ?? last;
   }
   return { items, next: last };
+}
+
+/** Omits an approval whose audit record is gone. */
+async function described(
+  store: Store,
+  documents: readonly StoredDocument[],
+): Promise<WaitingApproval[]> {
+  const records = await store.evidence.findAll(documents.map(({ id }) => id));
+  return documents.flatMap(({ id: ref, body }, at) => {
+    const { expiresAtMs, isMasked: masked = false } = approvalOf(body);
+    const found = records[at];
+    const asked = found === undefined ? undefined : decodedDecision(textOf(found));
+    return asked === undefined ? [] : [{ ref, asked, masked, expiresAtMs }];
+  });
 }
 
 /** The next approvals of both kinds, in the order of their refs. */

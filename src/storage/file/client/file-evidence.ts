@@ -96,6 +96,12 @@ export class FileEvidence implements EvidenceStore {
     });
   }
 
+  async findAll(refs: readonly string[]): Promise<(FoundEvidence | undefined)[]> {
+    const found: (FoundEvidence | undefined)[] = [];
+    for (const ref of refs) found.push(await this.find(ref));
+    return found;
+  }
+
   async search(wanted: EvidenceSearch): Promise<EvidencePage & { records: ChainedRecord[] }> {
     const { calls, clock } = this.options;
     const head = await this.head();

@@ -31,6 +31,11 @@ const FIND: Statement = {
     SELECT NULL, ref, NULL, NULL, record FROM halo_evidence_outbox WHERE ref = $1`,
 };
 
+const FIND_ALL: Statement = {
+  name: 'halo_evidence_find_all',
+  text: FIND.text.replaceAll('$1', () => 'ANY($1::text[])'),
+};
+
 export type Order = 'ASC' | 'DESC';
 
 /**
@@ -56,9 +61,14 @@ const PAGE_BACK = paged('halo_audit_page', 'seq < $1', '$2', 'DESC');
 
 export function evidencePages(
   connections: Connections,
-): Pick<EvidenceStore, 'find' | 'page' | 'pageBack' | 'head'> {
+): Pick<EvidenceStore, 'find' | 'findAll' | 'page' | 'pageBack' | 'head'> {
   return {
-    find: async (ref) => found(await connections.read(FIND, [ref])),
+    find: async (ref) => found((await connections.read(FIND, [ref]))[0]),
+    findAll: async (refs) => {
+      const rows = await connections.read(FIND_ALL, [refs]);
+      const byRef = new Map(rows.map((row) => [text(row, 1), row]));
+      return refs.map((ref) => found(byRef.get(ref)));
+    },
     page: (afterSeq, limit) => readRecords(connections, PAGE, [afterSeq, limit]),
     pageBack: (beforeSeq, limit) => readRecords(connections, PAGE_BACK, [beforeSeq, limit]),
     head: () => readHead(connections),
@@ -95,8 +105,7 @@ function recordOf(row: Row): ChainedRecord {
   };
 }
 
-function found(rows: readonly Row[]): FoundEvidence | undefined {
-  const [row] = rows;
+function found(row: Row | undefined): FoundEvidence | undefined {
   if (row === undefined) return undefined;
   if (row[0] === null) return { pending: true, event: { ref: text(row, 1), text: text(row, 4) } };
   return { pending: false, record: recordOf(row) };

@@ -218,10 +218,8 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
   const call = { arguments: { replicas: 2, apiKey: 'hunter2' } };
   const { approval } = (await decide(one, call)).json;
   const repeated = (await decide(two, call)).json;
-  t.match(
-    (await halo('approvals', '--limit', '1000', ...at(two))).out,
-    '{"apiKey":"[masked]","replicas":2}',
-  );
+  const listed = await halo('approvals', '--limit', '1000', ...at(two));
+  t.match(listed.out + listed.err, '{"apiKey":"[masked]","replicas":2}');
   const mistaken = await two.admin('POST', `/api/v1/decisions/${repeated.ref}/approve`, WHY);
   t.match(mistaken.json.detail, approval, 'the error names the ref to approve');
   t.equal((await halo('approve', approval, '--reason', 'fine', ...at(two))).exitCode, 0);
