@@ -1,33 +1,12 @@
-/** The storage contract on the file backend with its storage thread, as a server runs it. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { FileStore } from '../../src/storage/file/client/file-store.js';
-import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
-import { CONTRACT_PEM } from '../fixtures/audit/contract-evidence.js';
-import { registerStorageContract } from './contract.js';
+/**
+ * The parts of the storage contract that depend on a client and its storage running in parallel.
+ * `contract-file.test.ts` runs the whole contract on the same code in one thread.
+ */
+import { registerInterleavings } from './contract/interleavings.js';
+import { registerJournal } from './contract/journal.js';
+import { registerUnitOfWork } from './contract/unit-of-work.js';
+import { threadBackend } from './fixtures/file-thread-contract.js';
 
-registerStorageContract({
-  name: 'file, storage thread',
-  open: async () => {
-    const dataDir = mkdtempSync(join(tmpdir(), 'halos-file-'));
-    const thread = await startStorageThread({ dataDir, signingKeyPem: CONTRACT_PEM });
-    const stores: FileStore[] = [];
-    const another = async (): Promise<FileStore> => {
-      const store = new FileStore(thread.connect(), systemClock);
-      stores.push(store);
-      return store;
-    };
-    return {
-      store: await another(),
-      another,
-      leases: () => thread.leases,
-      close: async () => {
-        await Promise.all(stores.map((store) => store.close()));
-        await thread.close();
-        rmSync(dataDir, { recursive: true });
-      },
-    };
-  },
-});
+registerJournal(threadBackend);
+registerUnitOfWork(threadBackend);
+registerInterleavings(threadBackend);

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { DirectLinker } from '../../src/storage/chain-linker.js';
 import { LOG_BYTES_MIN } from '../../src/storage/file/log/generations.js';
 import { contractEvidence } from '../fixtures/audit/contract-evidence.js';
-import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { registerStorageContract } from './contract.js';
+import { openPatiently } from './fixtures/file-patient-store.js';
 
 function freshDirectory(): string {
   return mkdtempSync(join(tmpdir(), 'halos-file-'));
@@ -23,7 +23,7 @@ for (const logBytesMin of [LOG_BYTES_MIN, SMALL_LOG_BYTES]) {
       const dataDir = freshDirectory();
       const small =
         logBytesMin === LOG_BYTES_MIN ? {} : { segmentRecordsMax: SMALL_SEGMENT_RECORDS };
-      const opened = openInProcess(dataDir, { logBytesMin, linker, ...small });
+      const opened = openPatiently(dataDir, { logBytesMin, linker, ...small });
       return {
         store: opened.connect(),
         another: async () => opened.connect(),

@@ -36,6 +36,8 @@ export interface ContractStore {
   leases(): LeaseStore;
   /** Advances the storage clock. If absent, the tests wait in real time. */
   advance?(ms: number): void | Promise<void>;
+  /** Moves every stored expiry earlier, for a backend whose clock cannot be advanced. */
+  age?(ms: number): Promise<void>;
   /**
    * Takes a backup, and returns a function that restores it while the stores are open. Absent if
    * the backend cannot be restored while open.

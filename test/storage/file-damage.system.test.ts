@@ -13,10 +13,11 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
-import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
+import type { InProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { keyed, View } from './contract/view.js';
 import { findFault, runWorkload, STREAMS } from './fixtures/file-crash-workload.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
+import { openPatiently } from './fixtures/file-patient-store.js';
 
 const LINE_FEED = 0x0a;
 /**
@@ -26,7 +27,7 @@ const ONE_LOG = 1_000_000;
 const MANY_LOGS = 1_000;
 
 function open(dataDir: string, logBytesMin = ONE_LOG): InProcess {
-  return openInProcess(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin });
+  return openPatiently(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin });
 }
 
 /** Runs the workload in the directory, and returns the acknowledged commits. */
@@ -176,7 +177,7 @@ for (const [where, logBytesMin] of [
 ] as const) {
   t.test(`a ${where} damaged while the store is open loses no record unnoticed`, async (t) => {
     const dataDir = t.testdir();
-    const opened = openInProcess(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin });
+    const opened = openPatiently(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin });
     t.teardown(() => opened.close());
     const view = await View.replay(opened.connect(), ['a']);
     await view.append(keyed('a', 'revoked', 'yes'));

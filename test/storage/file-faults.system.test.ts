@@ -7,8 +7,8 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { FileStore } from '../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import { type FileSystem, systemFileSystem } from '../../src/storage/file/directory/file-system.js';
-import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
+import { openPatiently } from './fixtures/file-patient-store.js';
 
 type Call = 'write' | 'sync' | 'truncate' | 'create' | 'syncLater' | 'syncDirectory' | 'rename';
 
@@ -58,14 +58,14 @@ function failingFileSystem(): { fileSystem: FileSystem; failing: Map<Call, strin
   return { fileSystem, failing };
 }
 
-function probe(opened: ReturnType<typeof openInProcess>): Promise<void> {
+function probe(opened: ReturnType<typeof openPatiently>): Promise<void> {
   return new Promise((resolve, reject) => opened.database.probe(resolve, reject));
 }
 
 t.test('a full disk rejects commits until there is space again', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(dataDir, { fileSystem });
+  const opened = openPatiently(dataDir, { fileSystem });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   await view.append(unkeyed('a', 1));
@@ -82,7 +82,7 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
   await probe(opened);
   await view.append(unkeyed('a', 3));
   await opened.close();
-  const again = openInProcess(dataDir);
+  const again = openPatiently(dataDir);
   t.teardown(() => again.close());
   t.same(again.events, [], 'the rejected commit left nothing');
   t.same((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
@@ -91,7 +91,7 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
 t.test('after a failed sync nothing more is written, and its outcome is unknown', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(dataDir, { fileSystem });
+  const opened = openPatiently(dataDir, { fileSystem });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   await view.append(unkeyed('a', 1));
@@ -103,7 +103,7 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
   await t.rejects(probe(opened), { code: 'store_unavailable', message: /Failed to sync/ });
   t.same(await view.catchUp(), [], 'acknowledged data stays readable');
   await opened.close();
-  const again = openInProcess(dataDir);
+  const again = openPatiently(dataDir);
   t.teardown(() => again.close());
   const { length } = (await View.replay(again.connect(), ['a'])).bodies('a');
   t.ok(length === 1 || length === 2, 'the unknown outcome may go either way');
@@ -111,7 +111,7 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
 
 t.test('a failed write that cannot be rolled back stops all writes', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(t.testdir(), { fileSystem });
+  const opened = openPatiently(t.testdir(), { fileSystem });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   failing.set('write', 'ENOSPC').set('truncate', 'EIO');
@@ -122,7 +122,7 @@ t.test('a failed write that cannot be rolled back stops all writes', async (t) =
 
 t.test('writers queued behind a failed sync are rejected, not left waiting', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(t.testdir(), { fileSystem });
+  const opened = openPatiently(t.testdir(), { fileSystem });
   t.teardown(() => opened.close());
   const store = opened.connect();
   const { position } = await View.replay(store, ['a']);
@@ -141,7 +141,7 @@ t.test('writers queued behind a failed sync are rejected, not left waiting', asy
 t.test('a failed snapshot does not stop the store, and is retried', async (t) => {
   const dataDir = t.testdir();
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(dataDir, { fileSystem, logBytesMin: 500 });
+  const opened = openPatiently(dataDir, { fileSystem, logBytesMin: 500 });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   let n = 0;
@@ -167,7 +167,7 @@ t.test('a failed snapshot does not stop the store, and is retried', async (t) =>
 
 t.test('a failed snapshot sync stops all writes, like any failed sync', async (t) => {
   const { fileSystem, failing } = failingFileSystem();
-  const opened = openInProcess(t.testdir(), { fileSystem, logBytesMin: 500 });
+  const opened = openPatiently(t.testdir(), { fileSystem, logBytesMin: 500 });
   t.teardown(() => opened.close());
   const view = await View.replay(opened.connect(), ['a']);
   failing.set('syncLater', 'EIO');

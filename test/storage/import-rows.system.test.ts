@@ -11,7 +11,7 @@ import { importStore, requireImportable } from '../../src/storage/postgres/impor
 import type { Store, StoredRecord } from '../../src/storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
-import { codeOf, openStore } from '../fixtures/postgres/stores.js';
+import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 
@@ -28,6 +28,9 @@ const NOT_COPIED = [
   // Filled from the copied documents.
   ...['halo_calls', 'halo_call_batches', 'halo_spend'],
 ];
+
+/** More than the shortest TTL that `makeStoppedDirectory` writes. */
+const SHORT_TTL_MS = 100;
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -69,8 +72,11 @@ t.test('an imported database returns the same data as the files', async (t) => {
     const seed = Math.floor(Math.random() * 1e9);
     const dataDir = t.testdir();
     await makeStoppedDirectory(dataDir, { seed, logBytesMin });
+    const writtenAtMs = Date.now();
     const source = await StoppedStore.open({ dataDir });
     const database = await databases.database();
+    // No row may expire between the import and the checks.
+    await until('the short-lived rows have expired', () => Date.now() > writtenAtMs + SHORT_TTL_MS);
     await importStore({ url: database.ownerUrl, rowsMax: 7 }, source);
     for (const table of ['halo_kv', 'halo_documents', 'halo_counters']) {
       const expired = `SELECT 1 FROM ${table} WHERE expires_at <= now()`;

@@ -4,6 +4,7 @@ import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';
 import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { startCluster } from '../fixtures/postgres/database.js';
+import { until } from '../fixtures/postgres/stores.js';
 
 const CHAIN_ROWS = 100_000;
 /** More index blocks than a search reads in one step. */
@@ -28,6 +29,10 @@ async function lengthen({ database }: EvidenceDatabase): Promise<void> {
 
 /** Rows read by sequential scans so far. Backends report statistics when they exit. */
 async function scanned({ database }: EvidenceDatabase): Promise<Record<string, number>> {
+  const others = `SELECT FROM pg_stat_activity
+    WHERE datname = current_database() AND backend_type = 'client backend'
+      AND pid <> pg_backend_pid()`;
+  await until('the backends have exited', async () => (await database.sql(others)).length === 0);
   const rows = await database.sql(`
     SELECT relname, seq_tup_read FROM pg_stat_user_tables
     WHERE relname IN ('halo_audit', 'halo_evidence_outbox', 'halo_evidence_writers')`);

@@ -11,7 +11,9 @@ import { reportMissing } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
+import { READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { putValue } from '../fixtures/stored-values.js';
+import { contend } from './contract/view.js';
 
 /** Use `EVIDENCE_ROUNDS=100` for a long run. */
 const ROUNDS = Number(process.env['EVIDENCE_ROUNDS'] ?? 4);
@@ -101,8 +103,7 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
 
 t.test('concurrent units of work use separate writers', async (t) => {
   const one = openEvidence(t, await cluster.database());
-  const units = Array.from({ length: 40 }, (_, n) => one.record(`${n}a`, `${n}b`));
-  await Promise.all(units);
+  await contend(40, (n) => one.record(`${n}a`, `${n}b`));
   const found = Object.values(await numbers(one));
   t.ok(found.length > 1 && found.length <= 4, `${found.length} writers for as many connections`);
   for (const counts of found) {
@@ -146,23 +147,33 @@ async function kill({ child }: Replica): Promise<void> {
   await ended;
 }
 
-/** Kills random processes one after another, and replaces them. */
+/** Kills random processes one after another, and replaces them. Stops the pooler at the end. */
 async function killInTurn(
   t: Test,
   one: EvidenceDatabase,
   rounds: number,
-  { url, pooled }: { readonly url: string; readonly pooled: boolean },
+  pooler?: Awaited<ReturnType<typeof startPgbouncer>>,
 ): Promise<void> {
+  const url = pooler?.urlOf(one.database.url) ?? one.database.url;
   const all: Replica[] = [];
-  t.teardown(() => Promise.all(all.map(kill)));
+  let stopping: Promise<void> | undefined;
+  const stopPooler = async (): Promise<void> => {
+    stopping ??= pooler?.stop();
+    await stopping;
+  };
+  t.teardown(() => Promise.all([...all.map(kill), stopPooler()]));
   const start = (): Replica => {
-    const replica = startReplica(one, url, pooled);
+    const replica = startReplica(one, url, pooler !== undefined);
     all.push(replica);
     return replica;
   };
   const running = Array.from({ length: REPLICAS }, start);
   const total = (): number => all.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
-  await until('all record', () => running.every(({ acknowledged }) => acknowledged.length > 0));
+  await until(
+    'all record',
+    () => running.every(({ acknowledged }) => acknowledged.length > 0),
+    READY_WITHIN_MS,
+  );
   for (let round = 0; round < rounds; round += 1) {
     const wanted = total() + 1 + Math.floor(random.fraction() * ACKNOWLEDGED_MAX);
     await until(`${wanted} acknowledged`, () => total() >= wanted);
@@ -175,6 +186,11 @@ async function killInTurn(
     all.flatMap(({ complaints: errors }) => errors),
     [],
   );
+  // A commit that a killed process had sent can take effect until its backend exits.
+  await stopPooler();
+  const sessions = `SELECT FROM pg_stat_activity
+    WHERE datname = current_database() AND usename = 'halo_serving'`;
+  await until('the backends exit', async () => (await one.database.sql(sessions)).length === 0);
   await until('the outbox is drained', () => one.settle().then(() => true));
   const rows = await one.database.sql('SELECT ref FROM halo_audit');
   const chained = new Set(rows.map(({ ref }) => String(ref)));
@@ -191,15 +207,14 @@ async function killInTurn(
 
 t.test('killing writers and chainers loses, duplicates and forks nothing', async (t) => {
   const one = openEvidence(t, await cluster.database());
-  await killInTurn(t, one, ROUNDS, { url: one.database.url, pooled: false });
+  await killInTurn(t, one, ROUNDS);
 });
 
 if (hasPgbouncer()) {
   t.test('killing writers behind a transaction pooler loses nothing', async (t) => {
     const one = openEvidence(t, await cluster.database());
     const pooler = await startPgbouncer(cluster.server, ['halo_serving']);
-    t.teardown(() => pooler.stop());
-    await killInTurn(t, one, 3, { url: pooler.urlOf(one.database.url), pooled: true });
+    await killInTurn(t, one, 3, pooler);
   });
 } else {
   reportMissing(t, 'pgbouncer');

@@ -52,13 +52,15 @@ t.test('a commit whose network goes silent loses the lock', async (t) => {
   t.teardown(() => proxy.stop());
   const cutOff = await View.replay(openStore(t, proxy.urlOf(url)), ['a']);
   const view = await View.replay(openStore(t, url), ['a']);
+  let isLocked = false;
   const lost = codeOf(() =>
     cutOff.commit({}, () => {
+      isLocked = true;
       proxy.goSilent();
       return { appends: [unkeyed('a', 'lost')] };
     }),
   );
-  await until('the partitioned client is connected', () => proxy.connections > 0);
+  await until('the partitioned client holds the lock', () => isLocked);
   const { ms, code } = await timed(() => view.append(unkeyed('a', 'mine')));
   t.equal(code, undefined);
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);

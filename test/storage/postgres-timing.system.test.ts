@@ -57,27 +57,23 @@ async function burst(one: EvidenceDatabase): Promise<{ first: number; last: numb
   return { first: median(times.slice(0, part)), last: median(times.slice(-part)) };
 }
 
-for (const held of [false, true]) {
-  const suffix = held ? ', even with an open snapshot' : '';
-  t.test(`deleted outbox rows do not slow drains${suffix}`, async (t) => {
-    const one = openEvidence(t, await cluster.database());
-    const reader = new pg.Client({ connectionString: one.database.url });
-    await reader.connect();
-    t.teardown(() => reader.end());
-    if (held) {
-      await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
-      await reader.query('SELECT count(*) FROM halo_audit');
-    }
-    for (let round = 0; round < 2; round += 1) {
-      const { first, last } = await burst(one);
-      const summary = `${first.toFixed(1)} ms at first, ${last.toFixed(1)} ms at last`;
-      t.comment(summary);
-      t.ok(last < SLOWER_MAX * first + NOISE_MS, summary);
-    }
-    const [left] = await one.database.sql(
-      `SELECT (SELECT count(*) FROM halo_audit) AS chained,
+// The snapshot keeps every deleted row in the table and its index, which is the worst case.
+t.test('deleted outbox rows do not slow drains, even with an open snapshot', async (t) => {
+  const one = openEvidence(t, await cluster.database());
+  const reader = new pg.Client({ connectionString: one.database.url });
+  await reader.connect();
+  t.teardown(() => reader.end());
+  await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
+  await reader.query('SELECT count(*) FROM halo_audit');
+  for (let round = 0; round < 2; round += 1) {
+    const { first, last } = await burst(one);
+    const summary = `${first.toFixed(1)} ms at first, ${last.toFixed(1)} ms at last`;
+    t.comment(summary);
+    t.ok(last < SLOWER_MAX * first + NOISE_MS, summary);
+  }
+  const [left] = await one.database.sql(
+    `SELECT (SELECT count(*) FROM halo_audit) AS chained,
          (SELECT count(*) FROM halo_evidence_outbox) AS waiting`,
-    );
-    t.same(left, { chained: String(2 * BURST + 1), waiting: '0' });
-  });
-}
+  );
+  t.same(left, { chained: String(2 * BURST + 1), waiting: '0' });
+});

@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { Counted, Store } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
-import { LIFE_MS, pass, storeTimeMs, View } from './view.js';
+import { contend, LIFE_MS, outlive, storeTimeMs, View } from './view.js';
 
 const forever = null;
 
@@ -81,7 +81,7 @@ function registerCounts(backend: ContractBackend): void {
     const first = await countOne(store, 'k', LIFE_MS);
     const second = await countOne(store, 'k', LIFE_MS * 50);
     t.same(second, { value: 2, expiresAtMs: first.expiresAtMs });
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     const restarted = await countOne(store, 'k', LIFE_MS * 50);
     t.equal(restarted.value, 1);
     t.ok(restarted.expiresAtMs! >= first.expiresAtMs! + LIFE_MS * 49);
@@ -102,17 +102,15 @@ function registerCounts(backend: ContractBackend): void {
 function registerConcurrentCounts(backend: ContractBackend): void {
   const { name } = backend;
 
-  t.test(`${name}: 20 concurrent counts each get a distinct value`, async (t) => {
+  t.test(`${name}: concurrent counts each get a distinct value`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
     const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
-    const all = await Promise.all(
-      Array.from({ length: 20 }, (_, i) => {
-        const order = i % 3 === 0 ? keys : keys.toReversed();
-        return stores[i % 2]!.count(order.map((key) => ({ key, delta: 1, ttlMs: 60_000 })));
-      }),
-    );
+    const all = await contend(20, (i) => {
+      const order = i % 3 === 0 ? keys : keys.toReversed();
+      return stores[i % 2]!.count(order.map((key) => ({ key, delta: 1, ttlMs: 60_000 })));
+    });
     const expected = Array.from({ length: 20 }, (_, i) => i + 1);
     for (const key of keys) {
       const values = all.map((counted) => counted.get(key)!.value).sort((a, b) => a - b);

@@ -14,7 +14,7 @@ import { ChainVerifier } from '../../../src/verify/chain-verifier.js';
 import { happened } from '../../fixtures/audit/contract-evidence.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend, ContractStore } from '../contract.js';
-import { codeOf, unkeyed, View } from './view.js';
+import { codeOf, contend, unkeyed, View } from './view.js';
 
 const PAGE = 7;
 const RACING_ROUNDS = 20;
@@ -187,7 +187,7 @@ function registerUnits(backend: ContractBackend): void {
     const { store, another } = await open(t, backend);
     const stores = [store, await another()];
     const units = Array.from({ length: 24 }, (_, unit) => ['x', 'y', 'z'].map((n) => unit + n));
-    await Promise.all(units.map((unit, n) => record(stores[n % 2]!, ...unit)));
+    await contend(units.length, (n) => record(stores[n % 2]!, ...units[n]!));
     await settle(store);
     const found = names(await chain(store));
     t.equal(found.length, units.length * 3);

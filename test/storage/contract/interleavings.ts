@@ -9,7 +9,7 @@ import {
   type StoredRecord,
 } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
-import { body, keyed, unkeyed, View } from './view.js';
+import { body, contend, keyed, unkeyed, View } from './view.js';
 
 const ROUNDS = 4;
 const STEPS_PER_ACTOR = 40;
@@ -110,7 +110,7 @@ export function registerInterleavings(backend: ContractBackend): void {
       i % 4 === 0 ? rows.toReversed() : rows.slice(i % 3),
     );
     // None of the rows exists yet.
-    await Promise.all(units.map((some, i) => add(stores[i % 2]!, some)));
+    await contend(units.length, (i) => add(stores[i % 2]!, units[i]!));
     const found = await opened.store.listDocuments('sum', '', 10);
     t.same(
       found.map(({ id, body: sum }) => [id, Number(sum)]),
@@ -127,18 +127,16 @@ export function registerInterleavings(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const other = await opened.another();
     const { position } = await View.replay(opened.store, STREAMS);
-    await Promise.all(
-      Array.from({ length: 30 }, (_, i) => {
-        const streams = i % 2 === 0 ? STREAMS : STREAMS.toReversed();
-        return (i % 3 === 0 ? other : opened.store).commit(
-          { streams, position, kv: i % 2 === 0 ? ['x', 'y'] : ['y', 'x'] },
-          () => ({
-            appends: streams.map((stream) => unkeyed(stream, i)),
-            kv: ['x', 'y'].map((key) => ({ op: 'put', key, value: body(i), expiresAtMs: null })),
-          }),
-        );
-      }),
-    );
+    await contend(30, (i) => {
+      const streams = i % 2 === 0 ? STREAMS : STREAMS.toReversed();
+      return (i % 3 === 0 ? other : opened.store).commit(
+        { streams, position, kv: i % 2 === 0 ? ['x', 'y'] : ['y', 'x'] },
+        () => ({
+          appends: streams.map((stream) => unkeyed(stream, i)),
+          kv: ['x', 'y'].map((key) => ({ op: 'put', key, value: body(i), expiresAtMs: null })),
+        }),
+      );
+    });
     const view = await View.replay(opened.store, STREAMS);
     for (const stream of STREAMS) t.equal(view.bodies(stream).length, 30);
   });

@@ -3,7 +3,7 @@ import t from 'tap';
 import type { Store } from '../../../src/storage/store.js';
 import { addValue, deleteValue, putValue, raiseValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
-import { BRIEF_MS, codeOf, LIFE_MS, pass, storeTimeMs, View } from './view.js';
+import { BRIEF_MS, codeOf, contend, LIFE_MS, outlive, pass, storeTimeMs, View } from './view.js';
 
 const forever = null;
 const CONCURRENT_CALLERS = 20;
@@ -59,10 +59,8 @@ function registerValues(backend: ContractBackend): void {
     const opened = await backend.open();
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
-    const codes = await Promise.all(
-      Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>
-        codeOf(() => addValue(stores[i % 2]!, 'k', String(i))),
-      ),
+    const codes = await contend(CONCURRENT_CALLERS, (i) =>
+      codeOf(() => addValue(stores[i % 2]!, 'k', String(i))),
     );
     t.equal(codes.filter((code) => code === 'write_refused').length, CONCURRENT_CALLERS - 1);
     t.equal(await read(opened.store, 'k'), String(codes.indexOf(undefined)));
@@ -85,7 +83,7 @@ function registerExpiry(backend: ContractBackend): void {
     t.equal(live?.value, '9');
     const expiresAtMs = live?.expiresAtMs ?? 0;
     t.ok(expiresAtMs >= beforeMs + LIFE_MS, 'on the storage clock');
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     t.equal((await store.kv.get(['get'])).size, 0);
     await raiseValue(store, 'raise', 1);
     t.equal(await read(store, 'raise'), '1', 'a raise starts over');
@@ -127,10 +125,8 @@ function registerRaise(backend: ContractBackend): void {
     t.equal(await read(store, 'n'), '1790000000000');
     await raiseValue(store, 'n', 999);
     t.equal(await read(store, 'n'), '1790000000000', 'compared numerically');
-    await Promise.all(
-      Array.from({ length: CONCURRENT_CALLERS }, (_, i) =>
-        raiseValue(i % 2 === 0 ? store : other, 'm', (i * 7) % CONCURRENT_CALLERS),
-      ),
+    await contend(CONCURRENT_CALLERS, (i) =>
+      raiseValue(i % 2 === 0 ? store : other, 'm', (i * 7) % CONCURRENT_CALLERS),
     );
     t.equal(await read(opened.store, 'm'), String(CONCURRENT_CALLERS - 1));
   });
@@ -146,7 +142,7 @@ function registerRaise(backend: ContractBackend): void {
     await raiseValue(store, 'ending', 5, LIFE_MS);
     await raiseValue(store, 'lengthened', 5, LIFE_MS);
     await raiseValue(store, 'lengthened', 1);
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     const values = await store.kv.get(['lasting', 'unchanged', 'ending', 'lengthened']);
     t.same([...values].map(([key, { value }]) => [key, value]).sort(), [
       ['lasting', '6'],

@@ -5,7 +5,7 @@ import { seededRandom } from '../../../src/runtime/random.js';
 import { STEP_DOWN_PREFIX } from '../../../src/storage/lease-table.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
-import { BRIEF_MS, body, codeOf, LIFE_MS, pass, unkeyed, View } from './view.js';
+import { BRIEF_MS, body, codeOf, LIFE_MS, outlive, pass, unkeyed, View } from './view.js';
 
 const LONG_MS = 60_000;
 const ATTEMPTS_MAX = 20;
@@ -96,7 +96,7 @@ function registerClaims(backend: ContractBackend): void {
     await putValue(opened.store, `${STEP_DOWN_PREFIX}l`, String(token), LIFE_MS);
     t.equal((await claim(leases, 'a')).stepDownToken, token);
     t.equal((await claim(leases, 'a', LONG_MS, 'm')).stepDownToken, null, 'of that lease only');
-    await pass(opened, LIFE_MS + 50);
+    await outlive(opened);
     t.equal((await claim(leases, 'a')).stepDownToken, null, 'until it expires');
   });
 }
@@ -116,7 +116,7 @@ function registerTakeovers(backend: ContractBackend): void {
     t.match(second, { granted: true, holder: 'b' });
     t.ok(second.token > first.token);
     t.match(await claim(leases, 'a'), { granted: false, holder: 'b', token: second.token });
-    await pass(opened, LIFE_MS + 50);
+    await outlive(opened);
     const third = await claim(leases, 'b');
     t.ok(third.granted && third.token > second.token, 'the same holder gets a new term');
   });
@@ -161,7 +161,7 @@ function registerFences(backend: ContractBackend): void {
     t.equal(await write({ ...fence, token: fence.token + 1 }, 2), 'fenced');
     t.equal(await write({ ...fence, holder: 'b' }, 3), 'fenced');
     t.equal(await write({ ...fence, lease: 'never claimed' }, 4), 'fenced');
-    await pass(opened, LIFE_MS + 50);
+    await outlive(opened);
     t.equal(await write(fence, 5), 'fenced', 'expired, though unclaimed');
     const next = await claim(leases, 'b');
     t.equal(await write(fence, 6), 'fenced');

@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { DocumentChange, Store } from '../../../src/storage/store.js';
 import type { ContractBackend } from '../contract.js';
-import { LIFE_MS, pass, storeTimeMs, View } from './view.js';
+import { contend, LIFE_MS, outlive, storeTimeMs, View } from './view.js';
 
 const forever = null;
 
@@ -92,7 +92,7 @@ function registerDocuments(backend: ContractBackend): void {
     await write(store, [put('k', 'b', '2', soonMs), put('k', 'd', '2')]);
     t.equal((await store.documents([{ kind: 'k', id: 'a' }]))[0]?.expiresAtMs, soonMs);
     t.equal((await store.listDocuments('k', '', 9)).length, 4);
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     t.same(
       (await store.listDocuments('k', '', 9)).map(({ id }) => id),
       ['c', 'd'],
@@ -120,15 +120,13 @@ function registerCounters(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
     const { position } = await View.replay(opened.store, []);
-    await Promise.all(
-      Array.from({ length: 20 }, (_, i) =>
-        stores[i % 2]!.commit({ streams: [], position }, () => ({
-          counters: [
-            { key: i % 3 === 0 ? 'x' : 'y', delta: 2, expiresAtMs: forever },
-            { key: i % 3 === 0 ? 'y' : 'x', delta: -1, expiresAtMs: forever },
-          ],
-        })),
-      ),
+    await contend(20, (i) =>
+      stores[i % 2]!.commit({ streams: [], position }, () => ({
+        counters: [
+          { key: i % 3 === 0 ? 'x' : 'y', delta: 2, expiresAtMs: forever },
+          { key: i % 3 === 0 ? 'y' : 'x', delta: -1, expiresAtMs: forever },
+        ],
+      })),
     );
     const counted = await opened.store.counters(['x', 'y', 'absent']);
     t.same([counted.get('x'), counted.get('y'), counted.get('absent') ?? 0], [1, 19, 0]);
@@ -146,7 +144,7 @@ function registerCounters(backend: ContractBackend): void {
     await add(5, soonMs);
     await add(1, forever);
     t.equal((await store.counters(['c'])).get('c'), 6);
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     t.equal((await store.counters(['c'])).get('c') ?? 0, 0);
     await add(2, forever);
     t.equal((await store.counters(['c'])).get('c'), 2);
@@ -190,12 +188,10 @@ function registerSightings(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const stores = [opened.store, await opened.another()];
     const ids = Array.from({ length: 50 }, (_, i) => `d${i}`);
-    await Promise.all(
-      Array.from({ length: 10 }, (_, round) => {
-        const order = round % 2 === 0 ? ids : ids.toReversed();
-        return stores[round % 2]!.recordLastSeen(new Map(order.map((id) => [id, 1_000 + round])));
-      }),
-    );
+    await contend(10, (round) => {
+      const order = round % 2 === 0 ? ids : ids.toReversed();
+      return stores[round % 2]!.recordLastSeen(new Map(order.map((id) => [id, 1_000 + round])));
+    });
     const seen = await opened.store.sightings(ids);
     t.ok(ids.every((id) => seen.get(id) === 1_009));
   });
@@ -229,7 +225,7 @@ function registerSweep(backend: ContractBackend): void {
       })),
     }));
     t.equal(await store.sweep(100), 0, 'nothing has expired yet');
-    await pass(opened, LIFE_MS + 100);
+    await outlive(opened);
     let swept = 0;
     for (let last = -1; last !== 0; swept += last) {
       last = await store.sweep(4);

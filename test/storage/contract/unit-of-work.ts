@@ -4,7 +4,7 @@ import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
 import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
-import { body, codeOf, keyed, unkeyed, View } from './view.js';
+import { body, codeOf, contend, keyed, unkeyed, View } from './view.js';
 
 const forever = null;
 
@@ -250,22 +250,18 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       documents: [{ op: 'put', ...document, body: '0', expiresAtMs: forever }],
     }));
     const { position } = first;
-    await Promise.all(
-      Array.from({ length: 20 }, (_, i) =>
-        stores[i % 2]!.commit({ streams: [], position, kv: ['n'] }, (locked) => {
-          const value = String(Number(locked.kv.get('n')?.value) + 1);
-          return { kv: [{ op: 'put', key: 'n', value, expiresAtMs: forever }] };
-        }),
-      ),
+    await contend(20, (i) =>
+      stores[i % 2]!.commit({ streams: [], position, kv: ['n'] }, (locked) => {
+        const value = String(Number(locked.kv.get('n')?.value) + 1);
+        return { kv: [{ op: 'put', key: 'n', value, expiresAtMs: forever }] };
+      }),
     );
     t.equal((await opened.store.kv.get(['n'])).get('n')?.value, '20');
-    await Promise.all(
-      Array.from({ length: 20 }, (_, i) =>
-        stores[i % 2]!.commit({ streams: [], position, documents: [document] }, (locked) => {
-          const body = String(Number(locked.documents.get(documentName(document))?.body) + 1);
-          return { documents: [{ op: 'put', ...document, body, expiresAtMs: forever }] };
-        }),
-      ),
+    await contend(20, (i) =>
+      stores[i % 2]!.commit({ streams: [], position, documents: [document] }, (locked) => {
+        const body = String(Number(locked.documents.get(documentName(document))?.body) + 1);
+        return { documents: [{ op: 'put', ...document, body, expiresAtMs: forever }] };
+      }),
     );
     const [found] = await opened.store.documents([document]);
     t.same([found?.body, found?.version], ['20', 21]);
@@ -276,19 +272,17 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const other = await opened.another();
     const { position } = await View.replay(opened.store, ['total']);
-    const totals = await Promise.all(
-      Array.from({ length: 20 }, async (_, i) => {
-        const committed = await (i % 2 === 0 ? opened.store : other).commit(
-          { streams: ['total'], position },
-          (locked) => {
-            const newest = locked.records.at(-1)?.body ?? body(0);
-            const total = (JSON.parse(newest) as [number, string, number])[2] + 1;
-            return { appends: [keyed('total', 'total', total)] };
-          },
-        );
-        return committed.records[0]!.body;
-      }),
-    );
+    const totals = await contend(20, async (i) => {
+      const committed = await (i % 2 === 0 ? opened.store : other).commit(
+        { streams: ['total'], position },
+        (locked) => {
+          const newest = locked.records.at(-1)?.body ?? body(0);
+          const total = (JSON.parse(newest) as [number, string, number])[2] + 1;
+          return { appends: [keyed('total', 'total', total)] };
+        },
+      );
+      return committed.records[0]!.body;
+    });
     const expected = Array.from({ length: 20 }, (_, i) => body(i + 1));
     t.same(totals.toSorted(), expected.toSorted());
     t.same((await View.replay(other, ['total'])).bodies('total'), [body(20)]);

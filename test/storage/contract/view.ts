@@ -11,12 +11,14 @@ import type {
 } from '../../../src/storage/store.js';
 import type { ContractStore } from '../contract.js';
 
-/** How long `pass` waits for the storage clock before it fails the test. */
+/** How far the storage clock may fall behind real time before `pass` fails the test. */
 export const WAIT_MAX_MS = 20_000;
 /** A TTL long enough for a test to see the row before it expires, even on a busy machine. */
-export const LIFE_MS = 2_000;
+export const LIFE_MS = 30_000;
 /** A TTL for rows that a test only needs to see expired. */
 export const BRIEF_MS = 200;
+/** The pooled connections of two PostgreSQL stores. Further callers would only wait for one. */
+const CALLERS = 6;
 
 /** One actor's view of some streams, with its position. */
 export class View {
@@ -114,11 +116,30 @@ export async function storeTimeMs(store: Store): Promise<number> {
 export async function pass(opened: ContractStore, ms: number): Promise<void> {
   if (opened.advance !== undefined) return opened.advance(ms);
   const untilMs = (await storeTimeMs(opened.store)) + ms;
-  const deadlineMs = Date.now() + WAIT_MAX_MS;
+  const deadlineMs = Date.now() + ms + WAIT_MAX_MS;
   while ((await storeTimeMs(opened.store)) < untilMs) {
     if (Date.now() > deadlineMs) throw new Error('the store’s clock stands still');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
+}
+
+/** Expires every row that was written with `LIFE_MS`. */
+export async function outlive(opened: ContractStore): Promise<void> {
+  const ms = LIFE_MS + 100;
+  await (opened.age?.(ms) ?? pass(opened, ms));
+}
+
+/**
+ * Makes `count` calls from `CALLERS` concurrent callers, and returns the results in order. If all
+ * started together, the last would time out in the queue on a busy machine.
+ */
+export async function contend<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  const caller = async (first: number): Promise<void> => {
+    for (let index = first; index < count; index += CALLERS) results[index] = await call(index);
+  };
+  await Promise.all(Array.from({ length: CALLERS }, (_, first) => caller(first)));
+  return results;
 }
 
 /** The error code that a call throws or rejects with, or undefined if it succeeds. */
