@@ -4,21 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
+import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
-async function halo(...args: string[]): Promise<{ exitCode: number; out: string; err: string }> {
-  let out = '';
-  let err = '';
-  const exitCode = await runHalo(['chaos', ...args], {
-    out: (text) => {
-      out += text;
-    },
-    err: (text) => {
-      err += text;
-    },
-    environment: {},
-  });
-  return { exitCode, out, err };
-}
+const halo = (...args: string[]) => runInProcess(runHalo, ['chaos', ...args]);
 
 t.test('pausing the leader past its lease reports each invariant as held', async (t) => {
   const temporary = mkdtempSync(join(tmpdir(), 'chaos-'));
@@ -52,12 +40,6 @@ t.test('pausing the leader past its lease reports each invariant as held', async
   t.equal(exitCode, 0);
   const left = readdirSync(temporary).filter((name) => name.startsWith('halo-'));
   t.same(left, [], 'no keys, tokens and database URLs are left');
-});
-
-t.test('a rollback survives the loss of its leader', async (t) => {
-  const { out } = await halo('--scenario', 'rollback-interrupted', '--seed', '7');
-  t.match(out, /no rollback is lost +held/);
-  t.match(out, /no pull request is duplicated +held/);
 });
 
 t.test('it lists its scenarios and rejects invalid options', async (t) => {

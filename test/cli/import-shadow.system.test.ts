@@ -9,6 +9,10 @@ import { type RanInProcess, runInProcess, urlFileOf } from '../fixtures/programs
 import { installShadow, sendJob, shadowBudgetOf } from '../fixtures/programs/shadow-workers.js';
 import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 import { unlistedNames } from '../fixtures/stored-names.js';
+import { avoidMidnight } from './fixtures/midnight.js';
+
+// The worker's budget is per calendar period.
+await avoidMidnight();
 
 t.test('pairs, comparison and budget are the same in a database', async (t) => {
   const databases = await openDatabases();

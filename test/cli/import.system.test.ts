@@ -13,7 +13,10 @@ import {
 import { runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
 import { unlistedNames } from '../fixtures/stored-names.js';
 import { fullOptions, readEverything, seedEverything } from './fixtures/full-installation.js';
+import { avoidMidnight } from './fixtures/midnight.js';
 
+// Reports cover a range of days that ends today.
+await avoidMidnight();
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
 

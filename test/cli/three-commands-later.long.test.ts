@@ -13,7 +13,10 @@ import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
+import { avoidMidnight } from './fixtures/midnight.js';
 
+// The starter budget is daily.
+await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic'], '--domain', 'halo.example.com');
 // The test has no such domain, so everything uses its listen address.
 setup.edit('halos/server.env', (text) => text.replace('HALO_PUBLIC_URL', '# HALO_PUBLIC_URL'));

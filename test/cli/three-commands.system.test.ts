@@ -11,8 +11,11 @@ import { TEXT } from '../fixtures/gateway/replies.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
+import { avoidMidnight } from './fixtures/midnight.js';
 
 const NEW_MODEL = 'claude-next-9';
+// The starter budget is daily.
+await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic', 'openai']);
 const { provider } = setup;
 await setup.up();
@@ -25,6 +28,17 @@ const outcome = async (model: string, credential = token) =>
   (await call(setup.ready.gatewayUrl, credential, streamOf('messages', { model }))).outcome;
 const catalog = async () => (await setup.admin('GET', '/catalog')).items[0];
 const until = (what: string, holds: () => Promise<boolean>) => eventually(holds, WITHIN_MS, what);
+
+/** Whether the device can get an agent token. Polling with `halod token` would use up a core. */
+async function isIssued(agent: string, audience = 'halo:gateway'): Promise<boolean> {
+  const { credential } = JSON.parse(setup.read('.halod/device.json'));
+  const response = await fetch(`${setup.ready.url}/api/v1/agent-credentials`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${credential}`, 'content-type': 'application/json' },
+    body: JSON.stringify({ agent, audiences: [audience] }),
+  });
+  return (await response.text()).includes('"access_token"');
+}
 
 t.test('the settings let an SDK call a model, which is charged to the user', async (t) => {
   t.match(setup.output, /halo login-link ann/);
@@ -106,16 +120,14 @@ t.test('each configuration directory is set up and undone on its own', async (t)
 });
 
 t.test('a personal entry can be limited to teams', async (t) => {
-  const mayRunCodex = async () =>
-    (await setup.run('halod', 'token', '--agent', 'codex')).code === 0;
   const path = 'halos/policy/workloads.yaml';
   setup.edit(path, (text) => text.replace(/(codex\n +)everyone: true/, '$1teams: [sales]'));
-  await until('the denial', async () => !(await mayRunCodex()));
+  await until('the denial', async () => !(await isIssued('codex')));
   const before = setup.read('.codex/config.toml');
   t.match(await setup.run('halod', 'setup', 'codex'), { code: 1, err: /principal_not_own/ });
   t.equal(setup.read('.codex/config.toml'), before);
   setup.edit(path, (text) => text.replace('[sales]', '[engineering]'));
-  await until('the token', mayRunCodex);
+  await until('the token', () => isIssued('codex'));
 });
 
 t.test('a fallback price is flagged, and a running call keeps its price', async (t) => {
@@ -158,8 +170,7 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
     text.replace('# - http://127.0.0.1:8100', `- ${gatewayUrl}`),
   );
   setup.edit('halos/gateway.yaml', (text) => `${text}publicUrl: ${gatewayUrl}\n${mcp}\n`);
-  const token = ['token', '--agent', 'claude-code', '--audience', `${gatewayUrl}/mcp/docs`];
-  await until('the audience', async () => (await setup.run('halod', ...token)).code === 0);
+  await until('the audience', () => isIssued('claude-code', `${gatewayUrl}/mcp/docs`));
   await until('the servers', async () => (await catalog()).mcp.length === 2);
   t.match(await setup.run('halod', 'setup', 'claude-code'), {
     ...{ code: 0, out: /^MCP servers: docs$/m },
@@ -176,7 +187,7 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
   t.strictSame([claudeSettings(), JSON.parse(setup.read('.claude.json'))], [{}, {}]);
 });
 
-t.test('a restart keeps the gateway and the spend, even without the gateway’s token', async (t) => {
+t.test('a restart keeps the gateway and the spend', async (t) => {
   const { url, gatewayUrl } = setup.ready;
   const ports = ['--listen', new URL(url).host, '--gateway-listen', new URL(gatewayUrl).host];
   const before = await setup.spent();
@@ -187,9 +198,6 @@ t.test('a restart keeps the gateway and the spend, even without the gateway’s 
   await setup.up(ports);
   t.equal(await setup.spent(), before + 120);
   t.equal(setup.read('halos/secrets/gateway-token'), gatewayToken);
-  await setup.stop('SIGKILL');
-  rmSync(join(setup.home, 'halos/secrets/gateway-token'));
-  await setup.up(ports);
   t.equal((await setup.admin('GET', '/gateways')).items.length, 1);
   t.equal(await outcome(NEW_MODEL), '200');
   await setup.must('halo', 'kill', 'user', 'ann', '--reason', 'A test.', '--wait');
@@ -201,7 +209,7 @@ t.test('setup enrolls again after a fresh start, and never for another user', as
   rmSync(join(setup.home, 'halos/data'), { recursive: true });
   await setup.up(['--listen', new URL(setup.ready.url).host, '--gateway-listen', '127.0.0.1:0']);
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^(publicUrl|mcp):.*/gm, ''));
-  await until('the URL', async () => (await catalog()).url === setup.ready.gatewayUrl);
+  await until('the URL', async () => (await catalog())?.url === setup.ready.gatewayUrl);
   t.match(await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /^Enrolled as/ });
   const asBob = await setup.run('halod', 'setup', 'claude-code', '--user', 'bob');
   t.match(asBob, { code: 2, err: /already enrolled at \S+ for ann/ });

@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { avoidMidnight } from '../cli/fixtures/midnight.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import {
   eventually,
@@ -105,6 +106,9 @@ async function startModel(t: Test) {
   };
   return { url: `http://127.0.0.1:${port}/`, calls, answer, away };
 }
+
+// The page's budgets are monthly in this zone.
+await avoidMidnight('Europe/Berlin');
 
 t.test('the documented gateway stays correct during a control plane outage', async (t) => {
   const lines = PROGRAM.trimEnd().split('\n').length;

@@ -54,7 +54,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   t.equal(stream.request.headers.authorization, 'Bearer halo_gateway_x');
   t.equal(out, '', 'not serving before the first list');
   stream.send(snapshot(1, ['evil']));
-  await until(() => out !== '', 10_000);
+  await until(() => out !== '', READY_WITHIN_MS);
   const send = async (agent: string) => {
     const response = await fetch(`http://127.0.0.1:${out.trim()}/`, {
       headers: { 'x-agent': agent },
@@ -70,6 +70,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   stream.socket.terminate();
   await until(() => server.rejectedUpgrades > 0);
   t.equal(await send('good'), '403 killed: r', 'the last list stays active');
+  await until(() => err.includes('disconnected '));
   t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
   const exited = once(gateway, 'exit');
   gateway.kill('SIGTERM');
@@ -114,5 +115,5 @@ t.test('the documented commands create a token, kill an agent and see it denied'
   const [id = ''] = /gw_[0-9a-f-]{36}/.exec(stdout) ?? [];
   const rotation = rotating.replace(/gw_[0-9a-f-]{36}/, id).replace('5m', '1s');
   await run('sh', ['-ec', rotation], { cwd: folder, env });
-  await until(() => /\nrefused [\s\S]*\nconnected /.test(err), 10_000);
+  await until(() => /\nrefused [\s\S]*\nconnected /.test(err), READY_WITHIN_MS);
 });

@@ -16,6 +16,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { until } from '../fixtures/replicas/toy-actor.js';
+import { runAcrossReload } from './token-reload.js';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -110,9 +111,12 @@ t.test(
     const ran = await run('sh', ['-ec', calling], { cwd, env: { ...env, HALO_URL: url } });
     t.equal(normalized(ran.stdout), normalized(printed[1] ?? ''));
     const ref = ran.stdout.match(/\bev_\S+/g)?.at(-1) ?? '';
-    const settling = ['-ec', approving.replace(/REF=\S+/, `REF=${ref}`)];
-    const approved = await run('sh', settling, { cwd, env: { ...env, HALO_URL: url } });
-    t.equal(normalized(approved.stdout), normalized(printed[2] ?? ''));
+    const approved = await runAcrossReload(
+      approving.replace(/REF=\S+/, `REF=${ref}`),
+      { cwd, env: { ...env, HALO_URL: url } },
+      () => server.said,
+    );
+    t.equal(normalized(approved), normalized(printed[2] ?? ''));
     const proved = await run('sh', ['-ec', proving], { cwd, env: { ...env, HALO_URL: url } });
     t.match(proved.stdout, /decision\.made[\s\S]*verified\nrecords +\d+[\s\S]*\npinned +yes\n$/);
     t.equal(await stop(server), 0);

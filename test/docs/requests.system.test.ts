@@ -1,19 +1,17 @@
 /** Runs the commands of docs/identity/access-requests.md and the accompanying policy. */
-import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
+import { runAcrossReload } from './token-reload.js';
 
 keepAlive(t);
 
 const DOCS = fileURLToPath(new URL('../../../docs/', import.meta.url));
 const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
-const run = promisify(execFile);
 
 function blocksOf(page: string, language: string): string[] {
   const text = readFileSync(join(DOCS, page), 'utf8');
@@ -40,7 +38,7 @@ t.test('the documented commands grant a role and revoke it', async (t) => {
   writeFileSync(join(directory, 'npx'), npx, { mode: 0o755 });
   const env = { HALO_URL: server.url, PATH: `${directory}:${process.env['PATH']}` };
   const commands = blocksOf('identity/access-requests.md', 'sh').join('');
-  const { stdout } = await run('sh', ['-ec', commands], { cwd: directory, env });
+  const stdout = await runAcrossReload(commands, { cwd: directory, env }, () => server.output);
   for (const line of [
     /^req_\S+ +pending +ann +role approver +2h +.{16} +.{16} +On call tonight\.$/m,
     /^approved +\d{4}-\d\d-\d\d \d\d:\d\d UTC by boss: Confirmed\.$/m,

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { NOT_TAKEN } from '../../src/actors/spending/shadow-budget/contract.js';
+import { avoidMidnight } from '../cli/fixtures/midnight.js';
 import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 
@@ -20,6 +21,9 @@ function block(text: string): string {
   if (found.length !== 1) throw new Error(`${found.length} blocks have ${text}`);
   return found[0]!.replaceAll('npx halo-shadow', `${process.execPath} ${PROGRAM}`);
 }
+
+// The worker's budget is per calendar period.
+await avoidMidnight();
 
 t.test('the documented commands lead from an empty folder to a comparison', async (t) => {
   const provider = await openProvider(t, { 'gpt-4o-mini': completing('A lock.', [12, 3]) });

@@ -13,6 +13,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { avoidMidnight } from '../cli/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
@@ -26,6 +27,8 @@ const PAGE = readFileSync('docs/getting-started/tutorial.md', 'utf8');
 const PUBLIC_URL = 'https://halo.example.com';
 const WORDS_MAX = 1000;
 
+// The page's budgets and spend reports are per calendar period.
+await avoidMidnight();
 const root = realpathSync(mkdtempSync(join(tmpdir(), 'halos-tutorial-')));
 const [bin, server, laptop] = [join(root, 'bin'), join(root, 'server'), join(root, 'laptop')];
 const setup = join(server, 'halos');

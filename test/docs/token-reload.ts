@@ -1,0 +1,32 @@
+/** Runs documented commands that add an admin token and sleep until the server has loaded it. */
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { eventually } from '../fixtures/programs/halo-server.js';
+
+const WITHIN_MS = 60_000;
+
+/** Returns the output. The script's `sleep` lasts until the server accepts `.halos/boss-token`. */
+export async function runAcrossReload(
+  script: string,
+  options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
+  serverLog: () => string,
+): Promise<string> {
+  const waiting = script.replace(/&& sleep \d+$/m, '&& read -r loaded');
+  if (waiting === script) throw new Error('The commands do not wait for the token.');
+  const running = promisify(execFile)('sh', ['-ec', waiting], options);
+  const isAccepted = async (): Promise<boolean> => {
+    // Earlier requests would count as failed authentication.
+    if (!serverLog().includes('Tokens reloaded.')) return false;
+    const line = readFileSync(join(options.cwd, '.halos/boss-token'), 'utf8');
+    const headers = { authorization: `Bearer ${line.trim().replace('boss:', '')}` };
+    const response = await fetch(`${options.env['HALO_URL']}/api/v1/me`, { headers });
+    await response.text();
+    return response.ok;
+  };
+  const resuming = eventually(isAccepted, WITHIN_MS, 'the new token').finally(() =>
+    running.child.stdin?.end('\n'),
+  );
+  return (await Promise.all([running, resuming]))[0].stdout;
+}
