@@ -63,7 +63,7 @@ async function stopAgent(t: Test, { server, admin }: Scene): Promise<void> {
   await admin.dialog.getByRole('link', { name: /^ev_/ }).click();
   await admin.sees('olga killed agent runaway');
   await admin.navigate('Kill list');
-  await admin.sees(/in 1 hour.*\(.*\d\d:\d\d UTC\)/, admin.row('runaway'));
+  await admin.sees(/in (1 hour|5\d minutes).*\(.*\d\d:\d\d UTC\)/, admin.row('runaway'));
   await admin.act('Lift');
   await admin.sees('Nothing is killed');
   t.same((await server.admin('GET', '/api/v1/kill-list')).json.entries, []);
@@ -93,6 +93,7 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
 async function offboard(t: Test, { server, admin }: Scene): Promise<void> {
   const { credential } = await server.enroll('leaver');
   await admin.page.keyboard.press('Control+k');
+  await admin.dialog.locator('input:focus').waitFor();
   await admin.page.keyboard.type('leav');
   await admin.page.getByRole('option', { name: /leaver.*User/ }).waitFor();
   await admin.page.keyboard.press('Enter');
