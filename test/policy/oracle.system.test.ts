@@ -24,6 +24,7 @@ import { type Entity, RandomSchema } from './fixtures/random-schema.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const WORLDS = Number(process.env['WORLDS'] ?? 10);
+const EXTRA_WORLDS_MAX = 50;
 const QUESTIONS = 100;
 const HOUR_MS = 3_600_000;
 t.comment(`seed ${SEED}`);
@@ -183,7 +184,9 @@ t.test('Halos decides like an engine that is given every entity', async (t) => {
   const replicas = await openDecidingReplicas(t);
   const kinds = new Map<string, number>();
   let apart = 0;
-  for (let count = 0; count < WORLDS; count += 1) {
+  // With a rare seed, the first worlds lack a case that the end of this test requires.
+  const lacksCases = (): boolean => kinds.size < 4 || apart === 0;
+  for (let count = 0; count < (lacksCases() ? WORLDS + EXTRA_WORLDS_MAX : WORLDS); count += 1) {
     const world = randomWorld(dice);
     await replicas.swap(world.files);
     replicas.clock.advance(dice.whole(0, 24) * HOUR_MS);
