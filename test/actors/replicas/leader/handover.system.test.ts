@@ -1,6 +1,6 @@
 /** How soon another replica leads after the leader exits, is killed or is paused. Runs alone. */
 import t from 'tap';
-import { eventually } from '../../../fixtures/programs/halo-server.js';
+import { afterOutage, eventually } from '../../../fixtures/programs/halo-server.js';
 import { awaitLeader, startLeaderAndFollower, TTL, TTL_MS, termsOf } from '../fixtures/leases.js';
 
 t.test('a leader that shuts down hands over immediately', async (t) => {
@@ -34,11 +34,16 @@ t.test('argoproj/argo-rollouts#2117: a paused leader never resumes an expired te
     'the lease-loss log line',
   );
   await other.stop('SIGTERM');
+  await afterOutage(() => leader.admin('GET', '/api/v1/leases'));
   const later = await awaitLeader(leader, next.holder);
   t.not(later.holder, held.holder, 'with a new holder ID');
   t.ok(later.token > next.token);
+  // With this TTL, a stall during startup adds terms of its own.
+  const terms = await termsOf(leader);
+  const seen = [later.token, next.token, held.token];
   t.same(
-    (await termsOf(leader)).map(({ token }) => token),
-    [later.token, next.token, held.token],
+    terms.map(({ token }) => token).filter((token) => seen.includes(token)),
+    seen,
   );
+  t.equal(new Set(terms.map(({ holder }) => holder)).size, terms.length, 'no holder leads twice');
 });

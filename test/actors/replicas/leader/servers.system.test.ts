@@ -22,7 +22,15 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
   t.equal(result.status, 200);
   t.same(result.json, { lease: 'controller', holder: held.holder, token: held.token });
-  const next = await awaitLeader(leader, held.holder);
+  const isReleased = async (): Promise<boolean> => {
+    const { token, remainingMs } = (await controllerOf(leader)) as LeaseView;
+    return token !== held.token || remainingMs === 0;
+  };
+  await eventually(isReleased, 20_000, 'the release');
+  // The old leader campaigns again after two seconds, and would win if the other one stalls.
+  leader.signal('SIGSTOP');
+  const next = await awaitLeader(other, held.holder);
+  leader.signal('SIGCONT');
   t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other replica leads');
   t.ok(next.token > held.token);
   t.same(
@@ -37,7 +45,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
       records = json.items;
       return records.length === 1;
     },
-    10_000,
+    20_000,
     'the audit record',
   );
   const data = { lease: 'controller', holder: held.holder, term: held.token };

@@ -56,12 +56,23 @@ async function usedOf(budget: string, subject: string): Promise<number> {
   return (await postOk(1, `budgets/${budget}/check`, { subject })).used;
 }
 
-/** Waits until `count` transactions that write documents are blocked on this wait event. */
-function waiting(count: number, what: 'Lock' | 'SyncRep'): Promise<number> {
-  const query = `SELECT pid FROM pg_stat_activity JOIN pg_locks USING (pid)
-    WHERE '${what}' IN (wait_event_type, wait_event)
-    AND relation = 'halo_documents'::regclass AND mode = 'RowExclusiveLock'`;
-  return eventually(async () => (await database.sql(query)).length >= count, WITHIN_MS, what);
+const WRITERS = `pg_stat_activity JOIN pg_locks USING (pid)
+  WHERE relation = 'halo_documents'::regclass AND mode = 'RowExclusiveLock'`;
+
+/** Waits until `count` transactions that write documents are blocked on a lock. */
+function waiting(count: number): Promise<number> {
+  const query = `SELECT pid FROM ${WRITERS} AND wait_event_type = 'Lock'`;
+  return eventually(async () => (await database.sql(query)).length >= count, WITHIN_MS, 'a lock');
+}
+
+/**
+ * Waits until a batch's commit waits for a standby. A replica's status is a document too, but only
+ * a batch blocks other writers.
+ */
+function batchAwaitsStandby(): Promise<number> {
+  const query = `SELECT pid FROM ${WRITERS} AND wait_event = 'SyncRep'
+    AND pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity)`;
+  return eventually(async () => (await database.sql(query)).length > 0, WITHIN_MS, 'a commit');
 }
 
 /** Holds a lock until the replicas wait for it, so that they race regardless of scheduling. */
@@ -69,7 +80,7 @@ async function concurrently<Answer>(count: number, send: (number: number) => Pro
   const release = await holdLocks(t, database.ownerUrl, 'LOCK halo_documents IN SHARE MODE');
   const [responses] = await Promise.all([
     Promise.all(Array.from({ length: count }, (_, number) => send(number))),
-    waiting(Math.min(count, servers.length), 'Lock').finally(release),
+    waiting(Math.min(count, servers.length)).finally(release),
   ]);
   return responses;
 }
@@ -100,7 +111,7 @@ t.test('rows are locked in a fixed order, regardless of item order', async (t) =
     WHERE kind = 'budget-use/${budget}' AND id = 'order' FOR UPDATE SKIP LOCKED`;
   const release = await holdLocks(t, database.url, lock('spend'));
   const made = hold(1, 'order', 'ten', 'spend');
-  await waiting(1, 'Lock');
+  await waiting(1);
   t.equal((await database.sql(lock('ten'))).length, 1, 'a waiter locks no later row');
   await release();
   t.match(await made, { allowed: true });
@@ -162,7 +173,7 @@ t.test('usage stays exact across a database crash, and outages grant nothing', a
   // The checkpointer publishes that setting to the backends before it runs a checkpoint.
   await database.sql('CHECKPOINT');
   const rest = report(100, 100);
-  await waiting(1, 'SyncRep');
+  await batchAwaitsStandby();
   await database.sql('ALTER SYSTEM RESET synchronous_standby_names');
   await cluster.server.kill();
   const duringOutage = [
