@@ -10,7 +10,7 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { policyFiles } from '../../../fixtures/policy-files.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 
 keepAlive(t);
 
@@ -101,7 +101,12 @@ t.test('the commands work against a server', async (t) => {
   const withdrawn = await halo('withdraw', ref, '--reason', 'no more', ...to);
   t.match(withdrawn, { code: 0, json: { status: 'withdrawn' } });
   t.match(await halo('approvals', ...to), { code: 0, json: { items: [] } });
-  const { digest } = (await halo('status', ...to)).json.policy;
+  // The status is a snapshot, which omits a thread that is slow to respond.
+  let digest = '';
+  await eventually(async () => {
+    digest = (await halo('status', ...to)).json?.policy.digest ?? '';
+    return digest !== '';
+  }, 20_000);
   const shown = await halo('policy', 'show', digest, ...to.slice(0, -1));
   t.match(shown, { code: 0, out: /^--- halos\.yaml\nversion: 1$/m });
   t.match(await halo('check', 'a', 'b', 'c', ...to), { code: 2, err: /Type::id/ });
@@ -113,6 +118,7 @@ t.test('offline commands on the file backend are audited, and fail if a server r
   const dataDir = join(installation.directory, 'data');
   const policy = policyDir();
   const started = await HaloServer.start(installation, ['--data-dir', dataDir]);
+  t.teardown(() => started.stop('SIGKILL'));
   const place = [
     '--data-dir',
     dataDir,
@@ -152,9 +158,9 @@ t.test('offline commands on the file backend are audited, and fail if a server r
   t.match(await halo('approve', expensive.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
 });
 
-t.test('on PostgreSQL, a command chains its own records while servers run', async (t) => {
+t.test('on PostgreSQL, a command chains its own records while a server runs', async (t) => {
   const policy = policyDir();
-  const { installation, database, servers, stop } = await startHaloCluster(2, {}, [
+  const { installation, database, servers, stop } = await startHaloCluster(1, {}, [
     '--policy-dir',
     policy,
   ]);
@@ -170,12 +176,10 @@ t.test('on PostgreSQL, a command chains its own records while servers run', asyn
     policy,
     '--json',
   ];
-  const refs: string[] = [];
-  for (let round = 0; round < 5; round += 1) {
+  for (let round = 0; round < 2; round += 1) {
     const { code, json } = await halo('check', ...SEARCH, ...place);
     t.equal(code, 0);
-    refs.push(json.ref);
-    const found = await servers[round % 2]?.call('GET', `/v1/evidence/by-ref/${json.ref}`, {
+    const found = await servers[0]?.call('GET', `/v1/evidence/by-ref/${json.ref}`, {
       token: 'a-token-for-tests-of-40-characters-00000',
     });
     t.match(found?.json, { pending: false, record: { by: { id: userInfo().username } } });

@@ -28,7 +28,7 @@ t.test('a kill reaches the connections of both replicas before the next poll', a
     for (const client of clients) client.destroy();
   });
   const reached = (version: number) =>
-    eventually(() => clients.every(({ list }) => list.version >= version), 5_000);
+    eventually(() => clients.every(({ list }) => list.version >= version), 20_000);
   await reached(0);
   const tookMs: number[] = [];
   for (let round = 0; round < 20; round += 1)

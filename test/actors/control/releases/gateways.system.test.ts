@@ -63,7 +63,7 @@ t.test('a model that fails for three users is rolled back, whatever the metrics'
   };
   for (const user of ['ann', 'bob']) await work(user);
   await eventually(async () => {
-    const { current, candidate } = (await get('try-b')).verdict.requests;
+    const { current, candidate } = (await get('try-b')).verdict?.requests ?? {};
     return current + candidate === 100;
   }, SOON_MS);
   t.equal((await get('try-b')).state, 'running');

@@ -54,11 +54,15 @@ t.test('one replica has high latency to the database', async (t) => {
       const client = opened!;
       const other = await StreamClient.open(near.url, { token });
       t.teardown(() => other.destroy());
-      await eventually(() => client.frames.length > 0, 20_000);
+      // The silence begins with the last confirmation of the list, which follows this moment.
+      const beforeMs = Date.now();
+      const version = await kill(near, 'last');
+      await eventually(() => client.list.version === version, 20_000);
       proxy.refuse();
       const tookMs = await eventually(() => client.closed !== undefined, 3 * SILENT_MAX_MS);
       t.equal(client.closed?.code, 1013);
-      t.ok(tookMs > 0.8 * SILENT_MAX_MS && tookMs < 1.8 * SILENT_MAX_MS, `after ${tookMs} ms`);
+      t.ok(Date.now() - beforeMs > 0.8 * SILENT_MAX_MS, 'not before the limit');
+      t.ok(tookMs < 1.8 * SILENT_MAX_MS, `after ${tookMs} ms`);
       t.equal(other.closed, undefined);
       await t.rejects(StreamClient.open(far.url, { token }), /503/);
       proxy.heal();
