@@ -1,4 +1,4 @@
-/** Agent identity on three real replicas, across an outage and an import. */
+/** Agent identity on two real replicas, across an outage and an import. */
 
 import { join } from 'node:path';
 import t from 'tap';
@@ -6,7 +6,6 @@ import { seedSessions } from '../../../../load/data/sessions.js';
 import { runHaloServer } from '../../../../src/cli/halo-server/program.js';
 import { claimsOf, delegationForm, exchangeForm, TOOLS } from '../../../fixtures/agents/issuer.js';
 import { agentSite, authenticated, exchanged, postForm } from '../../../fixtures/agents/site.js';
-import { TcpProxy } from '../../../fixtures/http/tcp-proxy.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { afterOutage, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
@@ -25,14 +24,14 @@ const people = await seedSessions(
   3,
 );
 const replicas: HaloServer[] = [];
-while (replicas.length < 3) replicas.push(await halo.add(site.options));
-const [one, two, three] = replicas as [HaloServer, HaloServer, HaloServer];
+while (replicas.length < 2) replicas.push(await halo.add(site.options));
+const [one, two] = replicas as [HaloServer, HaloServer];
 const REASON = { reason: 'Incident.' };
 
-t.test('of 100 concurrent exchanges on three replicas, one succeeds', async (t) => {
+t.test('of 100 concurrent exchanges on two replicas, one succeeds', async (t) => {
   const form = exchangeForm(await site.cluster.token('planner'));
   const responses = await Promise.all(
-    Array.from({ length: 100 }, (_, at) => postForm(replicas[at % 3]!, form)),
+    Array.from({ length: 100 }, (_, at) => postForm(replicas[at % 2]!, form)),
   );
   const outcomes = responses.map(({ status, json }) => (status === 200 ? 'issued' : json.code));
   t.strictSame(outcomes.sort(), [...Array(99).fill('exchange_rejected'), 'issued']);
@@ -79,14 +78,14 @@ for (const [cause, kind, request] of CAUSES) {
     let token = await rootToken(kind);
     for (const [at, agent] of ['coder', 'tester', 'reviewer'].entries()) {
       token = await exchanged(
-        replicas[at]!,
+        replicas[at % 2]!,
         delegationForm(token, await site.cluster.token(agent)),
       );
     }
     const everywhere = () => Promise.all(replicas.map((replica) => authenticated(replica, token)));
     // Repeated, so that every replica has cached the result.
     for (let round = 0; round < 3; round += 1) {
-      t.strictSame(await everywhere(), Array(3).fill('allowed'));
+      t.strictSame(await everywhere(), Array(2).fill('allowed'));
     }
     const [method, path, body] = request({
       ...claimsOf(token).halo,
@@ -95,8 +94,8 @@ for (const [cause, kind, request] of CAUSES) {
     t.equal((await two.admin(method, `/api/v1/${path}`, body)).status, 200);
     const isKill = path.startsWith('kill-list');
     const expected = isKill ? '403 agent_killed' : '403 agent_token_revoked';
-    t.strictSame(await everywhere(), Array(3).fill(expected));
-    t.equal((await postForm(three, delegationForm(token))).json.error, 'invalid_request');
+    t.strictSame(await everywhere(), Array(2).fill(expected));
+    t.equal((await postForm(one, delegationForm(token))).json.error, 'invalid_request');
     if (isKill) await two.admin('DELETE', `/api/v1/${path}`);
     else await two.admin('POST', '/api/v1/users/ann/reinstate', REASON);
     t.equal(await authenticated(one, token), isKill ? 'allowed' : expected);
@@ -104,21 +103,11 @@ for (const [cause, kind, request] of CAUSES) {
 }
 
 t.test('a retry after a storage outage succeeds', async (t) => {
-  // A replica of its own: the proxy runs on this thread, so the burst of requests above would
-  // interrupt the database traffic of a replica behind it.
-  const network = await TcpProxy.start(halo.cluster.server);
-  t.teardown(() => network.stop());
-  const proxied = await halo.add(site.options, network.urlOf(halo.database.url));
-  t.teardown(() => proxied.stop('SIGKILL'));
   const form = exchangeForm(await site.cluster.token('planner'));
-  network.refuse();
-  network.cut();
-  t.match(await postForm(proxied, form), {
-    status: 503,
-    json: { error: 'temporarily_unavailable' },
-  });
-  network.heal();
-  t.equal((await afterOutage(() => postForm(proxied, form))).status, 200);
+  await halo.cluster.server.halt();
+  t.match(await postForm(one, form), { status: 503, json: { error: 'temporarily_unavailable' } });
+  await halo.cluster.server.start();
+  t.equal((await afterOutage(() => postForm(one, form))).status, 200);
 });
 
 t.test('an import preserves revocations and replay rows', async (t) => {

@@ -186,7 +186,7 @@ t.test('policies see the verified chain, never one that the caller supplies', as
   t.equal(allowed.decision, 'allow');
   const fromFile = { ...sent, credential: `${credential}\n` };
   t.equal((await decide('coder', 'egress', fromFile)).decision, 'allow');
-  const { text } = await server.admin('GET', '/api/v1/audit?tail=1');
+  const { text } = await server.admin('GET', '/api/v1/audit?tail=1&kind=decision.made');
   t.match(text, /parent\\?":\\?"planner/);
   t.notMatch(text, credential.slice(-40));
   const context = { agent: { actor: 'coder', actors: [], depth: 1, scope: ['read'] } };

@@ -20,7 +20,8 @@ const site = await GatewaySite.start(t, { 'teams.yaml': 'teams: [{name: red, use
 const { server } = site;
 const serverUrls = [site.servers[1]!.url];
 const limits = { recheckMs: 100, sweepMs: 50 };
-const gateway = await site.gateway(t, { serverUrls, limits, config: { requireAgent: true } });
+const config = { requireAgent: true };
+const gateway = await site.gateway(t, { serverUrls, limits, config, isPatient: true });
 
 const create = async (user: string, more = {}, on = server) =>
   (await on.admin('POST', PATH, { user, name: 'report', ...more })).json;
@@ -56,7 +57,10 @@ t.test('a key calls models as its user, and nothing else', async (t) => {
   t.equal(await outcome(key), '200');
   await gateway.settled();
   t.equal((await site.spent('ann')).used, 400);
-  t.match(gateway.logs.at(-1), { user: 'ann', key: id });
+  t.match(
+    gateway.logs.find(({ user }) => user === 'ann'),
+    { key: id },
+  );
   const audience = `${GATEWAY_URL}/mcp/ops`;
   t.equal(await admitted(server, key, { audience }), 'audience_mismatch');
   t.equal(

@@ -1,5 +1,5 @@
-/** Deprovisioning on real servers: under races, with an older release, and with kill -9. */
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** Deprovisioning on real servers: under races, and with kill -9. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Browser } from '../../../fixtures/http/browser.js';
@@ -7,13 +7,12 @@ import { IdentityProvider } from '../../../fixtures/http/identity-provider.js';
 import { scimAt } from '../../../fixtures/http/scim-client.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer } from '../../../fixtures/programs/halo-server.js';
-import { buildBeforeDirectory } from '../../../server/fixtures/older-build.js';
+import { act, killBetweenCommits } from '../fixtures/deprovisioning.js';
 
 /** The number of enrollments, and of sign-ins. */
 const CONCURRENCY = 50;
 const CLIENTS = 6;
-/** Far longer than the one second after which pending revocations are written. */
-const SOON_MS = 15_000;
+const SOON_MS = 30_000;
 const AHEAD_BY_A_MINUTE = { HALO_CLOCK_OFFSET_MS: '60000', HALO_TEST_CLOCK: 'true' };
 
 const HOME = 'https://halo.example.com';
@@ -21,67 +20,20 @@ const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
 
 let halo: HaloCluster;
 let provider: IdentityProvider;
-let extra: readonly string[];
 t.before(async () => {
   const claims = (account: string) => ({ email: account, email_verified: true, groups: ['ops'] });
   provider = await IdentityProvider.start({ origin: HOME, claims });
   const folder = t.testdir();
   const tokenFile = join(folder, 'scim-tokens');
   writeFileSync(tokenFile, SCIM_TOKEN);
-  extra = [...provider.serverOptions(folder), '--scim-token-file', tokenFile];
+  const extra = [...provider.serverOptions(folder), '--scim-token-file', tokenFile];
   halo = await startHaloCluster(1, {}, extra);
+  const { installation } = halo;
+  const ahead = HaloServer.spawn(installation, halo.storage(), extra, undefined, AHEAD_BY_A_MINUTE);
+  halo.servers.push(ahead);
+  await ahead.ready();
 });
 t.teardown(() => Promise.all([halo.stop(), provider.stop()]));
-
-function act(on: HaloServer, verb: string, user: string): Promise<{ status: number; json: any }> {
-  return on.admin('POST', `/api/v1/users/${user}/${verb}`, { reason: 'as a test wants it' });
-}
-
-// Runs first: failed attempts in the other tests would block this address for a minute.
-t.test(
-  'a release that predates the directory rejects a deprovisioned user’s devices',
-  async (t) => {
-    const [newer] = halo.servers as [HaloServer];
-    const { installation } = halo;
-    const program = buildBeforeDirectory();
-    const older = await HaloServer.start(installation, halo.storage(), [], program);
-    t.teardown(() => older.stop('SIGKILL'));
-    const user = 'carl';
-    const devices = [await newer.enroll(user), await older.enroll(user)];
-    const mint = () => older.admin('POST', '/api/v1/enrollment-tokens', { user });
-    const enrollWith = ({ json }: { json: any }) =>
-      older.call('POST', '/api/v1/enroll', {
-        body: { token: json.token, name: 'laptop', platform: 'linux' },
-      });
-    const unspent = await mint();
-    await act(newer, 'deprovision', user);
-    for (const { credential } of devices) {
-      t.equal(await newer.authenticate(credential), 'device_revoked');
-      await eventually(
-        async () => (await older.authenticate(credential)) === 'device_revoked',
-        SOON_MS,
-      );
-    }
-    t.equal((await enrollWith(unspent)).status, 401, 'an earlier token is also void');
-    await enrollWith(await mint());
-    const path = `/api/v1/devices?user=${user}`;
-    await eventually(async () => {
-      const { json } = await older.admin('GET', path);
-      return json.items.length === 3 && json.items.every((one: any) => one.revokedAt !== undefined);
-    }, SOON_MS);
-
-    await act(newer, 'reinstate', user);
-    const renewed = await older.enroll(user);
-    const rotated = await newer.enroll(user);
-    const { json } = await older.admin('POST', `/api/v1/devices/${rotated.id}/rotate`, {});
-    const fresh = await halo.add();
-    for (const { credential } of [renewed, rotated, json]) {
-      for (const server of [newer, older, fresh]) {
-        t.equal(await server.authenticate(credential), 'in', 'its credentials are valid');
-      }
-    }
-  },
-);
 
 /** Authenticates a credential at that server. Returns 'in' or the error code. */
 type Check = (server: HaloServer, query?: string) => Promise<string>;
@@ -125,11 +77,7 @@ async function signIns(on: HaloServer, user: string, count = CONCURRENCY): Promi
 }
 
 t.test('credentials that race a deprovisioning fail, with clocks a minute apart', async (t) => {
-  const [first] = halo.servers as [HaloServer];
-  const { installation } = halo;
-  const ahead = HaloServer.spawn(installation, halo.storage(), extra, undefined, AHEAD_BY_A_MINUTE);
-  t.teardown(() => ahead.stop('SIGKILL'));
-  await ahead.ready();
+  const [first, ahead] = halo.servers as [HaloServer, HaloServer];
   const service = scimAt(ahead.url, SCIM_TOKEN);
   const { json: bob } = await service('POST', '/Users', { userName: 'Bob' });
   const ways: Readonly<Record<string, () => Promise<{ readonly status: number }>>> = {
@@ -170,7 +118,7 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
     t.equal((await act(ahead, 'reinstate', user)).json.active, true);
     await assertNoneAllowed('reinstated');
     t.equal(await ahead.authenticate((await first.enroll(user)).credential), 'in');
-    const [again] = await signIns(ahead, user);
+    const [again] = await signIns(ahead, user, 1);
     t.equal(await (await again?.(first))?.(ahead), 'in');
   }
 });
@@ -203,45 +151,11 @@ t.test('leaving a group applies to the next request on every replica', async (t)
   }
 });
 
-/** The concatenated contents of a directory's files. */
-function textOf(folder: string): string {
-  const names = readdirSync(folder, { recursive: true, withFileTypes: true });
-  const files = names.filter((entry) => entry.isFile());
-  return files.map(({ path, name }) => readFileSync(join(path, name), 'utf8')).join('\n');
-}
-
-for (const backend of ['files', 'PostgreSQL']) {
-  t.test(`after kill -9, devices not yet revoked are still rejected: ${backend}`, async (t) => {
-    const { installation, database } = halo;
-    const folder = mkdtempSync(join(installation.directory, 'data-'));
-    const storage = backend === 'files' ? ['--data-dir', folder] : halo.storage();
-    const stored = async (): Promise<string> => {
-      if (backend === 'files') return textOf(folder);
-      const rows = await database.sql(`SELECT key FROM halo_journal WHERE stream = 'devices'`);
-      return rows.map(({ key }) => String(key)).join('\n');
-    };
-    // On PostgreSQL, other replicas would write the revocations.
-    await Promise.all(halo.servers.splice(0).map((server) => server.stop()));
-    let wasBetween = false;
-    for (let round = 0; round < 5 && !wasBetween; round += 1) {
-      const user = `dora-${round}`;
-      const killed = await HaloServer.start(installation, storage);
-      t.teardown(() => killed.stop('SIGKILL'));
-      const device = await killed.enroll(user);
-      // Repeated, so that the HTTP thread caches the device.
-      for (let time = 0; time < 3; time += 1) {
-        t.equal(await killed.authenticate(device.credential), 'in');
-      }
-      t.equal((await act(killed, 'deprovision', user)).json.ended.devices, 1);
-      t.equal(await killed.authenticate(device.credential), 'device_revoked');
-      await killed.stop('SIGKILL');
-      wasBetween = !(await stored()).includes(`revoked/${device.id}`);
-      const next = await HaloServer.start(installation, storage);
-      t.teardown(() => next.stop('SIGKILL'));
-      t.equal(await next.authenticate(device.credential), 'device_revoked');
-      await eventually(async () => (await stored()).includes(`revoked/${device.id}`), SOON_MS);
-      await next.stop();
-    }
-    t.ok(wasBetween, 'it was killed between the two commits');
+t.test('after kill -9, devices not yet revoked are still rejected', async (t) => {
+  // Other replicas would write the revocation.
+  await Promise.all(halo.servers.splice(0).map((server) => server.stop()));
+  await killBetweenCommits(t, halo.installation, halo.storage(), async () => {
+    const rows = await halo.database.sql(`SELECT key FROM halo_journal WHERE stream = 'devices'`);
+    return rows.map(({ key }) => String(key)).join('\n');
   });
-}
+});

@@ -3,9 +3,10 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { runHalo } from '../../../../src/cli/halo/program.js';
 import { scimOf } from '../../../fixtures/http/scim-client.js';
-import { type Ran, runCommand } from '../../../fixtures/programs/halo-program.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { type RanInProcess, runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
 const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
 const BUDGETS = `budgets:
@@ -28,8 +29,14 @@ t.before(async () => {
 });
 t.teardown(() => server.stop());
 
-function halo(...args: string[]): Promise<Ran> {
-  return runCommand('halo', ...args, '--url', server.url, '--token-file', installation.tokenFile);
+function halo(...args: string[]): Promise<RanInProcess> {
+  return runInProcess(runHalo, [
+    ...args,
+    '--url',
+    server.url,
+    '--token-file',
+    installation.tokenFile,
+  ]);
 }
 
 const COMMANDS: readonly ((user: string) => string[])[] = [
@@ -52,8 +59,8 @@ const COMMANDS: readonly ((user: string) => string[])[] = [
 t.test('every command reports an unknown user, and still runs', async (t) => {
   for (const command of COMMANDS) {
     const [known, unknown] = await Promise.all([halo(...command('ann')), halo(...command('anne'))]);
-    t.same([known.code, known.err], [0, ''], command('ann').join(' '));
-    t.match(unknown, { code: 0, err: /unknown user anne/ }, command('anne').join(' '));
+    t.same([known.exitCode, known.err], [0, ''], command('ann').join(' '));
+    t.match(unknown, { exitCode: 0, err: /unknown user anne/ }, command('anne').join(' '));
   }
   t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');
 });
@@ -62,9 +69,9 @@ t.test('halo user relink relinks one user or all, and validates its arguments', 
   const to = ['--issuer', 'https://id.example.com', '--subject', 's1'];
   t.match((await halo('user', 'relink', 'ann', ...to, ...REASON)).out, /^identity +s1 at https:/m);
   t.match((await halo('user', 'relink', '--all', ...REASON)).out, /^relinked +1$/m);
-  t.match(await halo('user', 'relink', 'anne', ...REASON), { code: 1, err: /Unknown user/ });
+  t.match(await halo('user', 'relink', 'anne', ...REASON), { exitCode: 1, err: /Unknown user/ });
   for (const args of [[], ['ann', '--all'], ['ann', '--subject', 's1'], ['--all', ...to]]) {
-    t.equal((await halo('user', 'relink', ...args, ...REASON)).code, 2, args.join(' '));
+    t.equal((await halo('user', 'relink', ...args, ...REASON)).exitCode, 2, args.join(' '));
   }
 });
 

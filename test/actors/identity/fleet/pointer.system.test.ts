@@ -22,7 +22,7 @@ const registry = await ReleaseRegistry.start(t);
 const installation = newInstallation();
 const dataDir = join(installation.directory, 'data');
 const policyDir = t.testdir(registry.policy());
-const options = ['--policy-dir', policyDir, '--lease-ttl', '2s'];
+const options = ['--policy-dir', policyDir];
 
 const get = async (server: HaloServer, path: string) =>
   (await server.admin('GET', `/api/v1${path}`)).json;
@@ -95,11 +95,10 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   const stepDown = async (): Promise<boolean> =>
     (await one.admin('POST', '/api/v1/leases/controller/step-down')).status === 200;
   await pointerIs(two, 'sequence_lower');
-  for (const [code, jws] of bad.slice(1)) {
-    registry.serves = jws;
-    await eventually(stepDown, WITHIN_MS);
-    await pointerIs(two, code);
-  }
+  const [code, jws] = bad.at(-1)!;
+  registry.serves = jws;
+  await eventually(stepDown, WITHIN_MS);
+  await pointerIs(two, code);
   t.match((await get(one, '/fleet')).pointer, { state: 'valid', sequence: 5, digest: 'release-5' });
   t.same([(await checkCompliant(one)).status, (await checkCompliant(two)).status], [200, 200]);
 

@@ -90,26 +90,6 @@ t.test('a report on one replica applies immediately to the other’s cache', asy
   t.equal(Number(row?.['count']), 2, 'one row per device');
 });
 
-testWithRelease(
-  t,
-  LAST_RELEASE,
-  'each version enforces the other’s reports',
-  async (t, program) => {
-    const old = await start(onDatabase, program);
-    const { credential } = await old.enroll('dan');
-    for (const [reporting, enforcing] of [
-      [old, one],
-      [one, old],
-    ] as const) {
-      await sendReport(reporting, credential, GOOD);
-      t.equal(await enforced(enforcing, credential), 'admitted');
-      await sendReport(reporting, credential, BAD);
-      t.equal(await enforced(enforcing, credential), '403 posture_noncompliant');
-    }
-    t.equal((await old.call('GET', '/readyz')).status, 200);
-  },
-);
-
 t.test('a storage outage never yields compliant', async (t) => {
   const token = device.credential;
   const path = `/api/v1/devices/${device.id}/posture`;
@@ -130,6 +110,29 @@ t.test('a storage outage never yields compliant', async (t) => {
   t.match(deviceResponse.json, unknown);
   t.match(userResponse.json, unknown);
   proxy.heal();
-  await afterOutage(() => two.call('GET', '/api/v1/auth/compliant-device', { token }));
-  t.equal(await enforced(two, token), 'admitted');
+  const recovered = await afterOutage(() =>
+    two.call('GET', '/api/v1/auth/compliant-device', { token }),
+  );
+  t.equal(recovered.status, 200);
 });
+
+// Runs last: building the release blocks this thread, and with it the proxy.
+testWithRelease(
+  t,
+  LAST_RELEASE,
+  'each version enforces the other’s reports',
+  async (t, program) => {
+    const old = await start(onDatabase, program);
+    const { credential } = await old.enroll('dan');
+    for (const [reporting, enforcing] of [
+      [old, one],
+      [one, old],
+    ] as const) {
+      await sendReport(reporting, credential, GOOD);
+      t.equal(await enforced(enforcing, credential), 'admitted');
+      await sendReport(reporting, credential, BAD);
+      t.equal(await enforced(enforcing, credential), '403 posture_noncompliant');
+    }
+    t.equal((await old.call('GET', '/readyz')).status, 200);
+  },
+);

@@ -1,15 +1,16 @@
 /** Sessions on real servers: an acknowledged end of a session applies on every replica. */
 import t from 'tap';
 import { checkSession, type LoadUser, seedSessions } from '../../../../load/data/sessions.js';
+import { READ_LEASE_MS } from '../../../../src/runtime/streams/freshness.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { afterOutage, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+import { afterOutage, type HaloServer, pause } from '../../../fixtures/programs/halo-server.js';
 
 let halo: HaloCluster;
 let people: LoadUser[];
 t.before(async () => {
   halo = await startHaloCluster(2);
   const [, databaseUrlFile = ''] = halo.storage(halo.database.ownerUrl);
-  people = await seedSessions({ backend: 'postgres', databaseUrlFile }, 12);
+  people = await seedSessions({ backend: 'postgres', databaseUrlFile }, 8);
 });
 t.teardown(() => halo.stop());
 
@@ -63,9 +64,10 @@ t.test('a database outage signs no user out', async (t) => {
   await one.admin('DELETE', `/api/v1/kill-list/user/${person.user}`);
   t.equal(await userOrError(one, person), person.user);
   halo.cluster.server.pause();
-  const responses = [];
-  for (let times = 0; times < 4; times += 1)
-    responses.push(await checkSession(one.url, person.secret));
+  const responses = [await checkSession(one.url, person.secret)];
+  // A cached authentication stays valid until its read lease expires.
+  await pause(2 * READ_LEASE_MS);
+  responses.push(await checkSession(one.url, person.secret));
   halo.cluster.server.resume();
   const last = responses.at(-1);
   t.equal(last?.status, 503);
@@ -73,6 +75,6 @@ t.test('a database outage signs no user out', async (t) => {
     t.not(status, 401);
     t.equal(headers.get('set-cookie'), null);
   }
-  await afterOutage(() => checkSession(one.url, person.secret));
-  t.equal(await userOrError(one, person), person.user, 'they are still signed in');
+  const { headers } = await afterOutage(() => checkSession(one.url, person.secret));
+  t.equal(headers.get('x-halo-user'), person.user, 'they are still signed in');
 });

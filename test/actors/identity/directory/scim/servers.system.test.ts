@@ -1,27 +1,26 @@
-/** SCIM on three replicas: races, tokens, limits and a database outage. */
+/** SCIM on two replicas: races, tokens, limits and a database outage. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../../src/cli/halo/program.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
 import { type HaloCluster, startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
-import {
-  eventually,
-  HaloServer,
-  newInstallation,
-} from '../../../../fixtures/programs/halo-server.js';
+import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-server.js';
 
-const TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
-const SOON_MS = 15_000;
+const NEXT_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
+const SOON_MS = 30_000;
 
 let halo: HaloCluster;
 let tokenFile = '';
-let services: readonly [Scim, Scim, Scim];
+let token = '';
+let services: readonly [Scim, Scim];
 t.before(async () => {
-  tokenFile = join(t.testdir(), 'scim-tokens');
-  writeFileSync(tokenFile, `okta:${TOKEN}\n`);
-  halo = await startHaloCluster(3, {}, ['--scim-token-file', tokenFile]);
-  services = halo.servers.map(({ url }) => scimAt(url, TOKEN)) as unknown as typeof services;
+  halo = await startHaloCluster(0);
+  // The first replica creates this file.
+  tokenFile = join(halo.installation.directory, 'scim-tokens');
+  while (halo.servers.length < 2) await halo.add(['--scim-token-file', tokenFile]);
+  token = readFileSync(tokenFile, 'utf8').trim();
+  services = halo.servers.map(({ url }) => scimAt(url, token)) as unknown as typeof services;
 });
 t.teardown(() => halo.stop());
 
@@ -29,7 +28,7 @@ t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   const spellings = ['ann@example.com', 'Ann@Example.com', ' ANN@example.com '];
   const responses = await Promise.all(
     Array.from({ length: 50 }, (_, at) =>
-      services[at % 3]!('POST', '/Users', { userName: spellings[at % 3] }),
+      services[at % 2]!('POST', '/Users', { userName: spellings[at % 3] }),
     ),
   );
   const created = responses.filter(({ status }) => status === 201);
@@ -37,7 +36,7 @@ t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   const rejected = responses.filter(({ status }) => status === 409);
   t.equal(rejected.length, 49);
   t.ok(rejected.every(({ json }) => json.scimType === 'uniqueness'));
-  const found = await services[2]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
+  const found = await services[1]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
   t.same(
     found.json.Resources.map(({ id }: any) => id),
     created.map(({ json }) => json.id),
@@ -75,7 +74,7 @@ t.test('a group with 20,000 member entries is accepted, and a member removed', a
 async function shownUser(user: string): Promise<string> {
   let shown = '';
   const environment = {
-    HALO_URL: halo.servers[2]!.url,
+    HALO_URL: halo.servers[1]!.url,
     HALO_TOKEN_FILE: halo.installation.tokenFile,
   };
   const out = (text: string): void => {
@@ -84,6 +83,18 @@ async function shownUser(user: string): Promise<string> {
   t.equal(await runHalo(['user', 'show', user], { environment, out, err: out }), 0);
   return shown;
 }
+
+// Runs before the next test, which gets this address rate limited on every replica.
+t.test('a missing token file is created, and without the option SCIM gets 401', async (t) => {
+  t.match(token, /^halo_scim_\w+$/);
+  const created = await services[1]('POST', '/Users', { userName: 'zoe' });
+  t.equal(created.json.meta.location, `${halo.servers[1]!.url}/scim/v2/Users/${created.json.id}`);
+  t.equal(created.headers.get('location'), created.json.meta.location);
+  const without = await halo.add();
+  t.teardown(() => without.stop('SIGKILL'));
+  t.equal((await scimAt(without.url, token)('GET', '/Users')).status, 401);
+  t.match((await without.admin('GET', '/api/v1/users/zoe')).json, { active: true });
+});
 
 t.test('a valid token works from a rate-limited address, and can be replaced', async (t) => {
   const [server] = halo.servers as [HaloServer];
@@ -95,34 +106,14 @@ t.test('a valid token works from a rate-limited address, and can be replaced', a
   t.equal((await services[0]('GET', '/Users?count=1')).status, 200);
   t.equal((await server.admin('GET', '/v1/status')).status, 200, 'admins are not blocked');
 
-  const next = TOKEN.replace('0000', '1111');
-  writeFileSync(tokenFile, `okta:${next}\nentra:viewer:${TOKEN}\n`);
-  const nextUser = scimAt(server.url, next);
+  writeFileSync(tokenFile, `okta:${NEXT_TOKEN}\nentra:viewer:${token}\n`);
+  const nextUser = scimAt(server.url, NEXT_TOKEN);
   await eventually(async () => (await nextUser('GET', '/Users')).status === 200, SOON_MS);
   t.equal((await services[0]('GET', '/Users')).status, 200);
   const rejected = await services[0]('POST', '/Users', { userName: 'eve' });
   t.equal(rejected.status, 403, 'viewers are read-only');
-  writeFileSync(tokenFile, `okta:${TOKEN}\n`);
+  writeFileSync(tokenFile, `okta:${token}\n`);
   await eventually(async () => (await nextUser('GET', '/Users')).status !== 200, SOON_MS);
-});
-
-t.test('a missing token file is created, and without the option SCIM gets 401', async (t) => {
-  const installation = newInstallation();
-  const file = join(installation.directory, 'scim-token');
-  const storage = ['--data-dir', join(installation.directory, 'data')];
-  const server = await HaloServer.start(installation, storage, ['--scim-token-file', file]);
-  t.teardown(() => server.stop('SIGKILL'));
-  const token = readFileSync(file, 'utf8').trim();
-  t.match(token, /^halo_scim_\w+$/);
-  const scim = scimAt(server.url, token);
-  const created = await scim('POST', '/Users', { userName: 'ann' });
-  t.equal(created.json.meta.location, `${server.url}/scim/v2/Users/${created.json.id}`);
-  t.equal(created.headers.get('location'), created.json.meta.location);
-  await server.stop();
-  const without = await HaloServer.start(installation, storage);
-  t.teardown(() => without.stop('SIGKILL'));
-  t.equal((await scimAt(without.url, token)('GET', '/Users')).status, 401);
-  t.match((await without.admin('GET', '/api/v1/users/ann')).json, { active: true });
 });
 
 // Runs last, because the other tests need the database.

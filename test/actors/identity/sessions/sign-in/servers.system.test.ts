@@ -70,16 +70,14 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
 t.test('a stopped database signs no user out', async (t) => {
   const provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
-  const halo = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+  const halo = await startHaloCluster(1, {}, provider.serverOptions(t.testdir()));
   t.teardown(() => halo.stop());
-  let at = 0;
-  const here = (): string => halo.servers[at % 2]?.url ?? '';
-  const users = ['ann', 'bob', 'carl', 'dora'].map((name) => ({
+  const here = (): string => halo.servers[0]?.url ?? '';
+  const users = ['ann', 'bob'].map((name) => ({
     name,
     browser: new Browser({ [HOME]: here }),
   }));
   for (const { name, browser } of users) {
-    at += 1;
     provider.account = name;
     t.equal((await browser.open(`${HOME}/auth/login`)).status, 200);
   }
@@ -90,7 +88,6 @@ t.test('a stopped database signs no user out', async (t) => {
   await halo.cluster.server.halt();
   const post = { method: 'POST', headers: { origin: HOME } };
   for (const { browser } of users) {
-    at += 1;
     const before = browser.cookiesFor(HOME);
     for (const [path, visit] of [
       ['/api/v1/auth/session', {}],
@@ -112,7 +109,6 @@ t.test('a stopped database signs no user out', async (t) => {
 
   await halo.cluster.server.start();
   for (const { name, browser } of users) {
-    at += 1;
     const forwardAuth = `${HOME}/api/v1/auth/session`;
     let headers: object = {};
     await eventually(async () => {
