@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';
-import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { installShadow } from '../fixtures/programs/shadow-workers.js';
 import { ROOT } from './fixtures/chart.js';
 
@@ -81,15 +81,20 @@ t.test('every query names a metric that a program exports', async (t) => {
   ]);
   await gateway.ready();
   const exported = new Set(['up']);
-  for (const { metricsUrl } of [server, gateway, worker]) {
-    const scrape = await (await fetch(`${metricsUrl}/metrics`)).text();
-    for (const [, name, type] of scrape.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
-      exported.add(type === 'histogram' ? `${name}_bucket` : String(name));
+  const namesIn = (query: string) => [...query.matchAll(/(\w+)\{/g)].map(([, name = '']) => name);
+  const hasAll = async (): Promise<boolean> => {
+    for (const { metricsUrl } of [server, gateway, worker]) {
+      const scrape = await (await fetch(`${metricsUrl}/metrics`)).text();
+      for (const [, name, type] of scrape.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
+        exported.add(type === 'histogram' ? `${name}_bucket` : String(name));
+      }
     }
-  }
+    return queries.flatMap(namesIn).every((name) => exported.has(name));
+  };
+  // Some metrics appear after background work. The assertions below name a missing one.
+  await eventually(hasAll, 30_000, 'every metric').catch(t.error);
   t.ok(queries.length > 20, `${queries.length} queries`);
-  for (const query of queries) {
-    const names = [...query.matchAll(/(\w+)\{/g)].map(([, name = '']) => name);
+  for (const names of queries.map(namesIn)) {
     t.ok(names.length > 0 && names.every((name) => exported.has(name)), names.join());
   }
 });

@@ -71,11 +71,12 @@ t.test('every metric is documented, and every documented metric exists', async (
   await server.authenticate((await server.enroll()).credential);
   await server.authenticate('nobody');
   let scrape = '';
-  const isCounted = async (): Promise<boolean> => {
+  const hasAll = async (): Promise<boolean> => {
     scrape = await (await fetch(`${server.metricsUrl}/metrics`)).text();
-    return scrape.includes('halo_fleet_devices');
+    return firstCells(METRICS).every((name) => scrape.includes(`# TYPE ${name} `));
   };
-  await eventually(isCounted, 30_000, 'the first fleet count');
+  // Some metrics appear after background work. The assertion below names a missing one.
+  await eventually(hasAll, 30_000, 'every metric').catch(t.error);
   const types = new Map(
     [...scrape.matchAll(/^# TYPE (halo_\S+) (\S+)$/gm)].map(([, a, b]) => [a, b]),
   );
@@ -111,15 +112,15 @@ t.test('every field of the status and of a log line is documented', async (t) =>
   const halo = await startHaloCluster(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
-  await eventually(
-    async () => (await server.admin('GET', '/v1/status')).json.actors.length > 0,
-    30_000,
-    'the actors',
-  );
-  const status = (await server.admin('GET', '/v1/status')).json;
-  const fields = new Set(Object.keys(status));
-  for (const actor of status.actors) for (const field of Object.keys(actor)) fields.add(field);
   const explained = new Set(firstCells(section('Status')));
+  const fields = new Set<string>();
+  const hasAll = async (): Promise<boolean> => {
+    const status = (await server.admin('GET', '/v1/status')).json;
+    for (const field of [status, ...status.actors].flatMap(Object.keys)) fields.add(field);
+    return [...explained].every((field) => fields.has(field));
+  };
+  // An actor reports its own fields once it has opened.
+  await eventually(hasAll, 30_000, 'every field').catch(t.error);
   for (const field of fields) t.ok(explained.has(field), `the status field ${field}`);
   for (const field of explained) t.ok(fields.has(field), `${field} is in the status`);
   const known = new Set(firstCells(section('Logs')));

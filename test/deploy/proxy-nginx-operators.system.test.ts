@@ -19,7 +19,7 @@ if (!hasNginx()) {
   t.test('the admin API and the kill list WebSocket pass through nginx', async (t) => {
     const front = await startFront({ options: { trustedProxies: ['127.0.0.1'] } });
     const replicas = [front.port];
-    const nginx = await startNginx({ replicas, application: 0, operators: true });
+    const nginx = await startNginx({ replicas, application: 0, operators: true, isPatient: true });
     t.teardown(async () => {
       await nginx.stop();
       front.close();

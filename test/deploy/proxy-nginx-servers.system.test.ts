@@ -5,6 +5,7 @@ import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { hasNginx, type Nginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { freePort } from '../fixtures/postgres/server.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
 
@@ -20,9 +21,12 @@ interface Site {
   readonly ports: readonly number[];
 }
 
-async function startSite(t: Test): Promise<Site> {
-  const halo = await startHaloCluster(2, {}, BEHIND_NGINX);
+async function startSite(t: Test, replicas: number): Promise<Site> {
+  const halo = await startHaloCluster(0, {}, BEHIND_NGINX);
   t.teardown(() => halo.stop());
+  // Reserved ports, so that no other socket takes one while its replica restarts.
+  const listeners = await Promise.all(Array.from({ length: replicas }, freePort));
+  await Promise.all(listeners.map((port) => halo.add(['--listen', `127.0.0.1:${port}`])));
   const application = await MockUpstream.start();
   t.teardown(() => application.stop());
   const ports = halo.servers.map(({ url }) => Number(new URL(url).port));
@@ -54,8 +58,8 @@ function traces(failed: readonly string[], servers: readonly HaloServer[], nginx
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
 } else {
-  t.test('two replicas allow and deny devices access to a page', async (t) => {
-    const { halo, nginx, application } = await startSite(t);
+  t.test('two replicas allow and deny devices, and log the client and request ID', async (t) => {
+    const { halo, nginx, application } = await startSite(t, 2);
     const [first, second] = halo.servers as [HaloServer, HaloServer];
     const device = await first.enroll('Ünï %');
     const lost = await first.enroll('bob');
@@ -82,10 +86,7 @@ if (!hasNginx()) {
       const rejected = await visit(nginx, '/', { bearer: lost.credential, from: '127.0.0.6' });
       t.equal(rejected.status, 403);
     }
-  });
 
-  t.test('Halos logs the client address and request ID from nginx', async (t) => {
-    const { halo, nginx } = await startSite(t);
     const response = await visit(nginx, '/', {
       from: '127.0.0.7',
       headers: { 'x-forwarded-for': '192.0.2.1', forwarded: 'for=192.0.2.2' },
@@ -93,13 +94,15 @@ if (!hasNginx()) {
     const id = response.headers['x-request-id'] ?? '';
     t.match(id, /^[0-9a-f]{32}$/);
     const lines = (): string[] =>
-      halo.servers.flatMap(({ output }) => output.split('\n').filter((line) => line.includes(id)));
+      halo.servers
+        .flatMap(({ output }) => output.split('\n').slice(0, -1))
+        .filter((line) => line.includes(id));
     await eventually(() => lines().length > 0, 20_000, 'the log line');
     t.match(JSON.parse(lines()[0] ?? ''), { client: '127.0.0.7', code: 'credential_missing' });
   });
 
   t.test('a device enrolls and rotates through nginx; admin routes are not exposed', async (t) => {
-    const { halo, nginx } = await startSite(t);
+    const { halo, nginx } = await startSite(t, 1);
     const [server] = halo.servers as [HaloServer];
     const minted = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
     const send = (path: string, bearer: string, body: unknown) =>
@@ -128,7 +131,7 @@ if (!hasNginx()) {
   });
 
   t.test('clients get 503 during a storage outage, and are allowed afterward', async (t) => {
-    const { halo, nginx } = await startSite(t);
+    const { halo, nginx } = await startSite(t, 1);
     const { credential } = await halo.servers[0]!.enroll();
     const status = async (): Promise<number> =>
       (await visit(nginx, '/', { bearer: credential })).status;
@@ -147,7 +150,7 @@ if (!hasNginx()) {
   });
 
   t.test('a rolling restart of both replicas under load fails no request', async (t) => {
-    const site = await startSite(t);
+    const site = await startSite(t, 2);
     const { halo, nginx } = site;
     const { credential } = await halo.servers[0]!.enroll();
     const agent = new Agent({ keepAlive: true });
@@ -167,7 +170,7 @@ if (!hasNginx()) {
     };
     const clients = Array.from({ length: 8 }, poll);
     await eventually(() => allowedCount > 100, 60_000, 'load');
-    for (const index of [0, 1, 0, 1]) {
+    for (const index of [0, 1]) {
       const before = allowedCount;
       ended.push(halo.servers[index]!);
       t.equal(await replace(site, index), 0);

@@ -8,11 +8,14 @@ import {
   hasNginx,
   type Nginx,
   type NginxOptions,
+  shipped,
   startNginx,
   visit,
 } from '../fixtures/http/nginx.js';
 import { closing, MockUpstream, respondingWith, silent } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { freePort } from '../fixtures/postgres/server.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
 
 const IDENTITY = { 'x-halo-device': 'dev_1', 'x-halo-user': 'ann' };
 const allowing = respondingWith(200, IDENTITY);
@@ -30,22 +33,16 @@ async function startSite(
 ): Promise<Site> {
   const application = await MockUpstream.start();
   t.teardown(() => application.stop());
+  // Reserved ports, so that no other process takes that of a stopped replica.
   const halos = await Promise.all(
-    Array.from({ length: replicas }, () => MockUpstream.start(allowing)),
+    Array.from({ length: replicas }, async () => MockUpstream.start(allowing, await freePort())),
   );
   t.teardown(() => Promise.all(halos.map((one) => one.stop())));
   const ports = halos.map(({ port }) => port);
-  const nginx = await startNginx({ replicas: ports, application: application.port, ...extra });
+  const options = { replicas: ports, application: application.port, isPatient: true };
+  const nginx = await startNginx({ ...options, ...extra });
   t.teardown(() => nginx.stop());
   return { nginx, halos, application };
-}
-
-async function until(condition: () => boolean, withinMs: number): Promise<void> {
-  const endMs = Date.now() + withinMs;
-  while (!condition()) {
-    if (Date.now() > endMs) throw new Error('the condition did not come true in time');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 if (!hasNginx()) {
@@ -226,19 +223,30 @@ if (!hasNginx()) {
   });
 
   t.test('a silent replica times out, and the client gets 503', async (t) => {
-    const { nginx, halos } = await startSite(t, 2);
+    const { nginx, halos } = await startSite(t, 2, { isPatient: false });
     for (const one of halos) one.behavior = silent;
     const startedMs = Date.now();
     const response = await visit(nginx, '/', { bearer: 'credential' });
     t.match(response, { status: 503, headers: { 'retry-after': '1' } });
     // Each replica gets three seconds (deploy/proxy/nginx); the nginx default is a minute.
     t.ok(Date.now() - startedMs < 30_000);
-    halos[1]!.behavior = allowing;
+  });
+
+  t.test('after a replica times out, the next one is tried', async (t) => {
+    const [stuck, application] = [await MockUpstream.start(silent), await MockUpstream.start()];
+    t.teardown(() => Promise.all([stuck.stop(), application.stop()]));
+    // nginx plays the healthy replica, because this process can stall beyond the shipped timeout.
+    const healthy = await freePort();
+    const http = [`server { listen 127.0.0.1:${healthy}; return 200; }`];
+    const replicas = [stuck.port, healthy];
+    const nginx = await startNginx({ replicas, application: application.port, http });
+    t.teardown(() => nginx.stop());
     const responses = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
     t.same(
       responses.map(({ status }) => status),
       [200, 200],
     );
+    t.ok(stuck.requests.length > 0, 'the silent replica was tried');
   });
 
   t.test('connections to Halos are reused, and closed before Halos closes them', async (t) => {
@@ -247,10 +255,10 @@ if (!hasNginx()) {
     const [halo] = halos;
     t.equal(halo?.requests.length, 40);
     t.ok(halo!.connections <= 2, 'one per worker');
-    const idleSinceMs = Date.now();
-    await until(() => halo?.open.size === 0, 20_000);
-    const idleMs = Date.now() - idleSinceMs;
-    t.ok(idleMs < 11_500, `nginx closed them after ${idleMs} ms; Halos waits for about 12,000`);
+    // The mock would keep them for a minute, as would nginx by default.
+    await eventually(() => halo?.open.size === 0, 30_000, 'closed connections');
+    const seconds = Number(/^ +keepalive_timeout (\d+)s;/m.exec(shipped('halos-http.conf'))?.[1]);
+    t.ok(seconds < 11.5, `nginx closes them after ${seconds} s; Halos waits for about 12`);
   });
 
   t.test('an allow is never taken from a cache', async (t) => {

@@ -104,7 +104,7 @@ if (!hasNginx()) {
   t.test('nginx allows signed-in users and redirects the others', async (t) => {
     const site = await open(t);
     const ports = { replicas: [site.front.port], application: site.application.port };
-    const nginx = await startNginx({ ...ports, people: true });
+    const nginx = await startNginx({ ...ports, people: true, isPatient: true });
     t.teardown(() => nginx.stop());
     const get: Get = (path, headers, method = 'GET') => visit(nginx, path, { method, headers });
     await checkSite(t, site, get, `https://${HOST}`);
@@ -117,7 +117,7 @@ if (!hasNginx()) {
     const site = await open(t);
     const ports = { replicas: [site.front.port], application: site.application.port };
     const location = ['set $halos_wanted "?group=ops,R%26D";'];
-    const nginx = await startNginx({ ...ports, people: true, location });
+    const nginx = await startNginx({ ...ports, people: true, isPatient: true, location });
     t.teardown(() => nginx.stop());
     for (const [group, status] of [
       ['ops', 200],
@@ -148,7 +148,7 @@ if (!hasNginx()) {
         text
           .replace(anchor, () => `${only('staff')} ${anchor}`)
           .replace('location / {', () => `${locations} location / {`);
-      const nginx = await startNginx({ ...ports, people: true, editSite });
+      const nginx = await startNginx({ ...ports, people: true, isPatient: true, editSite });
       t.teardown(() => nginx.stop());
       for (const [path, expected] of [
         ['/', [200, 403, 200]],
