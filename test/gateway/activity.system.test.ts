@@ -10,6 +10,7 @@ import t, { type Test } from 'tap';
 import { Days } from '../../src/actors/spending/calls/days.js';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { spanProtocol } from '../../src/gateway/calls/span-settings.js';
+import { systemClock } from '../../src/runtime/time/clock.js';
 import { call, type Reply, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import {
@@ -22,9 +23,11 @@ import {
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
 import { ADMIN_TOKEN, eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
+import { patientUrl } from './fixtures/patient-url.js';
 
-/** A time zone whose date differs from UTC's right now. */
-const ZONE = new Date().getUTCHours() >= 11 ? 'Pacific/Kiritimati' : 'Etc/GMT+12';
+const START_MS = Date.now();
+/** A time zone whose date differs from UTC's at that time. */
+const ZONE = new Date(START_MS).getUTCHours() >= 11 ? 'Pacific/Kiritimati' : 'Etc/GMT+12';
 const site = await GatewaySite.start(t, {
   'halos.yaml': `zone: ${ZONE}`,
   'teams.yaml': 'teams: [{name: red, users: [ann]}]',
@@ -56,6 +59,9 @@ async function explained(t: Test, reply: Reply): Promise<any> {
 }
 
 t.test('a call is recorded without its content, on its day in the policy’s zone', async (t) => {
+  // After midnight UTC, the two dates would be the same.
+  const clock = { ...systemClock, wallMs: () => START_MS };
+  const gateway = await site.gateway(t, { config: { decide: true }, clock });
   const { credential, id: device } = await site.device('ann');
   const headers = { 'x-claude-code-session-id': 'session-1' };
   const reply = await gateway.call(credential, { ...streamOf('messages'), headers });
@@ -169,7 +175,7 @@ async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
   const files = await site.gatewayFiles();
   const args = [
     ...[PROGRAM, 'serve', '--config-file', join(files, 'gateway.yaml'), '--listen', '127.0.0.1:0'],
-    ...['--server-url', site.server.url, '--gateway-token-file', join(files, 'token')],
+    ...['--server-url', patientUrl(site.server.url), '--gateway-token-file', join(files, 'token')],
     ...['--usage-dir', join(files, 'usage'), '--ready-file', join(files, 'ready')],
   ];
   const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_SERVICE_NAME: 'edge' };

@@ -6,7 +6,7 @@ import { claimsOf, delegationForm, TOOLS } from '../fixtures/agents/issuer.js';
 import { exchanged } from '../fixtures/agents/site.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
-import { eventually } from '../fixtures/programs/halo-server.js';
+import { eventually, pause } from '../fixtures/programs/halo-server.js';
 
 const SCHEMA = `entity User; entity Agent in [User]; entity Model;
 action "model:call" appliesTo { principal: [User, Agent], resource: [Model],
@@ -184,9 +184,13 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
   t.match((await ofDevice.ended).text, 'device_revoked');
   t.match((await ofAgent.ended).text, 'agent_token_revoked');
 
-  const [kept, leaked] = [await site.agentToken('brief'), await site.agentToken('brief')];
-  const [expiring, upstream] = await checking.begin(kept, streamOf('chat'));
+  const [expiring, upstream] = await checking.begin(
+    await site.agentToken('brief'),
+    streamOf('chat'),
+  );
+  const leaked = await site.agentToken('brief');
   const [revoked] = await checking.begin(leaked, streamOf('chat'));
+  await pause(claimsOf(leaked).exp * 1_000 - Date.now());
   const isExpired = async () => (await checking.call(leaked)).text.includes('agent_token_expired');
   await eventually(isExpired, WITHIN_MS, 'the expiry');
   await server.admin('PUT', `/api/v1/revocations/${claimsOf(leaked).jti}`, { reason: 'leaked' });

@@ -12,6 +12,7 @@ import {
   writeGatewayFiles,
 } from '../fixtures/gateway/site.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
+import { patientUrl } from './fixtures/patient-url.js';
 
 const NEW_KEY = 'sk-renewed-fedcba9876543210';
 
@@ -19,7 +20,7 @@ t.test('a new provider key is sent and masked, and is kept if its file is remove
   const site = await GatewaySite.start(t);
   const { provider } = site;
   const directory = await site.gatewayFiles();
-  const gateway = spawnGateway(directory, site.server.url);
+  const gateway = spawnGateway(directory, patientUrl(site.server.url));
   t.teardown(() => gateway.stop('SIGKILL'));
   await gateway.ready();
   const { credential } = await site.device();

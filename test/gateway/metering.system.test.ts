@@ -221,10 +221,11 @@ t.test('a silent stream is metered by its time, and cut with the budget error', 
 
 t.test('a running stream finishes during a control-plane outage', async (t) => {
   const [proxy, url] = await site.proxy(t);
-  const cutOff = await site.gateway(t, { config, serverUrls: [url] });
+  const cutOff = await site.gateway(t, { config, serverUrls: [url], isPatient: true });
+  t.teardown(() => proxy.heal());
   const { credential } = await newUser(STEP);
   const [reply, upstream] = await cutOff.begin(credential, short('messages'), 1);
-  await proxy.stop();
+  proxy.refuse();
   const delta = { type: 'text_delta', text: 'abcd'.repeat(5_000) };
   for (let chunk = 0; chunk < 5; chunk += 1) {
     upstream.send(event({ type: 'content_block_delta', delta }));

@@ -14,7 +14,7 @@ const BOTH = { credentials: '15m', budgets: 'allow' };
 async function behindProxy(t: Test, config: object = {}) {
   const [proxy, url] = await site.proxy(t);
   const clock = fastClock(1);
-  const gateway = await site.gateway(t, { config, clock, serverUrls: [url] });
+  const gateway = await site.gateway(t, { config, clock, serverUrls: [url], isPatient: true });
   const { outage } = gateway.inner.admission;
   t.teardown(() => proxy.heal());
   const cutOff = async (): Promise<void> => {
@@ -28,7 +28,7 @@ async function behindProxy(t: Test, config: object = {}) {
 t.test('without a first kill list the gateway is alive but not ready', async (t) => {
   const [proxy, url] = await site.proxy(t);
   proxy.refuse();
-  const gateway = await site.gateway(t, { serverUrls: [url], isUnready: true });
+  const gateway = await site.gateway(t, { serverUrls: [url], isUnready: true, isPatient: true });
   const probe = async (path: string) => (await gateway.call('', { method: 'GET', path })).status;
   const { credential } = await site.device();
   t.same([await probe('/healthz'), await probe('/readyz')], [200, 503]);
@@ -117,7 +117,7 @@ t.test('budgets need their own option, and decisions always fail closed', async 
 
 t.test('a gateway with several server URLs uses one that responds', async (t) => {
   const [proxy, url] = await site.proxy(t);
-  const gateway = await site.gateway(t, { serverUrls: [url, site.server.url] });
+  const gateway = await site.gateway(t, { serverUrls: [url, site.server.url], isPatient: true });
   const { credential } = await site.device();
   t.equal((await gateway.call(credential)).outcome, '200');
   proxy.refuse();

@@ -107,7 +107,8 @@ t.test('running streams and tunnels end when the device stops being compliant', 
 t.test('no outage setting admits a device whose posture cannot be checked', async (t) => {
   const [proxy, url] = await site.proxy(t);
   const onOutage = { credentials: '15m', budgets: 'allow' };
-  const cutOff = await site.gateway(t, { config: { ...config, onOutage }, serverUrls: [url] });
+  const settings = { config: { ...config, onOutage }, serverUrls: [url], isPatient: true };
+  const cutOff = await site.gateway(t, settings);
   t.teardown(() => proxy.heal());
   const { credential } = await site.device();
   await report(credential, true);

@@ -89,7 +89,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
       const logged = gateway.logs.length;
       await t.rejects(call(credential), { message: /budget spend of .* is full/ });
       t.same(
-        gateway.logs.slice(logged).map(({ outcome }) => outcome),
+        gateway.logs.slice(logged).flatMap(({ outcome }) => outcome ?? []),
         ['insufficient_quota'],
       );
     }

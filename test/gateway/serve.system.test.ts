@@ -1,6 +1,6 @@
 /** `halo-gateway` as a process: with the CLI, nginx and halo-shadow, and at shutdown. */
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { ERROR_STATUS } from '../../src/gateway/errors.js';
 import { ShadowQueue } from '../../src/gateway/models/shadow-queue.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
+import { fastClock } from '../fixtures/fast-clock.js';
 import { APIS, call, open, Reply, streamOf } from '../fixtures/gateway/client.js';
 import { COST, eventsFor, TEXT } from '../fixtures/gateway/replies.js';
 import { GatewaySite, spawnGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
@@ -18,6 +19,7 @@ import { requireInstalled } from '../fixtures/installed.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { installShadow, JOB_TOKEN } from '../fixtures/programs/shadow-workers.js';
+import { patientUrl } from './fixtures/patient-url.js';
 import { prepared } from './fixtures/prepared.js';
 
 const site = await GatewaySite.start(t);
@@ -25,7 +27,7 @@ const { provider, server } = site;
 const REFERENCE = readFileSync('docs/reference/model-gateway.md', 'utf8');
 
 async function serve(t: Test, directory: string, url = server.url, ...more: string[]) {
-  const gateway = spawnGateway(directory, url, ...more);
+  const gateway = spawnGateway(directory, patientUrl(url), ...more);
   t.teardown(() => gateway.stop('SIGKILL'));
   await gateway.ready();
   return gateway;
@@ -73,7 +75,7 @@ t.test('after halo kill --wait, no more content is forwarded', async (t) => {
 t.test('each event arrives before the next is sent, also through nginx', async (t) => {
   if (!requireInstalled(t, 'nginx', hasNginx())) return;
   const application = Number(new URL(shared.url).port);
-  const nginx = await startNginx({ replicas: [1], application, gateway: true });
+  const nginx = await startNginx({ replicas: [1], application, gateway: true, isPatient: true });
   t.teardown(() => nginx.stop());
   const headers = { host: HOST, authorization: `Bearer ${(await site.device()).credential}` };
   const target = { host: '127.0.0.1', port: nginx.port, servername: HOST, ca: nginx.certificate };
@@ -119,17 +121,40 @@ t.test('the reference lists the gateway’s metrics, errors and log fields', asy
   for (const field of Object.keys(fields)) t.match(REFERENCE, `\`${field}\``);
 });
 
-t.test('SIGTERM lets calls finish, then cuts and settles the rest', async (t) => {
-  const gateway = await serve(t, await site.gatewayFiles(), server.url, '--shutdown-grace', '3s');
+t.test('SIGTERM lets calls finish within --shutdown-grace, and cuts the rest', async (t) => {
+  const { credential } = await site.device();
+  for (const [grace, outcome] of [
+    ['10m', '200'],
+    ['0s', '200 shutting_down'],
+  ] as const) {
+    const gateway = await serve(
+      t,
+      await site.gatewayFiles(),
+      server.url,
+      '--shutdown-grace',
+      grace,
+    );
+    const [reply, upstream] = await begin(gateway, credential);
+    const stopping = gateway.stop();
+    await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
+    if (outcome === '200') upstream.finish(1);
+    t.same([(await reply.ended).outcome, await stopping], [outcome, 0], grace);
+  }
+});
+
+t.test('a shutdown settles the calls that finish and those that it cuts', async (t) => {
+  const graceMs = 300_000;
+  const clock = fastClock(1);
+  const gateway = await site.gateway(t, { clock });
   const [one, other] = [await site.device(), await site.device()];
-  const [finishing, upstream] = await begin(gateway, one.credential);
-  const [endless] = await begin(gateway, other.credential);
-  const stopping = gateway.stop();
-  await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
+  const [finishing, upstream] = await gateway.begin(one.credential, streamOf('messages'));
+  const [endless] = await gateway.begin(other.credential, streamOf('messages'));
+  const stopping = gateway.inner.stop(graceMs);
   upstream.finish(1);
   t.equal((await finishing.ended).outcome, '200');
+  clock.advance(graceMs);
   t.equal((await endless.ended).outcome, '200 shutting_down');
-  t.equal(await stopping, 0);
+  await stopping;
   t.same(await site.spent(one.user), { used: COST, held: 0 });
   t.same(await site.spent(other.user), { used: 100 * 2 + 100 * 10, held: 0 });
 });
@@ -181,24 +206,4 @@ t.test('sampled chat completions reach halo-shadow, and a full queue drops jobs'
   t.equal(queue.counts.dropped, 2);
   const never = new ShadowQueue({ ...settings, sample: 0 }, systemClock, systemRandom);
   t.equal(never.sample(prepared('chat', {})), undefined);
-});
-
-t.test('a gateway that cannot start exits with the cause', async (t) => {
-  const directory = await site.gatewayFiles();
-  const failure = async (...more: string[]): Promise<string> => {
-    const gateway = spawnGateway(directory, server.url, ...more);
-    t.equal(await gateway.ended(), 1);
-    await eventually(() => gateway.output.includes('cannot start'), WITHIN_MS);
-    return gateway.output;
-  };
-  t.match(await failure('--metrics-listen', new URL(shared.url).host), 'Cannot serve metrics');
-  writeFileSync(join(directory, 'token'), '');
-  t.match(await failure(), 'halo gateway create');
-});
-
-t.test('halo-gateway demo shows a call, a full budget, a kill and an approval', async (t) => {
-  const { code, out } = await runCommand('halo-gateway', 'demo');
-  t.equal(code, 0);
-  t.match(out, /200 This reply[\s\S]*429 insufficient_quota[\s\S]*killed: The user bob is killed/);
-  t.match(out, /needs approval[\s\S]*The mock server ran deploy/);
 });

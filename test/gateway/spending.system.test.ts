@@ -4,7 +4,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { claimsOf } from '../fixtures/agents/issuer.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST, eventsFor } from '../fixtures/gateway/replies.js';
-import { GatewaySite, MODELS, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { GatewaySite, MODELS, type TestGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -18,6 +18,8 @@ const gateway = await site.gateway(t, {
 /** The hold of the default chat request: its bytes as input, and 100 output tokens. */
 const INPUT_HELD = JSON.stringify(requestFor('chat')).length * 2;
 const HOLD = INPUT_HELD + 100 * 10;
+/** Omits the lines about the gateway's connections, which can appear at any time. */
+const callLogs = ({ logs }: TestGateway) => logs.filter((line) => 'outcome' in line);
 
 t.test('every route is charged its reported usage, and counting tokens is free', async (t) => {
   const { user, credential } = await site.device();
@@ -81,14 +83,16 @@ t.test('a disconnect at any event is never free and strands no hold', async (t) 
     const sent = streamOf(api, { stream_options: { include_usage: true } });
     const { user, credential } = await site.device();
     const { length } = eventsFor(PATHS[api]);
-    const logged = hasty.logs.length;
+    const logged = callLogs(hasty).length;
     for (let events = 0; events <= length; events += 1) {
       const [reply, upstream] = await hasty.begin(credential, sent, events);
       reply.disconnect();
       await upstream.closed;
     }
     await hasty.settled();
-    const costs = hasty.logs.slice(logged).map(({ costMicrousd }) => Number(costMicrousd));
+    const costs = callLogs(hasty)
+      .slice(logged)
+      .map(({ costMicrousd }) => Number(costMicrousd));
     t.equal(costs.length, length + 1);
     t.ok(Math.min(...costs) >= JSON.stringify(sent.body).length / 2, `${api}: ${costs}`);
     t.equal(costs.at(-1), COST);
@@ -113,7 +117,7 @@ t.test('after a disconnect, a call that finishes in time is charged exactly', as
   waiting.finish();
   await patient.settled();
   t.same(await site.spent(user), { used: 2 * COST, held: 0 });
-  t.match(patient.logs.slice(-2), [{ outcome: 'client_closed' }, { outcome: 'client_closed' }]);
+  t.match(callLogs(patient), [{ outcome: 'client_closed' }, { outcome: 'client_closed' }]);
 });
 
 t.test('errors release the hold unless the provider may have billed the call', async (t) => {

@@ -14,9 +14,10 @@ import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { GATEWAY_URL, GatewaySite, spawnProgram, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js';
-import { eventually } from '../fixtures/programs/halo-server.js';
+import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
+import { patientUrl } from './fixtures/patient-url.js';
 
 const SCHEMA = `entity Team; entity User in [Team]; entity Agent in [User, Team];
 entity Model; entity Mcp_Server; entity Tool;
@@ -77,7 +78,7 @@ const config = {
   mcp: [{ name: 'ops', url: `http://127.0.0.1:${(upstream.address() as AddressInfo).port}/mcp` }],
 };
 const gateways = await Promise.all(
-  site.servers.map(({ url }) => site.gateway(t, { config, serverUrls: [url] })),
+  site.servers.map(({ url }) => site.gateway(t, { config, serverUrls: [url], isPatient: true })),
 );
 const first = gateways[0]!;
 const CLAUDE = { path: '/v1/messages', body: requestFor('messages') };
@@ -191,7 +192,8 @@ t.test('a denial holds nothing, and a full budget wastes no approval', async (t)
 
 t.test('a retry after a lost response holds and redeems nothing twice', async (t) => {
   const [proxy, url] = await site.proxy(t);
-  const gateway = await site.gateway(t, { config, serverUrls: [url, site.servers[1]!.url] });
+  const serverUrls = [url, site.servers[1]!.url];
+  const gateway = await site.gateway(t, { config, serverUrls, isPatient: true });
   const { token } = await member('eve');
   await approve(await gateway.call(token));
   let lost = 0;
@@ -304,13 +306,16 @@ t.test('a model call needs one server request, which fails over after a 404', as
   t.teardown(() => old.close().closeAllConnections());
   const [proxy, url] = await site.proxy(t);
   const oldUrl = `http://127.0.0.1:${(old.address() as AddressInfo).port}`;
-  const gateway = await site.gateway(t, { config, serverUrls: [oldUrl, url] });
+  const gateway = await site.gateway(t, { config, serverUrls: [oldUrl, url], isPatient: true });
   const { token } = await member('kim');
   t.equal((await gateway.call(token)).outcome, '200');
   await gateway.settled();
   const paths: string[] = [];
   proxy.watch((chunk) => {
-    paths.push(...(String(chunk).match(/(?<=^[A-Z]+ \/api\/v1\/)(?!usage|gateway)\S+/) ?? []));
+    // Usage and call records are delivered in the background.
+    paths.push(
+      ...(String(chunk).match(/(?<=^[A-Z]+ \/api\/v1\/)(?!usage|calls|gateway)\S+/) ?? []),
+    );
     return 'pass';
   });
   t.equal((await gateway.call(token)).outcome, '200');
@@ -335,8 +340,11 @@ t.test('failed attempts count against the client’s address, not the gateway’
 });
 
 testWithRelease(t, LAST_RELEASE, 'a released gateway shares the budgets', async (t, program) => {
+  // Building the release blocks this process. Let it drop the connections that expired meanwhile.
+  await pause(1);
   const files = await site.gatewayFiles({ decide: true });
-  const released = spawnProgram(join(dirname(program), 'halo-gateway.js'), files, server.url);
+  const gatewayProgram = join(dirname(program), 'halo-gateway.js');
+  const released = spawnProgram(gatewayProgram, files, patientUrl(server.url));
   t.teardown(() => released.stop('SIGKILL'));
   await released.ready();
   const { credential, token } = await member('lee', external);

@@ -21,6 +21,10 @@ t.teardown(() => cloud.close());
 const environment = cloud.environment(mkdtempSync(join(site.directory, 'home-')));
 for (const name of Object.keys(process.env)) if (!name.startsWith('TAP')) delete process.env[name];
 Object.assign(process.env, environment);
+// The gateway loads these on first use, within its time limit for obtaining a credential.
+await import('../../../src/gateway/clouds/aws.js');
+await import('../../../src/gateway/clouds/azure.js');
+await import('../../../src/gateway/clouds/google.js');
 const keyFile = join(site.directory, 'cloud.key');
 writeFileSync(keyFile, CLOUD_KEY, { mode: 0o600 });
 
@@ -185,6 +189,13 @@ t.test('a call that is killed while it waits for a token is never sent', async (
   t.equal(cloud.calls.length, before + 1);
 });
 
+/** Stretches a program's long timers, because loading a library counts against them. */
+const PATIENCE = `const schedule = setTimeout;
+  globalThis.setTimeout = Object.assign(
+    (callback, ms, ...more) => schedule(callback, ms >= 1e4 && ms < 6e4 ? 10 * ms : ms, ...more),
+    schedule,
+  );`;
+
 /** Runs the bundled `check --connect`, and reports which clouds' libraries it loaded. */
 async function check(providers: object[], more: object = {}) {
   const models = [{ ...MODELS[1], provider: 'bedrock' }];
@@ -192,7 +203,8 @@ async function check(providers: object[], more: object = {}) {
   const [recorder, list] = [join(directory, 'record.cjs'), join(directory, 'loaded')];
   writeFileSync(
     recorder,
-    `process.on('exit', () => require('node:fs').writeFileSync(${JSON.stringify(list)},
+    `${PATIENCE}
+    process.on('exit', () => require('node:fs').writeFileSync(${JSON.stringify(list)},
       Object.keys(require.cache).join()));`,
   );
   const file = join(directory, 'gateway.yaml');
