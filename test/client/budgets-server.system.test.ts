@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { type Budgets, openBudgets } from '../../src/client/gateway.js';
 import { seededRandom } from '../../src/runtime/random.js';
-import { TcpProxy, type TcpProxyTarget } from '../fixtures/http/tcp-proxy.js';
+import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { freePort } from '../fixtures/postgres/server.js';
 import {
   eventually,
   HaloServer,
@@ -15,13 +16,21 @@ import {
 
 keepAlive(t);
 
-const CALLS = 150;
+/** The holds that the server grants before its crash, and again after its restart. */
+const GRANTS = 30;
 const MOST = 50;
 
-const targetOf = ({ url }: HaloServer): TcpProxyTarget => {
-  const { hostname: host, port } = new URL(url);
-  return { host, port: Number(port) };
-};
+/** Starts a call every 40 ms until `isDone`, and resolves when all of them have ended. */
+async function callUntil(isDone: () => boolean, call: () => Promise<void>): Promise<void> {
+  const calls: Promise<void>[] = [];
+  const endMs = Date.now() + 60_000;
+  while (!isDone()) {
+    if (Date.now() > endMs) throw new Error('The calls did not get the expected results.');
+    calls.push(call());
+    await pause(40);
+  }
+  await Promise.all(calls);
+}
 
 t.test('every hold is settled or released, and counts once', async (t) => {
   const installation = newInstallation();
@@ -30,10 +39,12 @@ t.test('every hold is settled or released, and counts once', async (t) => {
   const spend = '{name: spend, unit: tokens, period: total, limit: 1000000}';
   writeFileSync(join(policy, 'budgets.yaml'), `budgets:\n  - ${spend}\n`);
   const storage = ['--data-dir', join(installation.directory, 'data'), '--policy-dir', policy];
-  let server = await HaloServer.start(installation, storage);
+  const port = await freePort();
+  const listen = ['--listen', `127.0.0.1:${port}`];
+  let server = await HaloServer.start(installation, storage, listen);
   t.teardown(() => server.stop('SIGKILL'));
   const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
-  const proxy = await TcpProxy.start(targetOf(server));
+  const proxy = await TcpProxy.start({ host: '127.0.0.1', port });
   t.teardown(() => proxy.stop());
   const random = seededRandom(3);
   const towards = 'client';
@@ -49,15 +60,17 @@ t.test('every hold is settled or released, and counts once', async (t) => {
       onEvent: (event) => event.type !== 'delayed' && events.push(event),
     });
   const gateways = [open(), open()];
-  let used = 0;
+  let [started, granted, used] = [0, 0, 0];
   const seen = new Set<string>();
-  const call = async (number: number): Promise<void> => {
+  const call = async (): Promise<void> => {
+    const number = started++;
     const gateway = gateways[number % 2]!;
     const item = { budget: 'spend', subject: 'ann', amount: MOST };
     const whenAway = number % 3 === 0 ? 'allow' : 'refuse';
     const hold = await gateway.hold([item], { whenAway });
     seen.add(`${hold.allowed ? 'allowed' : 'refused'}${hold.isAway ? ' without an answer' : ''}`);
     if (!hold.allowed) return;
+    if (!hold.isAway) granted += 1;
     await pause(random.fraction() * 20);
     if (number % 10 === 1) {
       gateway.release(hold);
@@ -66,19 +79,15 @@ t.test('every hold is settled or released, and counts once', async (t) => {
     gateway.settle(hold, [{ ...item, amount: number % MOST }]);
     used += number % MOST;
   };
-  const calls = Array.from({ length: CALLS }, async (_, number) => {
-    await pause(number * 40);
-    await call(number);
-  });
-  await eventually(() => seen.has('allowed'), 20_000, 'a hold');
-  await pause(1_500);
+  const running = callUntil(() => seen.size === 3 && server.exited, call);
+  await eventually(() => granted >= GRANTS, 60_000, 'holds');
   await server.stop('SIGKILL');
-  await eventually(() => seen.size === 3, 20_000, 'unanswered holds');
-  server = await HaloServer.start(installation, storage);
-  proxy.retarget(targetOf(server));
-  await Promise.all(calls);
+  await running;
+  server = await HaloServer.start(installation, storage, listen);
+  granted = 0;
+  await callUntil(() => granted >= GRANTS, call);
   proxy.heal();
-  for (const gateway of gateways) t.equal(await gateway.close(), 0);
+  for (const gateway of gateways) t.equal(await gateway.close({ timeoutMs: 60_000 }), 0);
   t.strictSame([...seen].sort(), [
     'allowed',
     'allowed without an answer',
@@ -86,7 +95,7 @@ t.test('every hold is settled or released, and counts once', async (t) => {
   ]);
   const budgetState = async () =>
     (await server.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
-  await eventually(async () => (await budgetState()).held === 0, 10_000, 'nothing is held');
+  await eventually(async () => (await budgetState()).held === 0, 30_000, 'nothing is held');
   t.equal((await budgetState()).used, used);
   t.same(events, []);
 });

@@ -186,8 +186,8 @@ t.test('leftover batches are adopted only up to the queue’s capacity', async (
     writeFileSync(join(folder, 'all', name), readFileSync(join(folder, String(round), name)));
   }
   const { budgets, clock } = open(t, server.url, `${folder}/all`, { waitingBytesMax: 1_000 });
-  await until(() => budgets.counts.waiting > 0);
-  await until(() => server.requests.length > 1);
+  // A flush first waits until the adoption has ended.
+  await budgets.flush({ timeoutMs: 0 });
   t.equal(budgets.counts.waiting, 20);
   server.fault = () => undefined;
   clock.advance(60_000);
@@ -242,7 +242,8 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
     const [out, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
     return `${code} ${out.trim()}`;
   };
-  t.equal(await runs('budgets.report([use]);'), '0 ');
+  // After the start-up I/O, during which a stall would make the batch due.
+  t.equal(await runs("process.once('beforeExit', () => budgets.report([use]));"), '0 ');
   t.equal(server.requests.length, 0, 'exit was not delayed');
   server.fault = (_, attempt) => (attempt < 3 ? { status: 503 } : undefined);
   const wait = 'console.log(await budgets.close());';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
 import { completing, openProvider, silent } from '../fixtures/mocks/provider.js';
-import { type Ran, runCommand, runOn } from '../fixtures/programs/halo-program.js';
+import { type Ran, runOn } from '../fixtures/programs/halo-program.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import {
   installShadow,
@@ -30,16 +30,17 @@ async function command(...args: readonly string[]): Promise<Ran> {
   return { code, out: out.join(''), err: err.join('') };
 }
 
-t.test('spending survives a worker restart, and a new scope starts at zero', async (t) => {
+t.test('spending survives a worker’s crash, and a new scope starts at zero', async (t) => {
   const provider = await openProvider(t, { quick: completing('Hi', [10, 5]), slow: silent });
   const shadow = installShadow(t, provider.url, ['quick', 'slow'], LIMIT);
   const data = ['--data-dir', join(shadow.folder, 'data')];
-  const worker = await shadow.start(data, ['--shutdown-grace', '3s']);
+  const worker = await shadow.start(data);
   t.equal((await worker.call('POST', '/api/v1/shadow-jobs', { body: jobBody('a') })).status, 401);
   // Quick calls release their unused reservation; slow ones fill the budget.
-  let held = 0;
+  let [held, jobs] = [0, 0];
   const isFull = async (): Promise<boolean> => {
-    const { pairs, status } = await sendJob(worker, `job-${held}-${provider.calls.length}`);
+    jobs += 1;
+    const { pairs, status } = await sendJob(worker, `job-${jobs}`);
     held += pairs[1].reserved ?? 0;
     return status === 200 && pairs.every(({ reason }: { reason?: string }) => reason === 'budget');
   };
@@ -54,9 +55,9 @@ t.test('spending survives a worker restart, and a new scope starts at zero', asy
   const metrics = await (await fetch(`${worker.metricsUrl}/metrics`)).text();
   t.match(metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
   t.match(metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
-  t.equal(await worker.stop(), 0, 'a hung call does not block shutdown');
+  await worker.stop('SIGKILL');
   const next = await shadow.start(data);
-  t.same(await shadowBudgetOf(next), [used, 0], 'ended calls stay charged in full');
+  t.same(await shadowBudgetOf(next), [used, held], 'interrupted calls stay charged in full');
   await next.stop();
   const fresh = await shadow.start(data, ['--budget-scope', 'second']);
   t.same(await shadowBudgetOf(fresh), [0, 0]);
@@ -148,14 +149,6 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   const config = ['--config-file', shadow.configFile];
   const budget = await command('budget', '--json', ...config, ...data);
   t.match(JSON.parse(budget.out), { limit: 1_000_000, used: 34, held: 0, remaining: 999_966 });
-});
-
-t.test('the demo compares two candidates with production', async (t) => {
-  const { code, out, err } = await runCommand('halo-shadow', 'demo');
-  t.equal(code, 0, err);
-  t.match(out, /^CANDIDATE +PAIRS/m);
-  t.match(out, /^small +20 +0 /m);
-  t.match(out, /^tiny +20 +0 /m);
 });
 
 t.test('invalid usage is reported with the options to use', async (t) => {

@@ -6,7 +6,13 @@ import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { completing, openProvider, type Script, silent } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
-import { installShadow, sendJob, shadowBudgetOf } from '../fixtures/programs/shadow-workers.js';
+import {
+  installShadow,
+  JOB_TOKEN,
+  jobBody,
+  sendJob,
+  shadowBudgetOf,
+} from '../fixtures/programs/shadow-workers.js';
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -96,15 +102,15 @@ t.test('a model killed on a server with the same database gets no more calls', a
     30_000,
     'killed',
   );
-  // A job that was accepted before the kill arrived may still be calling the provider.
   await eventually(
     async () => (await shadowBudgetOf(worker))[1] === 0,
     30_000,
     'all holds settled',
   );
-  const { calls } = provider;
-  const before = calls.length;
-  await submitJob();
-  t.equal(calls.length, before);
+  // The provider may still receive the aborted call of an earlier job, so this one is marked.
+  const body = jobBody('last', 'the last question');
+  const last = await worker.call('POST', '/api/v1/shadow-jobs', { token: JOB_TOKEN, body });
+  t.same(last.json.pairs, killed);
+  t.notMatch(JSON.stringify(provider.calls), 'the last question');
   t.notMatch(worker.output, token);
 });
