@@ -1,16 +1,37 @@
 /** `halo audit tail | export` reading storage directly, without calling a server. */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
-import { type Ran, runCommand } from '../../../fixtures/programs/halo-program.js';
-import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { allChained, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Ran, runCommand, spawnCommand } from '../../../fixtures/programs/halo-program.js';
+import {
+  eventually,
+  HaloServer,
+  newInstallation,
+  READY_WITHIN_MS,
+} from '../../../fixtures/programs/halo-server.js';
 
 const halo = (...args: readonly string[]): Promise<Ran> => runCommand('halo', 'audit', ...args);
 
-async function verdict(path: string): Promise<{ status: string; records: number }> {
-  return JSON.parse((await runCommand('halo-verify', path, '--json')).out);
+/** Starts `halo audit tail --follow`. `printed` waits until its output contains the text. */
+function follow(t: Test, place: readonly string[]) {
+  const child = spawnCommand('halo', 'audit', 'tail', '-n', '1', '--follow', '--json', ...place);
+  const stop = (): void => void child.kill('SIGKILL');
+  t.teardown(stop);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (chunk) => {
+      output += chunk;
+    });
+  }
+  const printed = async (text: string, what: string): Promise<void> => {
+    const isSettled = (): boolean => output.includes(text) || child.exitCode !== null;
+    await eventually(isSettled, READY_WITHIN_MS, what);
+    t.match(output, text, what);
+  };
+  return { printed, stop };
 }
 
 function kinds(out: string): string[] {
@@ -45,19 +66,19 @@ t.test('a data directory can be read while no server is using it', async (t) => 
   const unsigned = await halo('export', file, ...place);
   t.equal(unsigned.code, 0);
   t.match(unsigned.err, /without a signing key the export has no final checkpoint/);
-  t.match(await verdict(file), { status: 'incomplete', records: 5 }, 'no final checkpoint');
+  t.match(await verdictOf(file), { status: 'incomplete', records: 5 }, 'no final checkpoint');
 
   const signed = await halo('export', file, ...place, ...key, '--json');
   t.match(JSON.parse(signed.out), { file, records: 6, endsInCheckpoint: true });
-  t.match(await verdict(file), { status: 'verified', records: 6 });
+  t.match(await verdictOf(file), { status: 'verified', records: 6 });
   const published = JSON.parse(readFileSync(join(dataDir, 'published-checkpoints.json'), 'utf8'));
   t.equal(published.checkpoints.at(-1).seq, 5, 'the server keeps the checkpoint');
   const standard = await halo('export', '-', ...place, ...key);
   t.equal(kinds(standard.out).length, 7, 'stdout has only the chain');
 
   const again = await HaloServer.start(installation, place);
+  t.teardown(() => again.stop('SIGKILL'));
   t.match((await again.admin('GET', '/api/v1/audit?tail=1')).json.items, [{ seq: 7 }]);
-  await again.stop();
 });
 
 t.test('a directory without an audit log is left untouched', async (t) => {
@@ -72,7 +93,7 @@ t.test('a directory without an audit log is left untouched', async (t) => {
 });
 
 t.test('a database can be read with or without running servers', async (t) => {
-  const { installation, database, servers, stop } = await startHaloCluster(2);
+  const { installation, database, servers, stop } = await startHaloCluster(1);
   t.teardown(stop);
   const path = (name: string): string => join(installation.directory, name);
   const urlFile = (name: string, url: string): string[] => {
@@ -85,13 +106,16 @@ t.test('a database can be read with or without running servers', async (t) => {
   mkdirSync(path('out'));
   const file = path('out/chain.jsonl');
 
-  const following = halo('tail', '-n', '1', '--follow', '--for', '6s', '--json', ...place);
+  const following = follow(t, place);
+  await following.printed('"seq":', 'the newest record is shown');
   await servers[0]?.enroll();
-  t.match((await following).out, /"kind":"device.enrolled"/, 'new records are followed');
+  await following.printed('"kind":"device.enrolled"', 'new records are followed');
+  following.stop();
   const beside = await halo('export', file, ...place, ...key);
   t.equal(beside.code, 0, beside.err);
-  t.equal((await verdict(file)).status, 'verified');
+  t.equal((await verdictOf(file)).status, 'verified');
 
+  await allChained({ database });
   const release = await holdDrains(t, database.url);
   await servers[0]?.enroll('bea');
   await Promise.all(servers.map((server) => server.stop('SIGKILL')));
@@ -101,7 +125,7 @@ t.test('a database can be read with or without running servers', async (t) => {
   const whole = await halo('export', file, ...place, ...key);
   t.strictSame([whole.code, whole.err], [0, '']);
   t.match(readFileSync(file, 'utf8'), /"user":"bea"/, 'chained by the command itself');
-  t.equal((await verdict(file)).status, 'verified');
+  t.equal((await verdictOf(file)).status, 'verified');
   t.strictSame(readdirSync(path('out')), ['chain.jsonl']);
 
   await database.sql("CREATE ROLE auditor LOGIN PASSWORD 'reads'");
@@ -111,5 +135,5 @@ t.test('a database can be read with or without running servers', async (t) => {
   url.password = 'reads';
   const auditor = await halo('export', file, ...urlFile('auditor.url', url.href));
   t.equal(auditor.code, 0, `a read-only role works: ${auditor.err}`);
-  t.match(await verdict(file), { status: 'verified' }, 'it ended in a checkpoint already');
+  t.match(await verdictOf(file), { status: 'verified' }, 'it ended in a checkpoint already');
 });

@@ -2,8 +2,9 @@
 import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { runCommand } from '../../../fixtures/programs/halo-program.js';
-import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { runHalo } from '../../../../src/cli/halo/program.js';
+import { HaloServer, newInstallation, pause } from '../../../fixtures/programs/halo-server.js';
+import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
 const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
 
@@ -37,7 +38,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   t.teardown(() => server.stop('SIGKILL'));
   const halo = async (...words: string[]) => {
     const to = ['--url', server.url, '--token-file', installation.tokenFile];
-    const { code, out, err } = await runCommand('halo', ...words, ...to);
+    const { exitCode: code, out, err } = await runInProcess(runHalo, [...words, ...to]);
     return { code, out, err };
   };
   const [lost, kept, carls] = [
@@ -55,6 +56,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   await halo('user', 'deprovision', 'carl', '--reason', 'he left');
   await halo('kill', 'agent', 'rogue', '--reason', 'leaks', '--yes');
   await halo('kill', 'agent', 'over', '--reason', 'r', '--expires-in', '1s', '--yes');
+  const expired = pause(1_100);
   await halo('lift', 'agent', 'old');
   await halo('request', 'end', request, '--reason', 'a mistake');
   const late = await server.enroll('dora');
@@ -65,6 +67,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   server = await start();
   t.equal(await server.authenticate(lost.credential), 'in', 'the restore undid the revocation');
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
+  await expired;
   const dry = await halo('audit', 'redo', '--dry-run', file);
   t.match(dry.out, `revoke ${lost.id}: would be done\n`);
   t.equal(await server.authenticate(lost.credential), 'in', 'nothing changed');
@@ -117,7 +120,7 @@ t.test('redo also repeats other revocations, and lists what it cannot repeat', a
     JSON.stringify({ ref: `ev_${uuid}`, kind, data: { ...data, reason: 'r' } }),
   );
   writeFileSync(file, lines.join('\n'));
-  const outcomes = (await runCommand('halo', 'audit', 'redo', file, ...to)).out.split('\n');
+  const outcomes = (await runInProcess(runHalo, ['audit', 'redo', file, ...to])).out.split('\n');
   for (const [at, [kind, , outcome]] of others.entries()) t.match(outcomes[at], outcome, kind);
   const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
   t.match(revocations, [{ jti: `agt_${uuid}` }]);

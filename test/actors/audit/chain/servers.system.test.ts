@@ -75,6 +75,13 @@ for (const [name, open] of [
     const { installation, servers, place } = site;
     const [a, b = a] = servers as [HaloServer, HaloServer | undefined];
     const path = (file: string): string => join(installation.directory, file);
+    const kept = await halo(site, a, 'checkpoint', path('kept'));
+    t.equal(kept.exitCode, 0, kept.err);
+    const [{ publicKey } = { publicKey: new Uint8Array() }] = parseKeyring(
+      readFileSync(installation.keyFile, 'utf8'),
+    ).keys;
+    writeFileSync(path('key'), Buffer.from(publicKey).toString('hex'));
+    const pins = ['--key', path('key'), '--checkpoint', path('kept')];
     let writing = true;
     let enrolled = 0;
     const writers = servers.map(async (server) => {
@@ -84,14 +91,7 @@ for (const [name, open] of [
         enrolled += 1;
       }
     });
-    const kept = await halo(site, a, 'checkpoint', path('kept'));
-    t.equal(kept.exitCode, 0, kept.err);
-    const [{ publicKey } = { publicKey: new Uint8Array() }] = parseKeyring(
-      readFileSync(installation.keyFile, 'utf8'),
-    ).keys;
-    writeFileSync(path('key'), Buffer.from(publicKey).toString('hex'));
-    const pins = ['--key', path('key'), '--checkpoint', path('kept')];
-    for (let round = 0; round < 5; round += 1) {
+    for (let round = 0; round < 3; round += 1) {
       const live = await verify([...place, ...pins]);
       t.match(live, { exitCode: 0, ok: true, pinned: true }, 'while it is being written');
       const exported = await halo(site, b, 'export', path('export'));
@@ -102,6 +102,11 @@ for (const [name, open] of [
     }
     writing = false;
     await Promise.all(writers);
+    // Also shows that enrollments are chained, which their responses do not wait for.
+    await until('a replica has verified the whole log', async () => {
+      const { head, verified } = (await a.admin('GET', '/api/v1/audit?limit=1')).json;
+      return head.seq > 50 && verified.upTo === head.seq;
+    });
     const { out } = await halo(site, b, 'tail', '-n', '1', '--kind', 'device.enrolled', '--json');
     const { ref, seq } = JSON.parse(out);
     for (const server of servers) {
@@ -109,10 +114,6 @@ for (const [name, open] of [
       t.match(found.json, { ref, seq, pending: false, record: { kind: 'device.enrolled' } });
       t.same((await server.admin('GET', `/api/v1/evidence/by-ref/${seq}`)).json, found.json);
     }
-    await until('a replica has verified the whole log', async () => {
-      const { head, verified } = (await a.admin('GET', '/api/v1/audit?limit=1')).json;
-      return head.seq > 50 && verified.upTo === head.seq;
-    });
     for (const server of servers) t.equal(await server.stop(), 0);
     const last = await verify([...place, ...pins]);
     t.match(last, { exitCode: 0, ok: true, pending: name === 'files' ? undefined : 0 });

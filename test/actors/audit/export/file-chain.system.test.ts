@@ -1,5 +1,5 @@
 /** Forwarding the chain of the file backend, whose older segments an operator may move away. */
-import { mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Forwarder } from '../../../../src/actors/audit/export/forwarder.js';
@@ -13,6 +13,7 @@ import type { DirectLinker } from '../../../../src/storage/chain-linker.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { until } from '../../../fixtures/postgres/stores.js';
+import { newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { evidenceParts, newSigningKeyPem } from '../../../fixtures/replicas/chaining-replica.js';
 import { openInProcess } from '../../../fixtures/replicas/file-store-in-process.js';
 
@@ -35,14 +36,24 @@ async function record(store: Store, count: number): Promise<void> {
   }));
 }
 
+const linker = parts.store.linker as DirectLinker;
+/** Signing its records takes seconds, so each test works on a copy. */
+const template = join(newInstallation().directory, 'data');
+t.before(async () => {
+  mkdirSync(template);
+  const opened = openInProcess(template, { linker });
+  const store = opened.connect();
+  for (let round = 0; round < 5; round += 1) await record(store, 5_000);
+  await opened.close();
+});
+
 /** A store with three chain segments, a lease term, and a sink that records each `seq`. */
 async function open(t: Test) {
   const dataDir = t.testdir();
-  const linker = parts.store.linker as DirectLinker;
+  cpSync(template, dataDir, { recursive: true });
   const opened = openInProcess(dataDir, { linker });
   t.teardown(() => opened.close());
   const store = opened.connect();
-  for (let round = 0; round < 5; round += 1) await record(store, 5_000);
   const [claimed] = await opened.leases().claim([{ lease: LEASE, holder: 'one' }], 600_000);
   if (claimed === undefined) throw new Error('no lease');
   const { lease, holder, token } = claimed;

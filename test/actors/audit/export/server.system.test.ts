@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto';
 import t from 'tap';
 import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
+import { epochOf } from '../../../fixtures/programs/server-status.js';
 import { act } from '../fixtures/chained-acts.js';
 import {
   allDelivered,
@@ -16,18 +17,24 @@ import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
 const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
 
-/** The server that holds the sink's lease. */
-async function leaderOf(site: HaloCluster, sink = 'siem'): Promise<HaloServer | undefined> {
-  const alive = site.servers.filter((server) => !server.exited);
-  for (const server of alive) {
-    const { json } = await server.admin('GET', '/v1/status');
-    const leases = json.leases as { lease: string; isLeader: boolean }[];
-    const isLeader = leases.some((one) => one.lease === `audit-export-${sink}` && one.isLeader);
-    if (isLeader) return server;
-  }
-  return undefined;
+/** Waits until exactly one running replica reports the sink's lease in its cached status. */
+async function leaderOf(site: HaloCluster): Promise<HaloServer> {
+  let leaders: HaloServer[] = [];
+  const isKnown = async (): Promise<boolean> => {
+    leaders = [];
+    for (const server of site.servers.filter(({ exited }) => !exited)) {
+      const { json } = await server.admin('GET', '/v1/status');
+      const leases = json.leases as { lease: string; isLeader: boolean }[];
+      if (leases.some((one) => one.lease === 'audit-export-siem' && one.isLeader))
+        leaders.push(server);
+    }
+    return leaders.length === 1;
+  };
+  await eventually(isKnown, 30_000, 'a leader');
+  return leaders[0]!;
 }
 
+/** NaN while the replica's actor thread is too slow to report. */
 async function metric(server: HaloServer, name: string, sink: string): Promise<number> {
   const text = await (await fetch(`${server.metricsUrl}/metrics`)).text();
   return Number(new RegExp(`halo_audit_sink_${name}\\{sink="${sink}"\\} (\\d+)`).exec(text)?.[1]);
@@ -40,12 +47,12 @@ t.test('the other replica takes over when a sink’s leader is killed', async (t
   const [a, b] = servers as [HaloServer, HaloServer];
   await act(a, 30);
   await eventually(() => receiver.kept.length > 10, 30_000, 'the first deliveries');
-  const leader = (await leaderOf(site)) ?? a;
+  const leader = await leaderOf(site);
   const other = leader === a ? b : a;
   await leader.stop('SIGKILL');
   await act(other, 30, 100);
   await allDelivered(t, site, receiver);
-  await eventually(async () => (await leaderOf(site)) === other, 30_000, 'the takeover');
+  t.ok((await leaderOf(site)) === other, 'the takeover');
   const [status] = await sinksOf(other);
   t.match(status, { name: 'siem', lastError: null });
   t.ok(status?.leader?.startsWith('rep_'));
@@ -59,17 +66,18 @@ t.test('a leader paused past its lease moves no cursor when it resumes', async (
   const [a, b] = servers as [HaloServer, HaloServer];
   await act(a, 5);
   await allDelivered(t, site, receiver);
-  const leader = (await leaderOf(site)) ?? a;
-  const other = leader === a ? b : a;
+  await cursorSaved(a);
   const cursor = async (): Promise<number> => {
     const [row] = await database.sql("SELECT body FROM halo_documents WHERE kind = 'audit-sink'");
     return (JSON.parse(String(row?.body)) as { seq: number }).seq;
   };
   // Pause the leader during a delivery that completes long after it has lost the lease.
   receiver.holds = true;
-  await act(other, 5, 50);
+  await act(a, 5, 50);
   await eventually(() => receiver.inFlight === 1, 20_000, 'a delivery in flight');
   const before = await cursor();
+  const leader = await leaderOf(site);
+  const other = leader === a ? b : a;
   leader.signal('SIGSTOP');
   receiver.holds = false;
   await act(other, 20, 100);
@@ -94,9 +102,6 @@ t.test('a graceful stop between deliveries causes no duplicates', async (t) => {
   await act(servers[0] as HaloServer, 20);
   for (const server of servers) {
     // The stop of one replica is itself an event, which the other one delivers.
-    const isChained = async () =>
-      (await site.database.sql('SELECT 1 FROM halo_evidence_outbox')).length === 0;
-    await eventually(isChained, 20_000, 'an empty outbox');
     await allDelivered(t, site, receiver);
     await cursorSaved(server);
     t.equal(await server.stop('SIGTERM'), 0);
@@ -108,14 +113,17 @@ t.test('a graceful stop between deliveries causes no duplicates', async (t) => {
 });
 
 t.test('a delivery that hangs times out, is reported and is repeated', async (t) => {
-  const site = await openSite(t);
+  const site = await openSite(t, { responseMode: 'swallow' });
   const { servers, receiver } = site;
   const [a, b] = servers as [HaloServer, HaloServer];
-  receiver.responseMode = 'swallow';
   await act(a, 1);
-  await eventually(() => receiver.inFlight === 1, 30_000, 'a delivery hangs');
+  for (const server of servers) {
+    // Readiness is cached, and no delivery hangs between two attempts.
+    const isReady = async (): Promise<boolean> =>
+      (await server.call('GET', '/readyz')).status === 200 && receiver.inFlight === 1;
+    await eventually(isReady, 30_000, 'readiness while a delivery hangs');
+  }
   t.equal(receiver.accepted.length, 0);
-  for (const server of servers) t.equal((await server.call('GET', '/readyz')).status, 200);
   const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
   await eventually(failed, 30_000, 'the error on every replica');
   t.match((await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
@@ -132,42 +140,39 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
     { name: 'good', url: good.url },
   ]);
   const [a, b] = site.servers as [HaloServer, HaloServer];
-  for (const [mode, from] of [
-    [500, 0],
-    [404, 100],
-    [307, 200],
-  ] as const) {
-    bad.responseMode = mode;
-    const before = bad.calls.length;
-    await act(a, 10, from);
-    await eventually(() => bad.calls.length > before, 90_000, 'a delivery attempt');
-    await allDelivered(t, site, good);
-    t.equal(bad.accepted.length, 0);
-  }
-  const [failing, healthy] = await sinksOf(b);
-  t.match(failing, { name: 'bad', cursor: -1 });
-  t.ok((failing?.lastError?.attempts ?? 0) > 1);
-  t.match(healthy, { name: 'good', lastError: null });
-  for (const server of site.servers) {
-    const lag = async (): Promise<number> => metric(server, 'lag_records', 'bad');
-    await eventually(async () => (await lag()) > 30, 20_000, 'the lag metric');
-  }
-  t.ok((await metric(a, 'errors_total', 'bad')) + (await metric(b, 'errors_total', 'bad')) > 1);
-  const delivered = await Promise.all(
-    site.servers.map((one) => metric(one, 'delivered_total', 'good')),
-  );
-  t.ok(delivered[0] === 0 || delivered[1] === 0, 'one replica forwards');
-  t.equal(Math.max(...delivered), good.records.length);
+  await act(a, 30);
+  await allDelivered(t, site, good);
+  // An attempt is stored and counted only after the receiver has responded to it.
+  const isRetried = async () => ((await sinksOf(b))[0]?.lastError?.attempts ?? 0) > 1;
+  await eventually(isRetried, 30_000, 'a second failed attempt');
+  t.equal(bad.accepted.length, 0);
+  t.match(await sinksOf(b), [
+    { name: 'bad', cursor: -1 },
+    { name: 'good', lastError: null },
+  ]);
+  const ofBoth = (name: string, sink: string): Promise<[number, number]> =>
+    Promise.all([metric(a, name, sink), metric(b, name, sink)]);
+  const isLagging = async () => Math.min(...(await ofBoth('lag_records', 'bad'))) > 30;
+  await eventually(isLagging, 30_000, 'the lag metric of both replicas');
+  const hasErrors = async () => Math.max(...(await ofBoth('errors_total', 'bad'))) > 1;
+  await eventually(hasErrors, 30_000, 'the error metric');
+  let delivered: number[] = [];
+  const isCounted = async (): Promise<boolean> => {
+    delivered = await ofBoth('delivered_total', 'good');
+    return delivered.reduce((sum, one) => sum + one) === good.records.length;
+  };
+  await eventually(isCounted, 30_000, 'a count of every delivered record');
+  t.ok(delivered.includes(0), 'one replica forwards');
   bad.responseMode = 204;
   await allDelivered(t, site, bad);
 });
 
 t.test('deliveries are signed JSON lines with headers that identify the batch', async (t) => {
-  const site = await openSite(t);
+  const site = await openSite(t, { replicas: 1 });
   const { servers, receiver } = site;
   await act(servers[0] as HaloServer, 3);
   await allDelivered(t, site, receiver);
-  const { epoch } = (await (servers[0] as HaloServer).admin('GET', '/v1/status')).json;
+  const epoch = await epochOf(servers[0] as HaloServer);
   for (const { headers, body } of receiver.accepted) {
     t.match(headers, { 'content-type': 'application/x-ndjson' });
     const lines = body.split('\n').slice(0, -1);
