@@ -9,6 +9,7 @@ import { call, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
+import { until } from '../fixtures/postgres/stores.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   eventually,
@@ -77,7 +78,8 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
   const last = await startGateway(old, replica);
   const spooled = () => readdirSync(join(files, 'usage'), { recursive: true }) as string[];
   const isDelivered = () => !spooled().some((name) => /\.(jsonl|calls)$/.test(name));
-  await eventually(isDelivered, WITHIN_MS, 'delivery');
+  // The listing throws if the gateway removes an adopted folder meanwhile.
+  await until('delivery', isDelivered, WITHIN_MS);
   await last.stop();
   const { used, held } = (await old.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
   const { total } = (await replica.admin('GET', '/api/v1/spend')).json;

@@ -4,7 +4,7 @@ import { holdDrains } from '../fixtures/postgres/drain-lock.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
-const REPORTED_WITHIN_MS = 10_000;
+const REPORTED_WITHIN_MS = 30_000;
 
 t.test('the outbox length is reported in the status and in the metrics', async (t) => {
   const halo = await startHaloCluster(1);

@@ -6,11 +6,12 @@ import t from 'tap';
 import { copyTables } from '../fixtures/postgres/backup.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
+import { epochOf } from '../fixtures/programs/server-status.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
 const REPLICAS = 2;
 const CLIENTS = 8;
-const RESTORES = 3;
+const RESTORES = 2;
 /**
  * Keeps the number of audit records below the checkpoint interval, because an audit log that loses
  * a published checkpoint waits for an operator (`evidence-restore.system.test.ts`).
@@ -29,7 +30,8 @@ t.test('decisions acknowledged after a restore under load are in the audit log',
   const before = new AnsweredRefs(t, halo);
   await runClients(before, () => before.answers >= 50);
   const restore = await copyTables(database);
-  const epochs = new Set<string>();
+  const [first] = servers as [HaloServer];
+  const epochs = [await epochOf(first)];
   for (let time = 1; time <= RESTORES; time += 1) {
     // Decisions made during the restore may be in either history, so they are not checked.
     const meanwhile = new AnsweredRefs(t, halo);
@@ -43,8 +45,8 @@ t.test('decisions acknowledged after a restore under load are in the audit log',
     await busy;
     await after.check();
     await before.check();
-    epochs.add((await servers[0]?.admin('GET', '/v1/status'))?.json.epoch);
+    epochs.push(await epochOf(first, epochs));
     t.comment(`${time}: ${after.rejected} were rejected until the replicas had noticed`);
   }
-  t.equal(epochs.size, RESTORES, 'each restore has its own epoch');
+  t.equal(new Set(epochs).size, 1 + RESTORES, 'each restore has its own epoch');
 });

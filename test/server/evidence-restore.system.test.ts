@@ -6,10 +6,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { runHalo } from '../../src/cli/halo/program.js';
 import { takeBackup } from '../fixtures/postgres/backup.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import { runCommand } from '../fixtures/programs/halo-program.js';
-import { ADMIN_TOKEN, eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
+import { ADMIN_TOKEN, afterOutage, type HaloServer } from '../fixtures/programs/halo-server.js';
+import { runInProcess } from '../fixtures/programs/run-in-process.js';
+import { fromStatus } from '../fixtures/programs/server-status.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
 const REPLICAS = 2;
@@ -37,7 +39,7 @@ t.test('a restore is accepted after all replicas were restarted', async (t) => {
   writeFileSync(tokenFile, ADMIN_TOKEN, { mode: 0o600 });
   const audit = async (server: HaloServer | undefined, command: string) => {
     const to = ['--url', server?.url ?? '', '--token-file', tokenFile, '--json'];
-    return runCommand('halo', 'audit', command, ...to);
+    return runInProcess(runHalo, ['audit', command, ...to]);
   };
 
   let servers = await start();
@@ -48,6 +50,8 @@ t.test('a restore is accepted after all replicas were restarted', async (t) => {
   t.teardown(() => backup.remove());
   const lost = await decide(servers, 30);
   await lost.check();
+  // The backup restarted the database, and one replica may have made all decisions since.
+  for (const server of servers) await afterOutage(() => server.admin('GET', '/api/v1/audit'));
   const published = await Promise.all(servers.map((server) => audit(server, 'checkpoint')));
   const seqs = published.map(({ out }) => JSON.parse(out).seq as number);
   await Promise.all(servers.map((server) => server.stop()));
@@ -56,18 +60,14 @@ t.test('a restore is accepted after all replicas were restarted', async (t) => {
   servers = await start();
   const meanwhile = await decide(servers, 30);
   for (const server of servers) {
-    await eventually(
-      async () => /chain_rewound/.test((await server.admin('GET', '/v1/status')).text),
-      10_000,
-      'chain_rewound in the status',
-    );
+    await fromStatus(server, 'the loss', (status) => /chain_rewound/.test(JSON.stringify(status)));
   }
   const [waiting] = await database.sql('SELECT count(*)::int AS n FROM halo_evidence_outbox');
   t.ok(Number(waiting?.['n']) >= 30, 'chaining stops after the loss');
 
   for (const [n, server] of servers.entries()) {
     const accepted = await audit(server, 'accept-restore');
-    t.equal(accepted.code, 0, accepted.err);
+    t.equal(accepted.exitCode, 0, accepted.err);
     const { data } = JSON.parse(accepted.out).record;
     t.equal(data.lost_to, seqs[n], 'the last published record');
     t.ok(data.lost_from > Number(head?.['seq']), 'no surviving record is listed');

@@ -5,7 +5,7 @@ import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { startStandby } from '../fixtures/postgres/standby.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
+import { afterOutage, eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
 /** A probe reconnects at least every two seconds. The rest allows for a busy machine. */
 const NOTICED_WITHIN_MS = 8_000;
@@ -59,7 +59,9 @@ t.test('after a failover every replica moves to the new primary and stays there'
 
   name.retarget(old);
   await eventually(async () => (await readiness()) === '503', NOTICED_WITHIN_MS);
-  t.match((await a.call('GET', '/readyz')).text, /old primary/);
+  // A connection that broke during the move may be reported first.
+  const isExplained = async () => /old primary/.test((await a.call('GET', '/readyz')).text);
+  await eventually(isExplained, BACK_WITHIN_MS, 'the reason');
   name.cut();
   const authenticateKept = (): Promise<string> =>
     all((server) => server.authenticate(kept.credential));
@@ -70,7 +72,13 @@ t.test('after a failover every replica moves to the new primary and stays there'
   t.equal(await authenticateKept(), 'store_unavailable', 'no stale reads from the old primary');
   name.retarget(standby);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS);
-  t.ok(await isBlocked());
+  // Readiness has its own connection, so reads may recover later.
+  const codeOf = async (server: HaloServer): Promise<string> => {
+    const token = lost.credential;
+    return (await afterOutage(() => server.call('GET', '/api/v1/auth/device', { token }))).json
+      .code;
+  };
+  t.equal(await all(codeOf), 'device_revoked');
 });
 
 t.test('the newer server is current; among unrelated ones, the probe decides', async (t) => {

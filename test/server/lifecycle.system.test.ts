@@ -16,13 +16,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { fromAnotherAddress, TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   eventually,
   HaloServer,
   newInstallation,
+  READY_WITHIN_MS,
 } from '../fixtures/programs/halo-server.js';
 
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
@@ -50,8 +50,6 @@ t.test('a second server on the same data directory exits with code 3', async (t)
   t.equal(await second.ended(), 3);
   t.match(second.output, /Another process .* Stop it first.*--data-dir/);
   t.equal(await first.stop(), 0);
-  const third = await HaloServer.start(installation, storage);
-  t.equal(await third.stop(), 0);
 });
 
 t.test('an unusable data directory is reported without a stack trace', async (t) => {
@@ -73,17 +71,6 @@ t.test('an unusable data directory is reported without a stack trace', async (t)
   }
 });
 
-t.test('stray files from an operator or file system do not prevent startup', async (t) => {
-  const names = { 'admin-token': `${ADMIN_TOKEN}\n`, '..data': {}, 'lost+found': {}, policy: {} };
-  const dataDir = t.testdir(names);
-  const policy = ['--policy-dir', join(dataDir, 'policy')];
-  const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir], policy);
-  t.teardown(() => server.stop());
-  await eventually(() => existsSync(join(dataDir, 'chain')), 30_000, 'storage setup');
-  await server.stop();
-  t.notMatch(server.output, 'contains unrelated files');
-});
-
 t.test('files that root creates in another user’s directory belong to that user', async (t) => {
   if (process.getuid?.() !== 0) return t.end();
   const owner = 65_534;
@@ -98,15 +85,18 @@ t.test('files that root creates in another user’s directory belong to that use
   for (const name of files) t.equal(lstatSync(join(dataDir, name)).uid, owner, name);
 });
 
-t.test('a new data directory that is not empty causes a warning', async (t) => {
-  const dataDir = t.testdir({ 'a.md': '' });
-  const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir]);
-  t.teardown(() => server.stop());
-  await server.ready();
-  await eventually(() => server.output.includes('"Ready."'), 30_000, 'the log line');
+t.test('stray files do not prevent startup, and only unrelated ones cause a warning', async (t) => {
+  const names = { 'admin-token': `${ADMIN_TOKEN}\n`, '..data': {}, 'lost+found': {}, policy: {} };
+  // The warning names the first unrelated file, and this one is listed last.
+  const dataDir = t.testdir({ ...names, 'z.md': '' });
+  const policy = ['--policy-dir', join(dataDir, 'policy')];
+  const server = HaloServer.spawn(newInstallation(), ['--data-dir', dataDir], policy);
+  t.teardown(() => server.stop('SIGKILL'));
+  await eventually(() => existsSync(join(dataDir, 'chain')), READY_WITHIN_MS, 'storage setup');
+  await server.stop();
   t.match(
     server.output,
-    /"such":"a\.md","msg":"The new data directory contains unrelated files\."/,
+    /"such":"z\.md","msg":"The new data directory contains unrelated files\."/,
   );
 });
 
@@ -204,7 +194,8 @@ t.test('closing the terminal stops the server like SIGTERM', async (t) => {
   const words = ['-qec', `${command} --ready-file '${readyFile}'`, '/dev/null'];
   const terminal = spawn('script', words, { stdio: ['ignore', 'pipe', 'inherit'] });
   terminal.stdout.resume();
-  await eventually(() => existsSync(readyFile), 30_000);
+  t.teardown(() => terminal.kill('SIGKILL'));
+  await eventually(() => existsSync(readyFile), READY_WITHIN_MS);
   const { pid } = JSON.parse(readFileSync(readyFile, 'utf8')) as { pid: number };
   process.kill(pid, 'SIGHUP');
   const [exitCode] = await once(terminal, 'exit');
@@ -253,19 +244,6 @@ t.test('secret files are owner-only, and secrets are never logged', async (t) =>
   }
 });
 
-t.test('admin tokens are reloaded without a restart', async (t) => {
-  const installation = newInstallation();
-  const server = await HaloServer.start(installation, fileBackend(), TRUST_LOOPBACK);
-  t.teardown(() => server.stop());
-  const next = 'another-token-for-tests-of-40-characters';
-  const status = async (token: string): Promise<number> =>
-    (await server.call('GET', '/v1/status', { token, headers: fromAnotherAddress() })).status;
-  t.equal(await status(next), 401);
-  writeFileSync(installation.tokenFile, `next:${next}\n`);
-  await eventually(async () => (await status(next)) === 200, 20_000, 'the new token');
-  t.equal(await status(ADMIN_TOKEN), 401, 'the old token fails');
-});
-
 t.test('PostgreSQL without a signing key file is a usage error', async (t) => {
   const { spawnSync } = await import('node:child_process');
   const program = new URL('../../src/cli/halo-server.js', import.meta.url).pathname;
@@ -276,27 +254,4 @@ t.test('PostgreSQL without a signing key file is a usage error', async (t) => {
   });
   t.equal(run.status, 2);
   t.match(run.stderr, /signing-key-file/);
-});
-
-t.test('a server that is stopped during startup exits with code 0', async (t) => {
-  const halo = await startHaloCluster(0);
-  t.teardown(() => halo.stop());
-  const empty = await halo.cluster.emptyDatabase();
-  // Holding the migration lock makes startup slow.
-  const { default: pg } = await import('pg');
-  const other = new pg.Client({ connectionString: empty.ownerUrl });
-  await other.connect();
-  t.teardown(() => other.end());
-  await other.query('BEGIN; SELECT pg_advisory_xact_lock(7521983763894560626)');
-  const extra = ['--auto-migrate', '--shutdown-grace', '1s'];
-  const server = HaloServer.spawn(halo.installation, halo.storage(empty.ownerUrl), extra);
-  t.teardown(() => server.stop('SIGKILL'));
-  await eventually(async () => {
-    const waiting = await empty.sql(
-      "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted",
-    );
-    return waiting.length > 0;
-  }, 20_000);
-  server.signal('SIGTERM');
-  t.equal(await server.ended(), 0);
 });

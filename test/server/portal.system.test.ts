@@ -19,8 +19,6 @@ const get = async (server: HaloServer, path: string): Promise<any> =>
   (await server.admin('GET', `/api/v1${path}`)).json;
 const post = async (server: HaloServer, path: string, body: object): Promise<any> =>
   (await server.admin('POST', `/api/v1${path}`, body)).json;
-const codesOf = async (server: HaloServer): Promise<string[]> =>
-  (await get(server, '/overview')).problems.map(({ code }: any) => code);
 
 /** Follows `next` through pages of one item. */
 async function all(server: HaloServer, path: string, field: string): Promise<string[]> {
@@ -235,16 +233,20 @@ async function overview(
   policyDir: string,
 ): Promise<void> {
   writeFileSync(join(policyDir, 'portal.yaml'), 'enrollment: {groups: [a], maxDevices: 0}');
-  const isSettled = async (): Promise<boolean> =>
-    (await get(two, '/overview')).replicas.every(({ policy }: any) =>
-      policy.issues.some(({ file }: any) => file === 'portal.yaml'),
-    );
-  await eventually(isSettled, WITHIN_MS);
+  // Replicas publish their status in the background, and report a slow thread as unready.
+  let seen: any;
+  const isSettled = async (): Promise<boolean> => {
+    seen = await get(two, '/overview');
+    const hasRejected = ({ ready, policy }: any): boolean =>
+      ready && policy.issues.some(({ file }: any) => file === 'portal.yaml');
+    return seen.replicas.filter(hasRejected).length === (one === two ? 1 : 2);
+  };
+  await eventually(isSettled, WITHIN_MS, 'a rejection by every replica');
   t.same(
-    [...new Set(await codesOf(two))],
+    [...new Set(seen.problems.map(({ code }: any) => code))],
     ['policy_rejected', 'gateway_disconnected', 'budget_nearly_exhausted'],
   );
-  t.equal((await get(two, '/overview')).replicas.length, one === two ? 1 : 2);
+  t.equal(seen.replicas.length, one === two ? 1 : 2);
   await eventually(
     async () => {
       const etag = (await two.admin('GET', '/api/v1/overview')).headers.get('etag') ?? '';

@@ -5,11 +5,16 @@
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { runHalo } from '../../src/cli/halo/program.js';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { followKillList, type KillList } from '../../src/client/gateway.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { PostgresArchive } from '../fixtures/postgres/archive.js';
-import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import {
+  allChained,
+  type HaloCluster,
+  startHaloCluster,
+} from '../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
@@ -50,8 +55,8 @@ async function openSite(t: Test, published: string): Promise<Site> {
   await gateway.ready();
   const run = async ({ url }: HaloServer, ...words: string[]): Promise<string> => {
     const to = ['--url', url, '--token-file', halo.installation.tokenFile];
-    const { code, out, err } = await runCommand('halo', ...words, ...to);
-    if (code !== 0) t.fail(`halo ${words.join(' ')}: ${err}`);
+    const { exitCode, out, err } = await runInProcess(runHalo, [...words, ...to]);
+    if (exitCode !== 0) t.fail(`halo ${words.join(' ')}: ${err}`);
     return out;
   };
   return { halo, archive, address, gateway, run };
@@ -74,6 +79,8 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   await run(old, 'devices', 'revoke', lost.id, '--reason', 'lost on a train');
   for (const id of ['late', 'later']) await run(old, 'kill', 'agent', id, '--reason', 'r', '--yes');
   const late = await old.enroll('dora');
+  // An export omits the events that are still waiting to be chained.
+  await allChained(halo);
   await run(old, 'audit', 'export', evidence);
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   const before = gateway.epoch;

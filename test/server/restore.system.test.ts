@@ -8,14 +8,20 @@ import {
   type HaloServer,
   pause,
 } from '../fixtures/programs/halo-server.js';
+import { epochOf } from '../fixtures/programs/server-status.js';
+
+/** Each actor replays separately after a restore, and a request needs several. */
+async function authenticate(server: HaloServer, token: string): Promise<string> {
+  const send = () => server.call('GET', '/api/v1/auth/device', { token });
+  const { status, json } = await afterOutage(send);
+  return status === 200 ? 'in' : json.code;
+}
 
 t.test('after a restore, replicas replay and never mix the old and new states', async (t) => {
   const halo = await startHaloCluster(2);
   t.teardown(() => halo.stop());
   const { database } = halo;
   const [a, b] = halo.servers as [HaloServer, HaloServer];
-  const epochOf = async (server: HaloServer): Promise<string> =>
-    (await server.admin('GET', '/v1/status')).json.epoch;
   const kept = await a.enroll();
   const revokedLater = await a.enroll();
   const restore = await copyTables(database, ['halo_journal', 'halo_kv', 'halo_store']);
@@ -23,7 +29,6 @@ t.test('after a restore, replicas replay and never mix the old and new states', 
   await a.admin('POST', `/api/v1/devices/${revokedLater.id}/revoke`, { reason: 'lost' });
   t.equal(await b.authenticate(lost.credential), 'in');
   t.equal(await b.authenticate(revokedLater.credential), 'device_revoked');
-  await eventually(async () => (await epochOf(a)) !== '', 20_000);
   const before = await epochOf(a);
 
   await restore();
@@ -41,13 +46,13 @@ t.test('after a restore, replicas replay and never mix the old and new states', 
       'the replay',
     );
     t.notOk(seen.has('in'), 'the stale view never accepts a lost device');
-    t.equal(await server.authenticate(kept.credential), 'in');
-    t.equal(await server.authenticate(revokedLater.credential), 'in', 'matches the restored data');
+    t.equal(await authenticate(server, kept.credential), 'in');
+    t.equal(await authenticate(server, revokedLater.credential), 'in', 'matches the restored data');
   }
-  await eventually(async () => (await epochOf(a)) !== before, 20_000, 'another epoch');
-  await eventually(async () => (await epochOf(a)) === (await epochOf(b)), 20_000, 'the same epoch');
-  // Each actor replays separately, and an enrollment needs several.
-  for (const server of [a, b]) await afterOutage(() => server.call('GET', '/readyz'));
-  const next = await a.enroll();
-  t.equal(await b.authenticate(next.credential), 'in');
+  const isAgreed = async () => (await epochOf(a, [before])) === (await epochOf(b, [before]));
+  await eventually(isAgreed, 20_000, 'the same new epoch');
+  const mint = () => a.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
+  const body = { token: (await afterOutage(mint)).json.token, name: 'laptop', platform: 'linux' };
+  const next = await afterOutage(() => a.call('POST', '/api/v1/enroll', { body }));
+  t.equal(await authenticate(b, next.json.credential), 'in');
 });

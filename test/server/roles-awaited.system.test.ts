@@ -24,7 +24,9 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
   await first.stop();
 
   writeFileSync(join(folder, 'roles.yaml'), 'admin: [');
-  const server = HaloServer.spawn(installation, options, ['--listen', new URL(first.url).host]);
+  // One HTTP thread, because each receives a new policy separately.
+  const more = ['--listen', new URL(first.url).host, '--front-threads', '1'];
+  const server = HaloServer.spawn(installation, options, more);
   t.teardown(() => server.stop());
   server.url = first.url;
   await eventually(async () => {

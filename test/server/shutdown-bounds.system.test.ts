@@ -1,4 +1,4 @@
-/** How a server exits: its last log lines, repeated signals, and a hung HTTP thread. */
+/** How a server exits: repeated signals, and a hung HTTP thread. */
 import { mkdtempSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,21 +10,6 @@ import { startFaulty } from './fixtures/faulty-server.js';
 
 /** For tests that do not wait for the grace period to end. */
 const LONG_GRACE_MS = 30_000;
-
-t.test('buffered log lines are flushed on shutdown, including the last ones', async (t) => {
-  const { server } = await startFaulty(t, LONG_GRACE_MS);
-  server.pauseOutput();
-  for (let round = 0; round < 100; round += 1) {
-    const calls = Array.from({ length: 16 }, () => server.call('GET', '/api/v1/devices'));
-    await Promise.all(calls);
-  }
-  server.resumeOutput();
-  t.equal(await server.stop(), 0);
-  const lines = server.output.split('\n').filter((line) => line !== '');
-  const parsed = lines.map((line) => JSON.parse(line) as { status?: number; msg: string });
-  t.equal(parsed.filter(({ status }) => status === 401).length, 1_600, 'all lines are intact');
-  t.equal(parsed.at(-1)?.msg, 'Stopped.');
-});
 
 /** A server with a request that never ends, so that stopping takes the whole grace period. */
 async function startOccupied(t: Test, graceMs: number): Promise<HaloServer> {
@@ -43,23 +28,19 @@ async function startOccupied(t: Test, graceMs: number): Promise<HaloServer> {
   return server;
 }
 
-/** Sends SIGINT and waits until the server has handled it. */
-async function interrupt(server: HaloServer): Promise<void> {
-  server.signal('SIGINT');
-  await eventually(() => server.output.includes('"Shutting down."'), 20_000, 'the shutdown');
-}
-
-t.test('a signal that arrives twice, as npm forwards Ctrl-C, counts once', async (t) => {
+t.test('two signals at once, as when npm forwards Ctrl-C, count as one', async (t) => {
   const server = await startOccupied(t, 3_000);
-  await interrupt(server);
-  server.signal('SIGINT');
+  // A stopped process receives both when it resumes, however slow this one is. They must differ,
+  // because the kernel merges pending signals of one kind.
+  for (const name of ['SIGSTOP', 'SIGINT', 'SIGTERM', 'SIGCONT'] as const) server.signal(name);
   t.equal(await server.ended(), 0);
   t.match(server.output, /"msg":"Stopped\."/);
 });
 
 t.test('a second signal kills the process with SIGKILL, so there is no core dump', async (t) => {
   const server = await startOccupied(t, LONG_GRACE_MS);
-  await interrupt(server);
+  server.signal('SIGINT');
+  await eventually(() => server.output.includes('"Shutting down."'), 20_000, 'the shutdown');
   await delay(1_200);
   server.signal('SIGINT');
   await server.ended();

@@ -11,6 +11,7 @@ import {
   HaloServer,
   newInstallation,
   pause,
+  READY_WITHIN_MS,
 } from '../fixtures/programs/halo-server.js';
 
 /** The documented bounds for noticing an outage and for recovering from it. */
@@ -72,9 +73,13 @@ t.test('a missing policy directory is reported, and can be created later', async
   const server = HaloServer.spawn(installation, storage, ['--policy-dir', policies]);
   t.teardown(() => server.stop());
   const isNamed = () => server.output.includes(`"policyDir":"${policies}"`);
-  await eventually(isNamed, 10_000, 'its name in the log');
+  await eventually(isNamed, READY_WITHIN_MS, 'its name in the log');
   const warning = /"level":"warn".*"url":"http:[^"]+","reasons":\[.*no valid policy/;
-  await eventually(() => warning.test(server.output), 20_000, 'a warning with URL and reason');
+  await eventually(
+    () => warning.test(server.output),
+    READY_WITHIN_MS,
+    'a warning with URL and reason',
+  );
   mkdirSync(policies);
   for (const { name, text } of policyFiles()) writeFileSync(join(policies, name), text);
   await server.ready();

@@ -1,12 +1,17 @@
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { runHaloServer } from '../../src/cli/halo-server/program.js';
+import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
-import { eventually, HaloServer, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
+import {
+  eventually,
+  HaloServer,
+  pause,
+  READY_WITHIN_MS,
+} from '../fixtures/programs/halo-server.js';
+import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { olderBuild } from './fixtures/older-build.js';
-
-const PROGRAM = new URL('../../src/cli/halo-server.js', import.meta.url).pathname;
 
 t.test('an older and a newer binary run side by side until the upgrade is finished', async (t) => {
   const halo = await startHaloCluster(0);
@@ -15,20 +20,15 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   const ownerFile = join(installation.directory, 'owner.url');
   writeFileSync(ownerFile, database.ownerUrl);
   const finish = () =>
-    spawnSync(
-      process.execPath,
-      [PROGRAM, 'migrate', '--finish', '--database-url-file', ownerFile],
-      {
-        encoding: 'utf8',
-      },
-    );
+    runInProcess(runHaloServer, ['migrate', '--finish', '--database-url-file', ownerFile]);
   const formats = async (): Promise<string[]> => {
     const rows = await database.sql('SELECT DISTINCT left(body, 5) AS head FROM halo_journal');
     return rows.map((row) => String(row['head'])).sort();
   };
   // Simulates a database that the older binary created and used.
   await database.sql('UPDATE halo_store SET write_format = 1');
-  const older = await HaloServer.start(installation, halo.storage(), [], olderBuild(1));
+  const olderProgram = olderBuild(1);
+  const older = await HaloServer.start(installation, halo.storage(), [], olderProgram);
   t.teardown(() => older.stop('SIGKILL'));
   const newer = await halo.add();
   const [first, second] = [await older.enroll(), await newer.enroll()];
@@ -38,12 +38,12 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   }
   t.same(await formats(), ['{"v":'], 'the newer binary writes what the older can read');
 
-  const rejected = finish();
-  t.equal(rejected.status, 3);
-  t.match(rejected.stderr, /rep_/, 'the replica that is too old is named');
+  const rejected = await finish();
+  t.equal(rejected.exitCode, 3);
+  t.match(rejected.err, /rep_/, 'the replica that is too old is named');
   t.equal(await older.stop(), 0);
   // On a busy machine, a replica that could not deregister counts as live for a while longer.
-  await eventually(() => finish().status === 0, 30_000, 'the end of the upgrade');
+  await eventually(async () => (await finish()).exitCode === 0, 30_000, 'the end of the upgrade');
 
   const third = await newer.enroll();
   t.same(await formats(), ['[2,"d', '{"v":']);
@@ -53,7 +53,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
       t.equal(await server.authenticate(credential), 'in', 'both formats are read');
     }
   }
-  const late = HaloServer.spawn(installation, halo.storage(), [], olderBuild(1));
+  const late = HaloServer.spawn(installation, halo.storage(), [], olderProgram);
   t.teardown(() => late.stop('SIGKILL'));
   await eventually(
     () => /incompatible|format/.test(late.output),
@@ -73,6 +73,8 @@ t.test('a record in a newer format makes a running replica unready', async (t) =
     `INSERT INTO halo_journal (stream, key, batch, body)
      SELECT stream, 'device/future', batch, '[3,"device"]' FROM halo_journal LIMIT 1`,
   );
+  // Outlasts the read lease of the request above.
+  await pause(COMMIT_WAIT_MS);
   t.equal(await server.authenticate(credential), 'store_unavailable');
   await eventually(async () => (await server.call('GET', '/readyz')).status === 503, 20_000);
   await halo.database.sql(`DELETE FROM halo_journal WHERE key = 'device/future'`);

@@ -6,6 +6,7 @@ import type { TokensChange } from '../../src/actors/audit/chain/contract.js';
 import { digestOf } from '../../src/credentials/secrets.js';
 import { AdminTokenAuditor } from '../../src/server/audit/admin-token-events.js';
 import { parseAdminTokens } from '../../src/service/admin-tokens.js';
+import { fromAnotherAddress, TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -19,10 +20,18 @@ t.test('a replica audits whose tokens changed, without revealing the tokens', as
   const installation = newInstallation();
   const place = ['--data-dir', join(installation.directory, 'data')];
   appendFileSync(installation.tokenFile, `bea:${tokenOf(1)}\nold:${tokenOf(2)}\n`);
-  const server = await HaloServer.start(installation, place);
+  // One HTTP thread, because each receives new tokens separately.
+  const options = [...TRUST_LOOPBACK, '--front-threads', '1'];
+  const server = await HaloServer.start(installation, place, options);
   t.teardown(() => server.stop('SIGKILL'));
+  // Each attempt has its own address, so that polling does not count as a brute-force attack.
+  const statusWith = async (token: string): Promise<number> =>
+    (await server.call('GET', '/v1/status', { token, headers: fromAnotherAddress() })).status;
+  t.same([await statusWith(tokenOf(2)), await statusWith(tokenOf(4))], [200, 401]);
   const tokens = `root:${ADMIN_TOKEN}\nbea:${tokenOf(3)}\neve:${tokenOf(4)}\n`;
   writeFileSync(installation.tokenFile, tokens);
+  await eventually(async () => (await statusWith(tokenOf(4))) === 200, 30_000, 'the new token');
+  for (const digit of [1, 2]) t.equal(await statusWith(tokenOf(digit)), 401, 'an old token fails');
   let items: any[] = [];
   await eventually(
     async () => {
@@ -30,7 +39,7 @@ t.test('a replica audits whose tokens changed, without revealing the tokens', as
       items = (await server.call('GET', path, { token: tokenOf(4) })).json.items ?? [];
       return items.length > 0;
     },
-    10_000,
+    30_000,
     'the audit record',
   );
   t.equal(items.length, 1);
