@@ -4,9 +4,9 @@
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { freePort } from '../../test/fixtures/postgres/server.js';
 import { announceReady, baselineOptions } from './baseline-process.js';
 
 const HEALTH_POLL_MS = 50;
@@ -37,16 +37,6 @@ function deny(expr: string): object {
 
 function rule(effect: string, expr: string): object {
   return { actions: ['tool:call'], effect, roles: ['agent'], condition: { match: { expr } } };
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string')
-    throw new Error('No free port is available.');
-  return address.port;
 }
 
 function configured(directory: string, ports: readonly [http: number, grpc: number]): string {

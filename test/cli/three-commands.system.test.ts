@@ -9,6 +9,7 @@ import { call, open, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
 import { avoidMidnight } from './fixtures/midnight.js';
@@ -18,7 +19,10 @@ const NEW_MODEL = 'claude-next-9';
 await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic', 'openai']);
 const { provider } = setup;
-await setup.up();
+// Reserved, because the device's settings must stay valid when the server restarts.
+const listen = ['--listen', `127.0.0.1:${await freePort()}`, '--metrics-listen', '127.0.0.1:0'];
+const ports = [...listen, '--gateway-listen', `127.0.0.1:${await freePort()}`];
+await setup.up(ports);
 await setup.must('halod', 'setup', 'claude-code');
 
 const claudeSettings = () => JSON.parse(setup.read('.claude/settings.json'));
@@ -188,8 +192,6 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
 });
 
 t.test('a restart keeps the gateway and the spend', async (t) => {
-  const { url, gatewayUrl } = setup.ready;
-  const ports = ['--listen', new URL(url).host, '--gateway-listen', new URL(gatewayUrl).host];
   const before = await setup.spent();
   t.equal(await outcome(NEW_MODEL), '200');
   t.equal(await setup.stop(), 0);
@@ -207,7 +209,7 @@ t.test('a restart keeps the gateway and the spend', async (t) => {
 t.test('setup enrolls again after a fresh start, and never for another user', async (t) => {
   await setup.stop();
   rmSync(join(setup.home, 'halos/data'), { recursive: true });
-  await setup.up(['--listen', new URL(setup.ready.url).host, '--gateway-listen', '127.0.0.1:0']);
+  await setup.up([...listen, '--gateway-listen', '127.0.0.1:0']);
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^(publicUrl|mcp):.*/gm, ''));
   await until('the URL', async () => (await catalog())?.url === setup.ready.gatewayUrl);
   t.match(await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /^Enrolled as/ });

@@ -8,7 +8,7 @@ import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { startCluster, type TestCluster } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, type Pgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
-import type { PostgresServer } from '../fixtures/postgres/server.js';
+import { freePort, type PostgresServer } from '../fixtures/postgres/server.js';
 import { startStandby } from '../fixtures/postgres/standby.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
@@ -91,11 +91,9 @@ export class Replica {
 
   /** Ends the process and starts another on the same port; resolves when that one is ready. */
   async replace(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const { port } = new URL(this.server.url);
     await this.server.stop(signal);
     const { installation } = this.halo;
-    const { storage } = this;
-    const extra = [...this.extra, '--listen', `127.0.0.1:${port}`];
+    const { storage, extra } = this;
     const endMs = Date.now() + START_WITHIN_MS;
     while (!this.isStopped) {
       this.server = HaloServer.spawn(installation, storage, extra, undefined, this.environment);
@@ -185,7 +183,8 @@ export class Site {
     try {
       for (let index = 0; index < replicas; index += 1) {
         const name = `r${index + 1}`;
-        const options = [...TRUST_LOOPBACK, ...(extra?.(name) ?? [])];
+        const listen = ['--listen', `127.0.0.1:${await freePort()}`];
+        const options = [...TRUST_LOOPBACK, ...listen, ...(extra?.(name) ?? [])];
         const isPooled = pooler && hasPgbouncer() && index === replicas - 1;
         started.push(await Replica.start(name, halo, isPooled, options));
       }

@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { policyFiles } from '../fixtures/policy-files.js';
+import { freePort } from '../fixtures/postgres/server.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
 const ROLES = 'admin: {groups: [ops]}\n';
@@ -15,7 +16,8 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
   for (const { name, text } of policyFiles({ 'roles.yaml': ROLES }))
     writeFileSync(join(folder, name), text);
   const options = ['--dev', '--policy-dir', folder, '--data-dir', join(folder, '../data')];
-  const first = await HaloServer.start(installation, options);
+  const listen = ['--listen', `127.0.0.1:${await freePort()}`];
+  const first = await HaloServer.start(installation, options, listen);
   t.teardown(() => first.stop());
   const link = await first.admin('POST', '/api/v1/login-links', { user: 'ann', groups: ['ops'] });
   const signedIn = await fetch(link.json.url, { redirect: 'manual' });
@@ -25,7 +27,7 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
 
   writeFileSync(join(folder, 'roles.yaml'), 'admin: [');
   // One HTTP thread, because each receives a new policy separately.
-  const more = ['--listen', new URL(first.url).host, '--front-threads', '1'];
+  const more = [...listen, '--front-threads', '1'];
   const server = HaloServer.spawn(installation, options, more);
   t.teardown(() => server.stop());
   server.url = first.url;
