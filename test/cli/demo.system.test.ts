@@ -4,12 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { runHalod } from '../../src/cli/halod/program.js';
-import {
-  eventually,
-  HaloServer,
-  newInstallation,
-  pause,
-} from '../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { openLink } from '../server/fixtures/portal.js';
 
@@ -60,12 +55,19 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   const used = async (): Promise<number> => (await budgetState()).used;
   const before = await used();
   await eventually(async () => (await used()) > before, 30_000);
+  const killedAtMs = Date.now();
   await admin('PUT', `/kill-list/agent/${AGENT}`, { reason: 'overspending' });
   await eventually(async () => (await get('/gateways?behind=true')).items.length === 0, 20_000);
+  const rejected = async (): Promise<number> =>
+    (await get('/calls?outcome=killed')).items.filter(({ at }: any) => Date.parse(at) >= killedAtMs)
+      .length;
+  // The agent makes one call at a time, so none that was admitted runs after a rejected one.
+  await eventually(async () => (await rejected()) > 0, 30_000);
   // Usage includes the hold of the last call until the gateway settles it.
   await eventually(async () => (await budgetState()).held === 0, 30_000);
   const stopped = await used();
-  await pause(2_500);
+  const rejectedSoFar = await rejected();
+  await eventually(async () => (await rejected()) >= rejectedSoFar + 2, 30_000);
   t.equal(await used(), stopped);
   const directory = dirname(/source '(.+)'/.exec(demo.output)?.[1] ?? '');
   t.ok(existsSync(join(directory, 'policy')));

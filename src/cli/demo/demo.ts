@@ -2,7 +2,12 @@
  * The context in which samples create data and traffic: the public API, timers and shared results.
  */
 import type { KillList } from '../../client/gateway.js';
-import { repeat, systemClock } from '../../runtime/time/clock.js';
+import { systemRandom, uuidV7 } from '../../runtime/random.js';
+import { delay, repeat, systemClock } from '../../runtime/time/clock.js';
+
+/** Outlasts a busy moment, but reports a broken server within seconds. */
+const ATTEMPTS_MAX = 5;
+const RETRY_PAUSE_MS = 250;
 
 /** One feature's part of the demo; see `samples.ts`. */
 export interface Sample {
@@ -39,21 +44,30 @@ export class Demo {
     readonly directory: string,
   ) {}
 
-  /** Sends a request, by default with the admin token. Throws unless it succeeds. */
+  /**
+   * Sends a request, by default with the admin token. Throws unless it succeeds. A 503 is retried,
+   * because a busy laptop can take longer for a request than an authentication stays valid.
+   */
   async call<Body = unknown>(
     method: string,
     path: string,
     body?: object,
     token = this.tokens.admin,
   ): Promise<Body> {
-    const response = await fetch(this.url + path, {
-      method,
-      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-      ...(body && { body: JSON.stringify(body) }),
-    });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
-    return JSON.parse(text || '{}') as Body;
+    const headers = {
+      authorization: `Bearer ${token}`,
+      'content-type': 'application/json',
+      'idempotency-key': uuidV7(systemRandom, systemClock.wallMs()),
+    };
+    const sent = { method, headers, ...(body && { body: JSON.stringify(body) }) };
+    for (let attempt = 1; ; attempt += 1) {
+      const response = await fetch(this.url + path, sent);
+      const text = await response.text();
+      if (response.ok) return JSON.parse(text || '{}') as Body;
+      if (response.status !== 503 || attempt === ATTEMPTS_MAX || this.isStopped)
+        throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
+      await delay(systemClock, RETRY_PAUSE_MS);
+    }
   }
 
   /** A fixed pseudorandom sequence from 0 to 1, so that every demo looks alike. */
