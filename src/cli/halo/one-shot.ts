@@ -48,7 +48,7 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   const name = systemUser();
   const evidence = await commandEvidence(signingKeyFile, checkpointFileOf(where, signingKeyFile));
   const opened = await openData(where, evidence);
-  const { hasSettings, ...policy } = watchPolicy(policyDir);
+  const policy = watchPolicy(policyDir);
   const environment = {
     ...policy,
     store: opened.store,
@@ -63,7 +63,7 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   const host = hostOf(decisionsActor(environment));
   const owners = hostOf(devicesActor(environment));
   const ask: Ask = actorClients((name) => {
-    if (name === fleet.name) return lazyActor(postures, name, hasSettings);
+    if (name === fleet.name) return lazyActor(postures, name);
     return name === devices.name ? lazyActor(owners, name) : host.localRef(name);
   });
   const postures = hostOf(fleetActor({ ...environment, ask }));
@@ -109,10 +109,9 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   }
 };
 
-/** Settings arrive one polling period after the policy is active; `hasSettings` resolves then. */
+/** `settings` are filled in when the policy becomes active. */
 function watchPolicy(policyDir: string | undefined) {
   const settings = new AcceptedSettings();
-  const hasSettings = new Promise<void>((resolve) => settings.onChange(resolve));
   const leave = ({ digest, ready }: CheckedPolicy): void =>
     settings.accept({ digest, files: ready?.settings ?? {} });
   const policySource =
@@ -122,15 +121,15 @@ function watchPolicy(policyDir: string | undefined) {
           last: undefined,
           retain: leave,
         });
-  return { settings, hasSettings, policySource };
+  return { settings, policySource };
 }
 
 /** Opens the actor on its first call, because it loads all of its data and few commands need it. */
-function lazyActor(host: ActorHost, actor: string, after = Promise.resolve()): ActorRef {
+function lazyActor(host: ActorHost, actor: string): ActorRef {
   let opened: Promise<void> | undefined;
   return {
     ask: (kind, payload, sink, options) => {
-      opened ??= after.then(() => host.open());
+      opened ??= host.open();
       opened.then(
         () => host.localRef(actor).ask(kind, payload, sink, options),
         (error: unknown) => sink.answered(toFailure(error), 0),

@@ -40,7 +40,7 @@ export class PolicyWatch implements PolicySource {
   private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
   /** Identifies the last reported outcome, so that it is not reported twice. */
   private reportedKey: string | undefined;
-  /** Accepted, but not yet known to be active. */
+  /** Accepted, but not yet active. */
   private candidate: CheckedPolicy | undefined;
   private isClosed = false;
   readonly inherited: Policy | undefined;
@@ -59,11 +59,13 @@ export class PolicyWatch implements PolicySource {
     this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
   }
 
-  async next(activeDigest?: string): Promise<PolicyOutcome | undefined> {
-    if (this.candidate !== undefined && this.candidate.digest === activeDigest) {
-      this.retained.retain(this.candidate);
-      this.candidate = undefined;
-    }
+  activated(digest: string): void {
+    if (this.candidate?.digest !== digest) return;
+    this.retained.retain(this.candidate);
+    this.candidate = undefined;
+  }
+
+  async next(): Promise<PolicyOutcome | undefined> {
     const fingerprint = await fingerprintPolicyDirectory(this.path).catch(
       (error: unknown) => error as Error,
     );

@@ -171,11 +171,13 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   /** A new policy becomes active only after its audit record is committed. */
   committed({ noted }: DecisionsDraft): void {
-    if (noted !== undefined) this.holder.noted(noted);
+    if (noted === undefined) return;
+    this.holder.noted(noted);
+    if (noted.policy !== undefined) this.environment.policySource?.activated?.(noted.digest);
   }
 
   async background(): Promise<void> {
-    const outcome = await this.environment.policySource?.next(this.holder.inForce?.digest);
+    const outcome = await this.environment.policySource?.next();
     if (outcome === undefined) return;
     this.holder.found(outcome);
     const { log } = this.environment;

@@ -5,7 +5,9 @@ export interface PolicySource {
   readonly inherited?: Policy | undefined;
   /**
    * Polled. Returns undefined if nothing changed since the last call. A bad policy is an outcome,
-   * not an error. `inForce` is the active policy's digest.
+   * not an error.
    */
-  next(inForce?: string): Promise<PolicyOutcome | undefined>;
+  next(): Promise<PolicyOutcome | undefined>;
+  /** Called in the same step in which a policy from `next` becomes active. */
+  activated?(digest: string): void;
 }

@@ -1,6 +1,8 @@
 /** The active policy while its directory changes, disappears or becomes invalid. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
+import { decisionsActor } from '../../../../src/actors/control/decisions/actor.js';
+import { policyFacts } from '../../../../src/actors/control/decisions/metrics.js';
 import {
   type ArchivedPolicy,
   archivePolicy,
@@ -8,7 +10,11 @@ import {
   POLICY_INDEX,
 } from '../../../../src/actors/control/decisions/policy-history.js';
 import { policyDigest } from '../../../../src/policy/validation/check-policy.js';
+import { ActorHost } from '../../../../src/runtime/actors/actor-host.js';
+import { silentLog } from '../../../../src/runtime/log/log.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { PolicyWatch, policyPool } from '../../../../src/server/policy/policy-watch.js';
 import { OpenUnitOfWork } from '../../../../src/writes/unit-of-work.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
@@ -48,6 +54,27 @@ when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
   await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
   const issue = { code: 'entity_unnamed', file: 'x.cedar', line: 2 };
   t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'the active policy has a warning');
+});
+
+t.test('settings are shared at the moment when their policy becomes active', async (t) => {
+  const files = Object.fromEntries(policyFiles().map(({ name, text }) => [name, text]));
+  const shared: string[] = [];
+  // By this wall clock the files are old, so they are loaded at once.
+  const later = { ...systemClock, wallMs: () => Date.now() + 60_000 };
+  const policySource = new PolicyWatch(t.testdir(files), later, policyPool(), silentLog, {
+    last: undefined,
+    retain: ({ digest }) => shared.push(digest),
+  });
+  const [clock, random] = [manualClock(), seededRandom(1)];
+  const store = new ModelStore(new ModelDatabase(clock, random), {});
+  const common = { store, clock, random, log: silentLog, evidence: testRecorder };
+  const actor = decisionsActor({ ...common, chaining: { replica: { id: 'r' } }, policySource });
+  const host = new ActorHost([actor], { ...common, onExhausted: () => undefined });
+  t.teardown(() => host.close().then(() => Promise.all([policySource.close(), store.close()])));
+  await host.open();
+  const active = () => policyFacts(host.snapshots())?.digest;
+  await until('the policy is active', () => typeof active() === 'string');
+  t.strictSame(shared, [active()]);
 });
 
 t.test('while policies are swapped, each decision names the one that made it', async (t) => {
