@@ -15,7 +15,7 @@ const OPTIONS = [
   {
     name: 'provider-key-file',
     value: 'FILE',
-    help: 'File with the API key, once per provider except clouds (default: prompt)',
+    help: 'File with the API key, or /dev/stdin; once per provider except clouds (default: prompt)',
     repeats: true,
   },
   {
