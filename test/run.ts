@@ -84,11 +84,16 @@ const ALONE = [
   'server/stopped-moments',
   'server/unready',
   'server/upgrade-drill',
+  'shadow/shutdown',
   'storage/postgres-stopped-client',
   'storage/postgres-timing',
 ]
   .map((name) => `${name}.system.test.js`)
-  .concat('actors/control/releases/servers.long.test.js', 'load/open-loop.long.test.js');
+  .concat(
+    ['actors/control/releases/servers', 'cli/halo-chaos', 'load/open-loop', 'server/burst'].map(
+      (name) => `${name}.long.test.js`,
+    ),
+  );
 
 /** These cover the behavior that the portable HTTP server emulates, so they run on both servers. */
 const ON_BOTH_FRONTS = [

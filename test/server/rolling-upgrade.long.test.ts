@@ -1,4 +1,4 @@
-/** A release without identity binding and agent tokens serves next to this build, and can return. */
+/** A release without identity binding and agent tokens runs next to this build, and can return. */
 import t from 'tap';
 import { RELEASE_BEFORE_BINDINGS, testWithRelease } from './fixtures/released-build.js';
 import { upgrade } from './fixtures/rolling-upgrade.js';

@@ -41,11 +41,9 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     const { exitCode: code, out, err } = await runInProcess(runHalo, [...words, ...to]);
     return { code, out, err };
   };
-  const [lost, kept, carls] = [
-    await server.enroll('ann'),
-    await server.enroll('bob'),
-    await server.enroll('carl'),
-  ];
+  const lost = await server.enroll('ann');
+  const kept = await server.enroll('bob');
+  const carls = await server.enroll('carl');
   await halo('kill', 'agent', 'old', '--reason', 'r', '--yes');
   const request = await giveRole(server, 'ann');
   await server.stop();
