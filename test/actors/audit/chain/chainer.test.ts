@@ -9,7 +9,7 @@ import {
   KIND_RESTORE_ACCEPTED,
 } from '../../../../src/audit-format/format.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
-import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { checkpointFile } from '../../../../src/storage/file/chain/checkpoint-file.js';
 import type { PostgresStore } from '../../../../src/storage/postgres/postgres-store.js';
 import type { PublishedCheckpoints } from '../../../../src/storage/published-checkpoints.js';
@@ -20,8 +20,7 @@ import { recordIn } from '../../../fixtures/audit/database.js';
 import { copyTables } from '../../../fixtures/postgres/backup.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
-import { codeOf, openStore, timed, until } from '../../../fixtures/postgres/stores.js';
-import { quickEnough } from '../../../fixtures/quick-enough.js';
+import { codeOf, openStore, until } from '../../../fixtures/postgres/stores.js';
 import {
   type ChainingReplica,
   evidenceParts,
@@ -41,9 +40,10 @@ async function replica(
     published?: PublishedCheckpoints;
     waits?: boolean;
     id?: string;
+    clock?: Clock;
   } = {},
 ): Promise<ChainingReplica & { store: PostgresStore }> {
-  const clock = systemClock;
+  const { clock = systemClock } = options;
   seed += 1;
   const random = seededRandom(seed + Date.now());
   const parts = evidenceParts(pem, clock, random);
@@ -72,6 +72,14 @@ async function verified(store: Store): Promise<string> {
 
 /** Half of the chainer's tick period. Without a wake-up, an event waits for the next tick. */
 const WOKEN_WITHIN_MS = 1_000;
+/** Longer timers never fire, so only the wake-up can chain an event. */
+const WITHOUT_TICKS: Clock = {
+  ...systemClock,
+  schedule: (callback, delayMs) =>
+    delayMs < WOKEN_WITHIN_MS
+      ? systemClock.schedule(callback, delayMs)
+      : { cancel: () => undefined },
+};
 
 /** Concurrent commits. More could exceed the timeout for acquiring a connection. */
 const CONCURRENCY = 50;
@@ -90,7 +98,7 @@ async function recordMany(replicas: readonly ChainingReplica[], count: number): 
 
 t.test('an enqueued event is chained promptly, after the genesis and start records', async (t) => {
   const database = await cluster.database();
-  const one = await replica(t, database.url, newSigningKeyPem());
+  const one = await replica(t, database.url, newSigningKeyPem(), { clock: WITHOUT_TICKS });
   const ref = await one.record('test.happened');
   const waiting = await one.audit.find({ ref });
   t.not(waiting, undefined, 'resolves immediately');
@@ -103,12 +111,8 @@ t.test('an enqueued event is chained promptly, after the genesis and start recor
   t.equal(found?.pending === false && found.record.ref, ref, 'also found by seq');
   t.equal(await one.audit.find({ seq: 3 }), null);
   t.equal(await one.audit.find({ ref: 'ev_00000000-0000-7000-8000-000000000000' }), null);
-  // If a tick chained the previous event, the next tick is a full period away. So only the wake-up
-  // can chain this one in time.
-  await quickEnough(t, WOKEN_WITHIN_MS, 'chained by the wake, before the next tick', async () => {
-    const next = await one.record('test.happened');
-    return (await timed(() => untilChained(next))).ms;
-  });
+  const next = await one.record('test.happened');
+  await t.resolves(untilChained(next), 'chained by the wake, without a tick');
 });
 
 t.test('two replicas chain each event once, and an orderly stop is the last record', async (t) => {

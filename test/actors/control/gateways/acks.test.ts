@@ -111,6 +111,9 @@ onPostgres(
     t.match(await seenBy(a), { connections: 0, ackVersion: undefined });
     await report(b, 'f', 1, 3);
     await sees(a, 1, 3);
+    // A row is visible before its write returns. A second write proves that the first has returned.
+    await report(b, 'f', 2, 3);
+    await sees(a, 2, 3);
     await b.host.close();
     t.match(await seenBy(a), { connections: 0 });
     const left = await sql.read(

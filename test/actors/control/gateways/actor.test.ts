@@ -8,10 +8,10 @@ import {
 } from '../../../../src/actors/control/gateways/state.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { BACKGROUND_PERIOD_MS } from '../../../../src/runtime/actors/actor.js';
+import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../../../src/writes/idempotency.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
-import { quickEnough } from '../../../fixtures/quick-enough.js';
 import { codeOf } from '../../../fixtures/replicas/device-replica.js';
 import { until } from '../../../fixtures/replicas/toy-actor.js';
 import { type GatewayReplica, openGatewayReplicas } from '../fixtures/gateway-replica.js';
@@ -111,19 +111,22 @@ t.test('a removal is permanent, applies on every replica and is broadcast', asyn
 });
 
 t.test('an idle replica broadcasts a remote removal within the poll period', async (t) => {
-  const { replicas } = await openGatewayReplicas(t);
+  const { clock, replicas } = await openGatewayReplicas(t);
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
-  const notifiedAfterMs = async (): Promise<number> => {
+  // From now on, only a poll that is faster than the default background period repeats.
+  const schedule: Clock['schedule'] = (callback, delayMs) =>
+    delayMs < 0.8 * BACKGROUND_PERIOD_MS
+      ? systemClock.schedule(callback, delayMs)
+      : { cancel: () => undefined };
+  Object.assign(clock, { schedule });
+  const notified = async (): Promise<void> => {
     const { id, token } = await a.gateways.create(EDGE);
     await a.gateways.remove({ id, by: adminParty('root') });
-    const sinceMs = performance.now();
     await until(() => ended(b).includes(digestOf(token)));
-    return performance.now() - sinceMs;
   };
-  // Synchronize with the poll, so that the next one is a full period away.
-  await notifiedAfterMs();
-  // Without its faster poll, the actor would need the default background period.
-  await quickEnough(t, 0.8 * BACKGROUND_PERIOD_MS, 'delivered by the poll', notifiedAfterMs);
+  // This uses up the timer that was already pending.
+  await notified();
+  await t.resolves(notified(), 'delivered by the poll');
 });
 
 t.test('every start broadcasts exactly the valid tokens to the HTTP threads', async (t) => {

@@ -326,7 +326,8 @@ t.test('watch exits with code 1 on a version gap or an invalid token', async (t)
 
 t.test('watch exits with code 1 if nothing arrives in time', async (t) => {
   const halo = haloAt(t, 'http://127.0.0.1:1');
-  const { exitCode, err } = await halo('gateway', 'watch', '--for', '200ms');
+  // Long enough for the first connection error to arrive, even after a stall.
+  const { exitCode, err } = await halo('gateway', 'watch', '--for', '2s');
   t.equal(exitCode, 1);
   t.match(err, /^disconnected \(connect ECONNREFUSED .*\); retrying in \d+ ms\n/);
   t.match(err, /halo: no kill list was received from http:\/\/127\.0\.0\.1:1\n$/);

@@ -201,7 +201,7 @@ t.test('a gateway’s lowest acknowledged version is reported once a second', as
   const push = await start(t);
   push.kill('a');
   const [one, other] = [await push.open(), await push.open()];
-  await until(() => one.frames.length + other.frames.length === 2);
+  await until(() => one.frames.length > 0 && other.frames.length > 0);
   one.ack(1);
   const reported = (ackVersion: number, connections: number) => () =>
     push.reports.some(({ gateways }) =>
