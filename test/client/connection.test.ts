@@ -107,7 +107,7 @@ t.test('a denial is repeated once, after the subject’s settlements are sent', 
 });
 
 t.test('a denial stands if the repeated request gets no response', async (t) => {
-  const { server, budgets } = await open(t, () => ({ holdTimeoutMs: 1_500 }));
+  const { server, budgets } = await open(t, () => ({ holdTimeoutMs: 5_000 }));
   const failure = { status: 503, headers: { 'retry-after': '5' } };
   server.fault = (path, attempt) => (path.endsWith('/holds') && attempt === 1 ? DENIED : failure);
   budgets.settle({ id: 'earlier' }, [ITEM]);

@@ -114,6 +114,7 @@ async function take(front: Front, count: number): Promise<Received[]> {
 async function exhaustAllowance(front: Front, clock: HeldClock): Promise<Received> {
   await take(front, ALLOWANCE_MAX);
   clock.pass(ACCEPT_WINDOW_MS + 1);
+  clock.move(ACCEPT_WINDOW_MS + 1);
   for (let more = 0; more < 100; more += 1) {
     const response = await authenticate(front);
     if (response.status === 503) return response;
@@ -163,9 +164,10 @@ t.test('accepted requests are flushed to actors before shedding, once per iterat
 
 t.test('a few requests are never rejected, however long the iteration', async (t) => {
   const { front, clock } = await start(t);
+  clock.freeze();
   await take(front, 1);
   // A long iteration, but not so long that an authentication in flight is rejected as outdated.
-  clock.pass(500);
+  clock.move(500);
   t.ok(ALLOWANCE_MAX >= 256, 'many connections are not shed');
   const responses = await take(front, ALLOWANCE_MAX - 1);
   t.ok(responses.every(({ status }) => status === 200));
@@ -204,8 +206,8 @@ t.test('requests that can end an overload, and health checks, are not shed', asy
 
 t.test('shed requests are counted individually and logged in aggregate', async (t) => {
   const { front, clock } = await start(t);
-  await exhaustAllowance(front, clock);
   clock.freeze();
+  await exhaustAllowance(front, clock);
   for (let more = 0; more < 20; more += 1) await authenticate(front);
   await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   const body = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };

@@ -32,7 +32,8 @@ t.test('a half-closed client gets a delayed response only on the portable server
   const { respond } = front.actor;
   front.actor.respond = (call) => {
     const answer = respond(call)?.answer;
-    setTimeout(() => call.sink.answered(answer, 0), 100);
+    // After a stall, timers run before sockets are read, and the half-close must be read first.
+    setTimeout(() => setImmediate(() => call.sink.answered(answer, 0)), 100);
     return undefined;
   };
   const response = await responseTo(front, `${HEAD}\r\n`);

@@ -1,6 +1,7 @@
 /** A worker's calls: sampling, reservations, provider responses, aborts and charges. */
 import t from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
+import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { type Killed, NOTHING_KILLED } from '../../src/shadow/killed.js';
 import {
@@ -253,15 +254,24 @@ t.test('a call is aborted on timeout, when its model is killed, or on shutdown',
       notifyKilled = changed;
     },
   };
+  // The test triggers the timeout of `slow`, once its request has reached the provider.
+  let timeOut = (): void => undefined;
+  const schedule: Clock['schedule'] = (callback, delayMs) => {
+    if (delayMs !== 1_500) return systemClock.schedule(callback, delayMs);
+    timeOut = callback;
+    return { cancel: () => undefined };
+  };
+  const clock = { ...systemClock, schedule };
   const candidates = [
-    // Long enough for the request to reach the provider on a busy machine.
     candidateOf(provider, 'slow', { timeoutMs: 1_500 }),
     candidateOf(provider, 'killed', { timeoutMs: 60_000 }),
     candidateOf(provider, 'last', { timeoutMs: 60_000 }),
   ];
-  const { worker, settled } = openWorker(t, candidates, { killed });
+  const { worker, settled } = openWorker(t, candidates, { killed, clock });
   await worker.take(jobOf('job'));
-  await eventually(() => provider.calls.length === 3 && settled.length === 1, 30_000, 'a timeout');
+  await eventually(() => provider.calls.length === 3, 30_000, 'the calls');
+  timeOut();
+  await eventually(() => settled.length === 1, 30_000, 'a timeout');
   dead.add('killed');
   notifyKilled();
   await eventually(() => settled.length === 2, 30_000, 'an abort');
