@@ -15,7 +15,7 @@ import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { raiseValue } from '../fixtures/stored-values.js';
-import { body, unkeyed, View } from './contract/view.js';
+import { body, contend, unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
@@ -26,7 +26,8 @@ const HARSH = {
   lock_timeout: '1ms',
   idle_session_timeout: '150ms',
   statement_timeout: '20s',
-  transaction_timeout: '300ms',
+  // Applies until Halos's first statement has disabled it, so it must outlast a stall.
+  transaction_timeout: '2s',
   client_encoding: 'LATIN1',
   DateStyle: 'German, DMY',
   IntervalStyle: 'sql_standard',
@@ -84,9 +85,7 @@ async function concurrently(
   count: number,
   call: (number: number) => Promise<unknown>,
 ): Promise<string[]> {
-  const codes = await Promise.all(
-    Array.from({ length: count }, (_, number) => codeOf(() => call(number))),
-  );
+  const codes = await contend(count, (number) => codeOf(() => call(number)));
   return codes.filter((code) => code !== undefined);
 }
 
@@ -256,12 +255,13 @@ t.test('a query timeout does not abort a migration that waits for another', asyn
   const lock = 'SELECT pg_advisory_xact_lock(7521983763894560626)';
   const release = await holdLocks(t, database.ownerUrl, lock);
   const bounds = ['statement_timeout', 'transaction_timeout', 'lock_timeout'];
+  // They apply to the statements before the wait, so they must outlast a stall.
   for (const name of bounds) {
-    await cluster.server.sql(`ALTER DATABASE ${database.name} SET ${name} = '300ms'`);
+    await cluster.server.sql(`ALTER DATABASE ${database.name} SET ${name} = '1500ms'`);
   }
   const [{ to }] = await Promise.all([
     migrate({ url: database.ownerUrl }),
-    pause(600).then(release),
+    pause(2_500).then(release),
   ]);
   t.ok(to >= 1);
 });

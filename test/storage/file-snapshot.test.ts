@@ -65,6 +65,8 @@ t.test('commits and replays continue while snapshots are written', async (t) => 
   const replayed = await View.replay(reader, ['a', 'b']);
   t.same(replayed.contents(), view.contents());
   t.same(replayed.position, view.position);
+  // A replay does not wait for its files to be unpinned; a later call on the same port does.
+  await reader.kv.get(['any']);
   await opened.close();
   const [snapshot = '', ...others] = names(dataDir, 'snapshot');
   t.same(others, []);

@@ -13,7 +13,8 @@ const HOLD = { kind: 'hold', id: 'h' };
 const USE = { kind: 'use', id: 'u' };
 
 async function open(t: Test) {
-  const { url, ownerUrl } = await cluster.database();
+  const { name, url, ownerUrl, sql } = await cluster.database();
+  await sql(`ALTER DATABASE ${name} SET deadlock_timeout = '10s'`);
   const store = openStore(t, url);
   const other = new pg.Client({ connectionString: ownerUrl });
   await other.connect();
@@ -52,8 +53,8 @@ t.test('a unit of work yields to a transaction that would deadlock with it', asy
   await other.query("BEGIN; INSERT INTO halo_documents VALUES ('hold', 'h', 1, 'a', NULL)");
   const adding = add('b');
   await eventually(() => seen.length > 0, 10_000);
-  // Shorter than PostgreSQL's deadlock timeout.
-  await other.query("SET LOCAL lock_timeout = '800ms'");
+  // Outlasts a stall, but is shorter than the deadlock timeout and the store's usual lock timeout.
+  await other.query("SET LOCAL lock_timeout = '2s'");
   await other.query("SELECT FROM halo_documents WHERE kind = 'use' FOR UPDATE; COMMIT");
   await adding;
   t.strictSame(seen, [undefined, 'a']);

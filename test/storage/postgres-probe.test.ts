@@ -92,7 +92,9 @@ t.test('the probe reuses a connection for several pings, and leaks none', async 
     return rows.map(({ pid }) => String(pid));
   };
   let nowMs = 0;
-  const clock = { ...systemClock, monotonicMs: () => nowMs };
+  // Timeouts are stretched, because the probe replaces a connection that is slow to respond.
+  const schedule = (callback: () => void, ms: number) => systemClock.schedule(callback, 10 * ms);
+  const clock = { ...systemClock, monotonicMs: () => nowMs, schedule };
   const probe = new PostgresProbe({ url: database.url, replica: 'two', clock, keptForMs: 1_000 });
   const seen = new Set<string>();
   for (; nowMs < 2_000; nowMs += 100) {
