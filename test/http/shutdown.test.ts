@@ -156,6 +156,23 @@ t.test('a request that races the start of a drain is served before closing', asy
   );
 });
 
+t.test('a request that arrives while a draining server is stalled is served', async (t) => {
+  const front = await startFront();
+  t.teardown(() => front.close());
+  const { socket, text, isClosed } = open(front.port);
+  socket.write(AUTHENTICATE);
+  await until(() => text().includes('"user":"ann"'));
+  front.server.stopAccepting();
+  const drained = front.server.drain(5000).then(() => front.server.close());
+  // After this phase of the event loop, timers run before sockets are read.
+  await new Promise(setImmediate);
+  socket.write(LIST);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+  await drained;
+  await until(isClosed);
+  t.match(text(), /HTTP\/1\.1 200 OK.*HTTP\/1\.1 200 OK/s);
+});
+
 t.test('draining ends at its deadline, whatever is still in flight', async (t) => {
   const front = await startFront({ respond: () => undefined });
   t.teardown(() => front.close());

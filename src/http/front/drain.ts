@@ -35,7 +35,8 @@ async function connectionEnded(
   withinMs: number,
 ): Promise<void> {
   await new Promise<void>((resolve) => {
-    const timer = clock.schedule(resolve, withinMs);
+    // After a stall, timers run first, so let the server read the requests that arrived meanwhile.
+    const timer = clock.schedule(() => clock.afterTurn(resolve), withinMs);
     metrics.onConnectionEnded = () => {
       timer.cancel();
       resolve();

@@ -35,6 +35,7 @@ interface Reported {
 export class OpenConnections {
   private readonly reportsByThread = new Map<string, Reported>();
   private flushedAtMs: number;
+  private flushing: Promise<void> | undefined;
   private hasRows = false;
   private isFailing = false;
   private epoch = '';
@@ -92,12 +93,14 @@ export class OpenConnections {
   async flushIfDue(epoch: string): Promise<void> {
     if (this.clock.monotonicMs() - this.flushedAtMs < FLUSH_MS) return;
     this.epoch = epoch;
-    await this.flush(this.acks());
+    this.flushing = this.flush(this.acks());
+    await this.flushing;
   }
 
   /** Deletes this replica's rows at shutdown, so that others need not wait for them to expire. */
   async close(): Promise<void> {
     this.reportsByThread.clear();
+    await this.flushing;
     await this.flush([]);
   }
 

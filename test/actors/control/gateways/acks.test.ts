@@ -111,9 +111,6 @@ onPostgres(
     t.match(await seenBy(a), { connections: 0, ackVersion: undefined });
     await report(b, 'f', 1, 3);
     await sees(a, 1, 3);
-    // A row is visible before its write returns. A second write proves that the first has returned.
-    await report(b, 'f', 2, 3);
-    await sees(a, 2, 3);
     await b.host.close();
     t.match(await seenBy(a), { connections: 0 });
     const left = await sql.read(
@@ -126,9 +123,10 @@ onPostgres(
 
 /** One replica's connections, on a manual clock and a database that counts writes. */
 function openConnections() {
-  const state = { nowMs: 0, writes: 0 };
-  const write = async () => {
+  const state = { nowMs: 0, writes: 0, last: [] as readonly unknown[] };
+  const write = async (_: unknown, values: readonly unknown[]) => {
     state.writes += 1;
+    state.last = values;
     return [];
   };
   const clock = { ...systemClock, monotonicMs: () => state.nowMs };
@@ -147,6 +145,14 @@ t.test('nothing is written while no gateway is connected', async (t) => {
   state.nowMs += 1_000;
   await open.flushIfDue('e');
   t.ok(state.writes > 0);
+});
+
+t.test('a stop during the first write still deletes the rows', async (t) => {
+  const { state, open, connect } = openConnections();
+  connect();
+  state.nowMs += 1_000;
+  await Promise.all([open.flushIfDue('e'), open.close()]);
+  t.strictSame(state.last, ['e.start', [], [], [], ACK_TTL_MS]);
 });
 
 t.test('a silent HTTP thread’s connections count until their TTL expires', async (t) => {
