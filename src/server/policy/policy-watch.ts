@@ -40,8 +40,8 @@ export class PolicyWatch implements PolicySource {
   private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
   /** Identifies the last reported outcome, so that it is not reported twice. */
   private reportedKey: string | undefined;
-  /** Accepted, but not yet active. */
-  private candidate: CheckedPolicy | undefined;
+  /** Accepted, but not yet active. A newer one may be found while an older one is being audited. */
+  private readonly candidates = new WeakMap<PolicyOutcome, CheckedPolicy>();
   private isClosed = false;
   readonly inherited: Policy | undefined;
 
@@ -59,10 +59,9 @@ export class PolicyWatch implements PolicySource {
     this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
   }
 
-  activated(digest: string): void {
-    if (this.candidate?.digest !== digest) return;
-    this.retained.retain(this.candidate);
-    this.candidate = undefined;
+  noted(outcome: PolicyOutcome): void {
+    const checked = this.candidates.get(outcome);
+    if (checked !== undefined) this.retained.retain(checked);
   }
 
   async next(): Promise<PolicyOutcome | undefined> {
@@ -126,11 +125,12 @@ export class PolicyWatch implements PolicySource {
     if (this.isClosed || reportedKey === this.reportedKey) return undefined;
     this.reportedKey = reportedKey;
     if (checked.ready === undefined) return openPolicy(checked);
-    this.candidate = checked;
     await this.yieldToEventLoop();
     const engine = newEngine();
     await this.yieldToEventLoop();
-    return openPolicy(checked, engine, { clock: this.clock, log: this.log });
+    const outcome = openPolicy(checked, engine, { clock: this.clock, log: this.log });
+    if (outcome.policy !== undefined) this.candidates.set(outcome, checked);
+    return outcome;
   }
 
   private yieldToEventLoop(): Promise<void> {

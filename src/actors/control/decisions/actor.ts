@@ -173,7 +173,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   committed({ noted }: DecisionsDraft): void {
     if (noted === undefined) return;
     this.holder.noted(noted);
-    if (noted.policy !== undefined) this.environment.policySource?.activated?.(noted.digest);
+    this.environment.policySource?.noted?.(noted);
   }
 
   async background(): Promise<void> {

@@ -8,6 +8,6 @@ export interface PolicySource {
    * not an error.
    */
   next(): Promise<PolicyOutcome | undefined>;
-  /** Called in the same step in which a policy from `next` becomes active. */
-  activated?(digest: string): void;
+  /** Called as soon as an outcome of `next` is audited and, if it has a policy, active. */
+  noted?(outcome: PolicyOutcome): void;
 }
