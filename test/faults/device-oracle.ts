@@ -163,14 +163,16 @@ export class DeviceOracle implements Oracle {
     if (answer?.status === 200) device.state = 'revoked';
   }
 
-  /** Checks a replica's device list for the token's user, after all requests have finished. */
+  /** Checks a replica's device list for the token's user. */
   private async checkListed(world: World, replica: Replica, token: KnownToken): Promise<void> {
     const path = `/api/v1/devices?user=${token.user}`;
+    // An enrollment that is acknowledged while the list is on its way need not be in it.
+    const acknowledged = [...token.devices];
     const list = await world.retryUntilAvailable(path, () => world.admin(replica, 'GET', path));
     if (list === undefined) return;
     const listed: string[] = list.json.items.map(({ id }: { id: string }) => id);
     if (listed.length > 1) world.fail(`${token.user}: one token enrolled ${listed.length} devices`);
-    for (const id of token.devices) {
+    for (const id of acknowledged) {
       if (!listed.includes(id)) world.fail(`${replica.name} lost the acknowledged device ${id}`);
     }
   }
