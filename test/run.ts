@@ -90,7 +90,7 @@ const ALONE = [
 ]
   .map((name) => `${name}.system.test.js`)
   .concat(
-    ['actors/control/releases/servers', 'cli/halo-chaos', 'load/open-loop', 'server/burst'].map(
+    ['actors/control/releases/servers', 'load/open-loop', 'server/burst'].map(
       (name) => `${name}.long.test.js`,
     ),
   );

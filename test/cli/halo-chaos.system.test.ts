@@ -42,6 +42,12 @@ t.test('pausing the leader past its lease reports each invariant as held', async
   t.same(left, [], 'no keys, tokens and database URLs are left');
 });
 
+t.test('a rollback survives the loss of its leader', async (t) => {
+  const { out } = await halo('--scenario', 'rollback-interrupted', '--seed', '7');
+  t.match(out, /no rollback is lost +held/);
+  t.match(out, /no pull request is duplicated +held/);
+});
+
 t.test('it lists its scenarios and rejects invalid options', async (t) => {
   const listed = await halo('--list');
   t.equal(listed.exitCode, 0);

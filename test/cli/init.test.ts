@@ -1,10 +1,13 @@
 /** `halo init`, and the files that `halo up` and `halo` read before they start. */
+import { execFile } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { findLocalServer } from '../../src/command-line/local-server.js';
 import { readGatewayConfig } from '../../src/gateway/config/config.js';
+import { programPath } from '../fixtures/programs/new-setup.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
 const KEY = 'sk-a-key-of-a-test';
@@ -76,4 +79,11 @@ t.test('only a private file with a live process and a loopback URL names a serve
   t.equal(isFound(0o644, {}), false);
   t.equal(isFound(0o600, { pid: 2 ** 30 }), false);
   t.equal(isFound(0o600, { url: 'https://halo.example.com' }), false);
+});
+
+t.test('the key can be piped in', async (t) => {
+  const cwd = t.testdir();
+  const script = `echo ${KEY} | "$0" "$1" init --provider openai --provider-key-file /dev/stdin`;
+  await promisify(execFile)('sh', ['-ec', script, process.execPath, programPath('halo')], { cwd });
+  t.match(await readGatewayConfig(join(cwd, 'halos/gateway.yaml')), { providers: [{ key: KEY }] });
 });

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { ADMIN_TOKENS_POLL_MS } from '../../src/service/admin-tokens.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const WITHIN_MS = 60_000;
@@ -13,8 +14,10 @@ export async function runAcrossReload(
   options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
   serverLog: () => string,
 ): Promise<string> {
-  const waiting = script.replace(/&& sleep \d+$/m, '&& read -r loaded');
-  if (waiting === script) throw new Error('The commands do not wait for the token.');
+  const [sleep = '', seconds = 0] = /&& sleep (\d+)$/m.exec(script) ?? [];
+  if (Number(seconds) * 1_000 <= ADMIN_TOKENS_POLL_MS)
+    throw new Error('The commands do not wait long enough for the token.');
+  const waiting = script.replace(sleep, '&& read -r loaded');
   const running = promisify(execFile)('sh', ['-ec', waiting], options);
   const isAccepted = async (): Promise<boolean> => {
     // Earlier requests would count as failed authentication.

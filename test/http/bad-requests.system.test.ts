@@ -27,15 +27,6 @@ const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE'].co
 const STANDARD = ROUTES.filter(({ dialect }) => dialect === undefined);
 const withBody = STANDARD.filter(({ body }) => body !== undefined && body.isForm !== true);
 
-/** Set by `bad-requests.long.test.ts`. */
-const IS_EXHAUSTIVE = process.env['HALO_TEST_EVERY_VARIANT'] === 'true';
-
-/** A third of the variants of one fault. Neighboring routes get the other two thirds. */
-function sample<Variant>(route: Route, variants: readonly Variant[]): readonly Variant[] {
-  const offset = ROUTES.indexOf(route);
-  return variants.filter((_, at) => IS_EXHAUSTIVE || (at + offset) % 3 === 0);
-}
-
 function send(front: Front, route: Route, sent: Sent = {}): Promise<Received> {
   const credential: Sent = needsToken(route) ? credentialFor(route) : {};
   const headers = { ...credential.headers, ...sent.headers };
@@ -134,13 +125,13 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
   t.teardown(() => front.close());
   for (const route of ROUTES) {
     const text = JSON.stringify(goodBody(route) ?? '');
-    for (const twice of sample(route, [
+    for (const twice of [
       `Authorization: Bearer ${ADMIN_TOKEN}\r\nAuthorization: Bearer x`,
       'Content-Type: application/json\r\ncontent-type: text/plain',
       'Idempotency-Key: a\r\nIdempotency-Key: b',
       'If-None-Match: a\r\nIf-None-Match: b',
       'Host: b',
-    ])) {
+    ]) {
       const response = await rawRequest(
         front.port,
         `${route.method} ${pathOf(route)} HTTP/1.1\r\nHost: a\r\n${twice}\r\n` +
@@ -158,14 +149,14 @@ t.test('a body of another media type is 415', async (t) => {
   t.teardown(() => front.close());
   for (const route of withBody) {
     const body = JSON.stringify(goodBody(route));
-    for (const type of sample(route, [
+    for (const type of [
       'text/plain',
       'application/x-www-form-urlencoded',
       'application/jsonp',
       'application/json; charset=utf-16',
       'application/json, text/plain',
       '',
-    ])) {
+    ]) {
       const response = await send(front, route, { body, headers: { 'content-type': type } });
       assertDocumented(t, route, response, 'media_type_unsupported');
     }
@@ -199,7 +190,7 @@ t.test('a body that is not unambiguous JSON in UTF-8 is 400', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of withBody) {
-    for (const body of sample(route, NOT_JSON)) {
+    for (const body of NOT_JSON) {
       const response = await send(front, route, { body, ...JSON_TYPE });
       assertDocumented(t, route, response, 'body_invalid_json');
     }
@@ -221,7 +212,7 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
   for (const route of withBody) {
     const depth = Math.min(30_000, (route.body?.bytesMax ?? Infinity) / 2);
     const deep = '['.repeat(depth) + ']'.repeat(depth);
-    for (const body of sample(route, ['null', 'true', '7', '"halo"', '[]', '[{}]', deep])) {
+    for (const body of ['null', 'true', '7', '"halo"', '[]', '[{}]', deep]) {
       const response = await send(front, route, { body, ...JSON_TYPE });
       assertDocumented(t, route, response, 'validation_failed');
       t.match(response.json.errors, [{ in: 'body', pointer: '' }]);
@@ -238,7 +229,7 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
       const objects: object[] = ['context', 'data', 'arguments'].includes(key)
         ? []
         : [{}, { toString: 1 }];
-      for (const value of sample(route, [null, [], true, '', 1.5, -1, 1e300, ...objects])) {
+      for (const value of [null, [], true, '', 1.5, -1, 1e300, ...objects]) {
         if (value === -1 && route.operationId === 'adjustBudget') continue;
         if (Array.isArray(value) && MAY_BE_EMPTY[route.operationId]?.includes(key)) continue;
         if (value === true && route.operationId === 'requireDirectory') continue;
@@ -303,12 +294,12 @@ t.test('a body over the limit gets 413, however its length is declared', async (
       `${credential.join('')}Content-Type: application/json\r\n`;
     const padded = (length: number): string => `{${' '.repeat(length - 2)}}`;
     const chunk = `${(limit + 1).toString(16)}\r\n${padded(limit + 1)}\r\n0\r\n\r\n`;
-    for (const rest of sample(route, [
+    for (const rest of [
       `Content-Length: ${limit + 1}\r\n\r\n${padded(limit + 1)}`,
       `Content-Length: ${limit + 1}\r\n\r\n`,
       `Content-Length: 99999999999999\r\n\r\n`,
       `Transfer-Encoding: chunked\r\n\r\n${chunk}`,
-    ])) {
+    ]) {
       const response = await rawRequest(front.port, head + rest);
       t.match(response.text, /^HTTP\/1\.1 413 /, `${route.operationId} ${rest.slice(0, 40)}`);
       t.match(response.text, '"body_too_large"');
@@ -322,7 +313,7 @@ t.test('badly encoded paths and queries get 400', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of STANDARD.filter(({ pathParameters }) => pathParameters !== undefined)) {
-    for (const id of sample(route, ['%', '%2', '%zz', '%ff', '%C3', '%ed%a0%80'])) {
+    for (const id of ['%', '%2', '%zz', '%ff', '%C3', '%ed%a0%80']) {
       const path = pathOf(route, id);
       const body = goodBody(route);
       const response = await call(front.url, route.method, path, { ...credentialFor(route), body });

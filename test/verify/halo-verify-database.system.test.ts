@@ -368,7 +368,7 @@ t.test('the head and the outbox are read from one snapshot, however long the out
 });
 
 /** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to check memory use on a million records. */
-const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 5_000);
+const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 
 t.test('a long chain in a database is verified in bounded memory', async (t) => {

@@ -365,7 +365,7 @@ t.test('the check names are unique', async (t) => {
 });
 
 /** Set HALO_TEST_EVIDENCE_RECORDS=1000000 to check memory use on a million records. */
-const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 5_000);
+const records = Number(process.env['HALO_TEST_EVIDENCE_RECORDS'] ?? 20_000);
 const RSS_MAX_MB = 300;
 
 t.test('a long chain is verified in bounded memory', async (t) => {
