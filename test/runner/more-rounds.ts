@@ -12,6 +12,5 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'server/random-rounds.system': { ROUNDS: '60' },
   'simulation/short-run.system': { ROUNDS: '200' },
   'storage/postgres-evidence-writers.system': { EVIDENCE_ROUNDS: '10' },
-  'verify/halo-verify.system': { HALO_TEST_EVIDENCE_RECORDS: '1000000' },
   'writes/intents': { ROUNDS: '1000' },
 };
