@@ -23,7 +23,8 @@ const list = await readFile('scripts/native-files.sha256', 'utf8');
 for (const line of list.trim().split('\n')) {
   const [digest, name] = line.split(/\s+/);
   needed.add(name);
-  const [from, to] = [`${FROM}/${name}`, `${TO}/${name}`];
+  const from = `${FROM}/${name}`;
+  const to = `${TO}/${name}`;
   if ((await digestOf(to)) === digest) continue;
   if ((await digestOf(from)) !== digest)
     throw new Error(`${from} does not match its expected checksum`);

@@ -7,8 +7,18 @@ import { hasPostgres } from './fixtures/postgres/binaries.js';
 import { hasPgbouncer } from './fixtures/postgres/pgbouncer.js';
 
 const ON_PATH = [
-  ...['caddy', 'curl', 'git', 'haproxy', 'helm', 'openssl', 'promtool', 'python3'],
-  ...['script', 'systemd-analyze', 'traefik', 'unshare'],
+  'caddy',
+  'curl',
+  'git',
+  'haproxy',
+  'helm',
+  'openssl',
+  'promtool',
+  'python3',
+  'script',
+  'systemd-analyze',
+  'traefik',
+  'unshare',
 ];
 
 t.test('every program that the system tests use is installed', async (t) => {

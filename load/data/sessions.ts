@@ -50,14 +50,22 @@ export function seedSessions(storage: HaloStorage, count: number): Promise<LoadU
 function sessionOf({ id, user, groups, secret }: LoadUser, slot: number): Session {
   const nowMs = systemClock.wallMs();
   return {
-    ...{ slot, id, user, groups, generation: 0, signedOut: 0 },
+    slot,
+    id,
+    user,
+    groups,
+    generation: 0,
+    signedOut: 0,
     digest: digestOf(secret),
     neighbourDigest: undefined,
     signedInAtMs: nowMs,
     idleMs: DAY_MS,
     expiresAtMs: nowMs + DAY_MS,
     endedAtMs: undefined,
-    ...{ issuer: '', subject: '', providerSession: '', issuedAtMs: 0 },
+    issuer: '',
+    subject: '',
+    providerSession: '',
+    issuedAtMs: 0,
   };
 }
 

@@ -32,8 +32,19 @@ const SUBJECTS = 100;
 const reason = 'soak';
 const SCIM_USER = ['urn:ietf:params:scim:schemas:core:2.0:User'];
 const ADMIN_READS = [
-  ...['devices', 'sessions', 'requests', 'gateways', 'approvals', 'budgets', 'budgets/spend'],
-  ...['audit?tail=10', 'audit/sinks', 'leases', 'directory', 'users/load-user-1', 'status'],
+  'devices',
+  'sessions',
+  'requests',
+  'gateways',
+  'approvals',
+  'budgets',
+  'budgets/spend',
+  'audit?tail=10',
+  'audit/sinks',
+  'leases',
+  'directory',
+  'users/load-user-1',
+  'status',
 ];
 
 const decide: Scenario = ({ call, gatewayToken: token }, round) => {
@@ -42,7 +53,8 @@ const decide: Scenario = ({ call, gatewayToken: token }, round) => {
 };
 
 const holdAndSettle: Scenario = async ({ call, gatewayToken: token }, round) => {
-  const [id, subject] = [randomUUID(), `subject-${round % SUBJECTS}`];
+  const id = randomUUID();
+  const subject = `subject-${round % SUBJECTS}`;
   const item = { budget: 'spend', subject, amount: 10 };
   await call('POST /api/v1/holds', { token, body: { id, items: [item] } });
   const records = [{ ...item, amount: 7, hold: id }];

@@ -86,11 +86,20 @@ export class WrkGenerator implements Generator {
       mode: 0o600,
     });
     const args = [
-      ...['--threads', '1', '--connections', String(connections)],
+      '--threads',
+      '1',
+      '--connections',
+      String(connections),
       // wrk takes whole seconds.
-      ...['--duration', `${Math.max(1, Math.round(job.durationMs / 1000))}s`],
-      ...['--timeout', `${RESPONSE_TIMEOUT_SECONDS}s`, '--script', SCRIPT],
-      ...[url + job.path, '--', responsesFile],
+      '--duration',
+      `${Math.max(1, Math.round(job.durationMs / 1000))}s`,
+      '--timeout',
+      `${RESPONSE_TIMEOUT_SECONDS}s`,
+      '--script',
+      SCRIPT,
+      url + job.path,
+      '--',
+      responsesFile,
     ];
     const child = spawnTracked('wrk', args, {
       stdio: ['ignore', 'ignore', 'inherit'],

@@ -39,7 +39,9 @@ export class JobWorker<Job, Result> {
     const file = fileURLToPath(new URL(script, import.meta.url));
     const [command, ...args] = [
       ...(cores === undefined ? [] : ['taskset', '--cpu-list', cores]),
-      ...[process.execPath, ...NODE_OPTIONS, file],
+      process.execPath,
+      ...NODE_OPTIONS,
+      file,
     ];
     this.child = spawnTracked(command ?? '', args, {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

@@ -16,7 +16,8 @@ export interface Calls {
 export async function sendCalls(calls: Calls, durationMs: number): Promise<LoadResult> {
   const latency = new LatencyHistogram();
   const counts = { answered: 0, errors: 0, wrong: 0, firstWrong: '' };
-  const [startMs, cpuBefore] = [performance.now(), process.cpuUsage()];
+  const startMs = performance.now();
+  const cpuBefore = process.cpuUsage();
   const call = async (client: Client, connection: number): Promise<void> => {
     const sentMs = performance.now();
     const { statusCode, body } = await client.request(calls.request(connection));

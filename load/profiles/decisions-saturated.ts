@@ -33,7 +33,8 @@ export async function measureSaturation(
 ): Promise<SaturationResult> {
   const cpuMs = (): number => servers.reduce((sum, server) => sum + server.usage().cpuMs, 0);
   const databaseCpuMs = (): number => databases?.cpuMs() ?? 0;
-  const [serverBefore, databaseBefore] = [cpuMs(), databaseCpuMs()];
+  const serverBefore = cpuMs();
+  const databaseBefore = databaseCpuMs();
   const result = await requestDecisions(job);
   const row = rowsOf(result).find(({ kind }) => kind === ALL_KINDS);
   const usOfEach = (ms: number): number => (ms * 1000) / result.answered;

@@ -48,13 +48,15 @@ export async function runDeviceAuthChurn(
   const warmUpMs = preparationMs(WARM_UP_MS, options.durationSeconds);
   context.progress(`${ratePerSecond} requests/s for ${options.durationSeconds} s, seed ${seed}`);
   const cpuMs = (): number => servers.reduce((sum, server) => sum + server.usage().cpuMs, 0);
-  const [serverBefore, databaseBefore] = [cpuMs(), databases.cpuMs()];
+  const serverBefore = cpuMs();
+  const databaseBefore = databases.cpuMs();
   const result = await runJob<ChurnJob, ChurnResult>({
     script: './churn-process.js',
     job: { urls, adminToken, devices, ratePerSecond, warmUpMs, durationMs, seed },
     withinMs: WARM_UP_MS + durationMs + JOB_GRACE_MS,
   });
-  const [serverMs, databaseMs] = [cpuMs() - serverBefore, databases.cpuMs() - databaseBefore];
+  const serverMs = cpuMs() - serverBefore;
+  const databaseMs = databases.cpuMs() - databaseBefore;
   context.progress('rechecking every device on every replica');
   for (const url of urls) await checkAll(url, result);
   if (result.firstWrong !== '') context.progress(`first incorrect response: ${result.firstWrong}`);

@@ -51,13 +51,16 @@ async function download(
   const { outcome, socket } = await openTunnel(proxyUrl, host, `Bearer ${credential}`);
   if (outcome !== '200') throw new Error(`The tunnel was rejected: ${outcome}`);
   const latency = new LatencyHistogram();
-  const [startMs, cpuBefore] = [performance.now(), process.cpuUsage()];
-  let [answered, lastMs] = [0, startMs];
+  const startMs = performance.now();
+  const cpuBefore = process.cpuUsage();
+  let answered = 0;
+  let lastMs = startMs;
   socket.on('data', () => {
     if (socket.bytesRead < (answered + 1) * MIB) return;
     const nowMs = performance.now();
     latency.record((nowMs - lastMs) * 1000);
-    [answered, lastMs] = [answered + 1, nowMs];
+    answered = answered + 1;
+    lastMs = nowMs;
   });
   socket.write(`GET / HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
   do await wait(durationMs);

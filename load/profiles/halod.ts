@@ -21,7 +21,8 @@ export async function runHalodIdle(options: LoadOptions, context: RunContext): P
   const { directory } = context;
   const server = await HaloServer.start(newInstallation(), ['--data-dir', join(directory, 'data')]);
   context.onEnd(async () => void (await server.stop()));
-  const [caFile, tokenFile] = [join(directory, 'ca.pem'), join(directory, 'token')];
+  const caFile = join(directory, 'ca.pem');
+  const tokenFile = join(directory, 'token');
   const url = await terminateTls(server, caFile, context);
   const { token } = (await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' })).json;
   writeFileSync(tokenFile, token);
@@ -43,7 +44,8 @@ export async function runHalodIdle(options: LoadOptions, context: RunContext): P
   const empty = await start(['-e', EMPTY], {}, 'ready');
   context.progress(`idling for ${options.durationSeconds} s`);
   await pause(options.durationSeconds * 1000);
-  const [daemonMb, emptyMb] = [usageOf(daemon).rssBytes / 1e6, usageOf(empty).rssBytes / 1e6];
+  const daemonMb = usageOf(daemon).rssBytes / 1e6;
+  const emptyMb = usageOf(empty).rssBytes / 1e6;
   const ofEmpty = daemonMb / emptyMb;
   return reportOf(options, context, undefined, {
     facts: { daemonMb, emptyMb, ofEmpty },

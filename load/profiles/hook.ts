@@ -64,11 +64,9 @@ export async function runHook(options: LoadOptions, context: RunContext): Promis
     await timed('empty', () => node([empty], '', directory));
     await timed('decision', () => decide(server, command));
   }
-  const [hookMs, emptyMs, decisionMs] = [
-    median(times.hook),
-    median(times.empty),
-    median(times.decision),
-  ];
+  const hookMs = median(times.hook);
+  const emptyMs = median(times.empty);
+  const decisionMs = median(times.decision);
   const ofBaseline = hookMs / (emptyMs + decisionMs);
   return reportOf(options, context, undefined, {
     facts: { hookMs, emptyMs, decisionMs, ofBaseline },

@@ -67,9 +67,11 @@ interface Idle {
 
 async function idle(server: ServerProcess, windowMs: number): Promise<Idle> {
   await wait(Math.min(SETTLE_MS, windowMs));
-  const [before, machineBefore] = [server.usage(), machineCpuMs()];
+  const before = server.usage();
+  const machineBefore = machineCpuMs();
   await wait(windowMs);
-  const [after, machineAfter] = [server.usage(), machineCpuMs()];
+  const after = server.usage();
+  const machineAfter = machineCpuMs();
   return {
     cores: (after.cpuMs - before.cpuMs) / windowMs,
     rssBytes: after.rssBytes,

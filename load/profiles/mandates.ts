@@ -85,7 +85,8 @@ class Site {
   /** CPU time per allowed decision, in µs. A slice ends before one mandate would be used up. */
   async cpuUs(body: object, durationMs: number): Promise<number> {
     const cpuMs = (): number => this.server.usage().cpuMs + (this.databases?.cpuMs() ?? 0);
-    const [before, untilMs] = [cpuMs(), nowMs() + durationMs];
+    const before = cpuMs();
+    const untilMs = nowMs() + durationMs;
     const count = await this.saturate(
       (sent) => sent < USES_MAX && nowMs() < untilMs,
       async () => {
@@ -123,7 +124,8 @@ export async function runMandates(options: LoadOptions, context: RunContext): Pr
     await site.prepare();
     return site;
   };
-  const [empty, full] = [await open('no_mandates'), await open('many_mandates')];
+  const empty = await open('no_mandates');
+  const full = await open('many_mandates');
   context.progress(`registering ${STORED_MANDATES} mandates`);
   await full.saturate(
     (count) => count < STORED_MANDATES,

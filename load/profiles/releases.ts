@@ -185,7 +185,8 @@ export async function runReleases(options: LoadOptions, context: RunContext): Pr
     await site.tickMs(5);
     return site.tickMs(20);
   };
-  const [fewMs, tickMs] = [await tickWith(ROWS_MAX / 10), await tickWith(ROWS_MAX)];
+  const fewMs = await tickWith(ROWS_MAX / 10);
+  const tickMs = await tickWith(ROWS_MAX);
   const sliceMs = (options.durationSeconds * 1000) / rounds / SLICES;
   const round = async () => ({
     report:

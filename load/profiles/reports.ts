@@ -49,20 +49,32 @@ const SCREEN_REQUESTS = [
 const LARGEST = `spend?by=user&days=${TOTALS_DAYS}`;
 
 function callOf(index: number, users: number, atMs: number): Call {
-  const [user, turn] = [index % users, Math.floor(index / users)];
+  const user = index % users;
+  const turn = Math.floor(index / users);
   return {
-    ...{ requestId: `req_${index}`, atMs, kind: 'model', status: 200, durationMs: 9_000 },
+    requestId: `req_${index}`,
+    atMs,
+    kind: 'model',
+    status: 200,
+    durationMs: 9_000,
     outcome: index % 97 === 0 ? 'provider_error' : 'ok',
-    ...{ user: `user-${user}`, team: `team-${user % TEAMS}`, agent: `agent-${user % 2}` },
+    user: `user-${user}`,
+    team: `team-${user % TEAMS}`,
+    agent: `agent-${user % 2}`,
     session: `session-${user}-${Math.floor(turn / CALLS_PER_SESSION)}`,
-    ...{ model: MODELS[turn % MODELS.length] as string, provider: 'anthropic' },
-    ...{ inputTokens: 60_000, cachedTokens: 55_000, outputTokens: 700, microusd: 50_000 + user },
+    model: MODELS[turn % MODELS.length] as string,
+    provider: 'anthropic',
+    inputTokens: 60_000,
+    cachedTokens: 55_000,
+    outputTokens: 700,
+    microusd: 50_000 + user,
   };
 }
 
 async function seed(store: Store, users: number): Promise<void> {
   const calls = openCallStore(store, systemClock);
-  const [days, nowMs] = [new Days('UTC'), systemClock.wallMs()];
+  const days = new Days('UTC');
+  const nowMs = systemClock.wallMs();
   for (let ago = TOTALS_DAYS - 1; ago >= 0; ago -= 1) {
     const length = users * MODELS.length;
     const ofDay = Array.from({ length }, (_, at) => callOf(at, users, nowMs - ago * DAY_MS));
@@ -113,7 +125,11 @@ export async function runReports(options: LoadOptions, context: RunContext): Pro
   }
   const largestMs = times.pop() ?? 0;
   const measured = await measureAdmissions(() => timed(LARGEST), {
-    ...{ server, adminToken, credential: device?.credential ?? '', options, progress },
+    server,
+    adminToken,
+    credential: device?.credential ?? '',
+    options,
+    progress,
   });
   const p99Ratio = (measured[0]?.p99Ms ?? 0) / (measured[1]?.p99Ms ?? 0);
   const facts = { slowestMs: Math.max(...times), largestMs, loadMs, p99Ratio };

@@ -65,7 +65,10 @@ export async function runScim(options: LoadOptions, context: RunContext): Promis
     const { directory } = context;
     const extraArgs = [...args, ...options.serverArgs];
     const halo: HaloServers = await startHalo({
-      ...{ name, directory, storage, extraArgs },
+      name,
+      directory,
+      storage,
+      extraArgs,
       replicas: 1,
       readyWithinMs: READY_WITHIN_MS,
     });
@@ -125,10 +128,8 @@ async function measure({ many, few, phaseMs, imported, round }: Round) {
   const sequence = await runClients(1, phaseMs, create);
   const importedPerSecond = await rateOf(imported, create);
   const enrolledPerSecond = await enrollments(many, Math.ceil(imported / 4), round);
-  const [large, small] = [
-    await removalUs(many, 'large', phaseMs),
-    await removalUs(many, 'small', phaseMs),
-  ];
+  const large = await removalUs(many, 'large', phaseMs);
+  const small = await removalUs(many, 'small', phaseMs);
   const lookUps = (service: Service): Promise<number> =>
     cpuUs(service, phaseMs, (_client, request) => {
       const filter = `userName eq "${userNameOf((request * 7_919) % service.people)}"`;

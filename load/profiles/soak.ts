@@ -41,7 +41,9 @@ export async function runSoak(options: LoadOptions, context: RunContext): Promis
   const { fleet, halo, counts } = await startFleet(options, context, databases, probe);
   progress(`${options.rate} scenarios/s for ${options.durationSeconds} s`);
   const halfwayMs = Date.now() + durationMs / 2;
-  let [round, running, failed] = [0, 0, 0];
+  let round = 0;
+  let running = 0;
+  let failed = 0;
   await new OpenLoop(options.rate ?? 0, () => {
     round += 1;
     running += 1;
@@ -73,10 +75,12 @@ export async function runSoak(options: LoadOptions, context: RunContext): Promis
  */
 function heapFacts(samples: readonly HeapSample[], fromMs: number): Record<string, number> {
   const facts: Record<string, number> = {};
-  let [totalMb, growthMb] = [0, 0];
+  let totalMb = 0;
+  let growthMb = 0;
   for (const thread of new Set(samples.map((sample) => sample.thread))) {
     const own = samples.filter((sample) => sample.thread === thread);
-    const [first, last] = [own.find(({ atMs }) => atMs >= fromMs), own.at(-1)];
+    const first = own.find(({ atMs }) => atMs >= fromMs);
+    const last = own.at(-1);
     if (last === undefined) continue;
     facts[`${thread} heapMb`] = last.bytes / MB;
     if (first === undefined || first === last) continue;
@@ -104,7 +108,11 @@ async function startFleet(
   const [user] = await seedSessions(storage, 1);
   const [, cookie] = credentialHeader('people', user?.secret ?? '');
   const halo = await startHalo({
-    ...{ name: HALOS, directory, storage, replicas: options.replicas, preload },
+    name: HALOS,
+    directory,
+    storage,
+    replicas: options.replicas,
+    preload,
     extraArgs: ['--policy-dir', policy, '--scim-token-file', scimFile, ...options.serverArgs],
   });
   for (const server of halo.servers) onEnd(() => server.stop());
@@ -126,7 +134,8 @@ async function startFleet(
     };
     const outgoing = httpRequest(url + path, { method, headers, agent }).end(JSON.stringify(body));
     const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
-    const [status, text] = [response.statusCode ?? 0, await readText(response)];
+    const status = response.statusCode ?? 0;
+    const text = await readText(response);
     if (expected?.includes(status) ?? status < 300) return JSON.parse(text || '{}');
     throw new Error(`${request}: ${status} ${text}`);
   };

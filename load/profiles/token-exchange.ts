@@ -140,7 +140,8 @@ async function requestTokens(
   const startMs = performance.now();
   const client = async (_: unknown, index: number): Promise<void> => {
     while (requests.length > 0 && performance.now() - startMs < durationMs) {
-      const [request = '', sentMs] = [requests.pop(), performance.now()];
+      const request = requests.pop() ?? '';
+      const sentMs = performance.now();
       const { status, body } = await new Promise<HttpResponse>((answered) => {
         pools[index % pools.length]?.send({ text: () => request, answered });
       });

@@ -28,7 +28,8 @@ const otherCores: RecordColumn = [
 
 /** CPU per request of the last baseline divided by that of Halos, both including the database. */
 const cpuWithDatabase: RecordColumn[1] = ({ measured }) => {
-  const [first, last] = [measured[0], measured.at(-1)];
+  const first = measured[0];
+  const last = measured.at(-1);
   if (first === undefined || last === undefined) return undefined;
   return (last.serverCpuUs + last.databaseCpuUs) / (first.serverCpuUs + first.databaseCpuUs);
 };

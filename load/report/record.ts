@@ -30,7 +30,8 @@ export function recordRun(report: LoadReport): void {
 
 /** Returns the page with this run's row added, replacing any row of the same command. */
 export function withRun(text: string, report: LoadReport): string {
-  const [begin, end] = [text.indexOf(BEGIN), text.indexOf(END)];
+  const begin = text.indexOf(BEGIN);
+  const end = text.indexOf(END);
   if (begin < 0 || end < begin)
     throw new Error(`${RECORD_FILE} is missing the markers around its figures.`);
   const from = begin + BEGIN.length;

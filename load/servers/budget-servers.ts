@@ -99,8 +99,12 @@ export class BudgetServers {
     };
     const token = randomBytes(32).toString('hex');
     const args = [
-      ...['--config-file', file('yaml', SHADOW_CONFIG), '--job-token-file', file('token', token)],
-      ...['--listen', '127.0.0.1:0'],
+      '--config-file',
+      file('yaml', SHADOW_CONFIG),
+      '--job-token-file',
+      file('token', token),
+      '--listen',
+      '127.0.0.1:0',
       ...storageArgs(await makeHaloStorage(options.backend, 'shadow', directory, databases)),
     ];
     const script = fileURLToPath(new URL('./shadow-reserving.js', import.meta.url));

@@ -107,10 +107,20 @@ export async function startGatewayServers(
     const files = writeGatewayFiles(directory, provider.url, config);
     writeFileSync(join(files, 'token'), gatewayToken);
     return start(
-      ...([name, PROGRAM, 'serve'] as const),
-      ...['--config-file', join(files, 'gateway.yaml'), '--usage-dir', join(files, 'usage')],
-      ...['--server-url', halos.url, '--gateway-token-file', join(files, 'token')],
-      ...['--listen', '127.0.0.1:0', ...(extras.args ?? [])],
+      name,
+      PROGRAM,
+      'serve',
+      '--config-file',
+      join(files, 'gateway.yaml'),
+      '--usage-dir',
+      join(files, 'usage'),
+      '--server-url',
+      halos.url,
+      '--gateway-token-file',
+      join(files, 'token'),
+      '--listen',
+      '127.0.0.1:0',
+      ...(extras.args ?? []),
     );
   };
   const gateway = await addGateway('gateway', extras.config?.(provider.url));

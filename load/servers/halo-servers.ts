@@ -48,10 +48,17 @@ export async function startHalo(spec: HaloSpec): Promise<HaloServers> {
   if (!existsSync(keyFile)) writeFileSync(keyFile, newSigningKey(), { mode: 0o600 });
   const args = [
     'serve',
-    ...['--listen', '127.0.0.1:0', '--metrics-listen', '127.0.0.1:0'],
+    '--listen',
+    '127.0.0.1:0',
+    '--metrics-listen',
+    '127.0.0.1:0',
     ...storageArgs(spec.storage),
-    ...['--admin-token-file', tokenFile, '--signing-key-file', keyFile],
-    ...['--log-level', 'info'],
+    '--admin-token-file',
+    tokenFile,
+    '--signing-key-file',
+    keyFile,
+    '--log-level',
+    'info',
     ...spec.extraArgs,
   ];
   const servers = await Promise.all(

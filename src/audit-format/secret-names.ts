@@ -6,21 +6,60 @@
 import type { FieldRule, PatternRule } from './masking.js';
 
 const KEYS = [
-  ...['access', 'account', 'api', 'auth', 'client', 'encryption', 'host', 'master', 'private'],
-  ...['root', 'secret', 'service', 'shared', 'signing', 'ssh', 'storage'],
+  'access',
+  'account',
+  'api',
+  'auth',
+  'client',
+  'encryption',
+  'host',
+  'master',
+  'private',
+  'root',
+  'secret',
+  'service',
+  'shared',
+  'signing',
+  'ssh',
+  'storage',
 ];
 
 /** Suffixes of secret field names. Their plurals also match. */
 const ENDINGS = [
-  ...['credential', 'passcode', 'passphrase', 'passwd', 'password', 'secret', 'token'],
+  'credential',
+  'passcode',
+  'passphrase',
+  'passwd',
+  'password',
+  'secret',
+  'token',
   ...KEYS.map((what) => `${what}Key`),
 ];
 
 const OTHER_NAMES = [
-  ...['authorization', 'proxyAuthorization', 'basicAuth', 'cookie', 'cookies', 'setCookie'],
-  ...['pass', 'dbPass', 'creds', 'jwt', 'otp', 'mnemonic', 'seedPhrase', '*recoveryCodes'],
-  ...['*passwordConfirmation', '*passwordHash', '*secretBinary', '*secretString', '*secretValue'],
-  ...['*secretKeyBase', '*tokenValue', '*userPwd', 'dbPwd'],
+  'authorization',
+  'proxyAuthorization',
+  'basicAuth',
+  'cookie',
+  'cookies',
+  'setCookie',
+  'pass',
+  'dbPass',
+  'creds',
+  'jwt',
+  'otp',
+  'mnemonic',
+  'seedPhrase',
+  '*recoveryCodes',
+  '*passwordConfirmation',
+  '*passwordHash',
+  '*secretBinary',
+  '*secretString',
+  '*secretValue',
+  '*secretKeyBase',
+  '*tokenValue',
+  '*userPwd',
+  'dbPwd',
 ];
 
 /** Flags and counts, such as `hasToken` and `maxTokens`, are not secrets and are kept. */
@@ -35,8 +74,18 @@ export const SECRET_FIELDS: readonly FieldRule[] = [
 
 /** A prefilter: any text that a pattern below matches contains one of these words. */
 const WORDS = [
-  ...['auth', 'bearer', 'cookie', 'credential', 'curl', 'hooks', 'key', 'pass', 'pwd', 'secret'],
-  ...['sig', 'token'],
+  'auth',
+  'bearer',
+  'cookie',
+  'credential',
+  'curl',
+  'hooks',
+  'key',
+  'pass',
+  'pwd',
+  'secret',
+  'sig',
+  'token',
 ];
 const KEY = `(?:${KEYS.join('|')})[ _.-]?key`;
 const NAME = `(?:credential|pass(?:code|phrase|wd|word)|secret|token|${KEY})`;

@@ -44,12 +44,14 @@ export class AdmissionRequests {
   }
 
   private sendWaiting(): void {
-    let [batch, length]: [Waiting[], number] = [[], 0];
+    let batch: Waiting[] = [];
+    let length: number = 0;
     for (const one of this.waiting.splice(0)) {
       length += one.text.length;
       if (batch.length === ADMISSIONS_MAX || (length > BATCH_LENGTH_MAX && batch.length > 0)) {
         void this.post(batch);
-        [batch, length] = [[], one.text.length];
+        batch = [];
+        length = one.text.length;
       }
       batch.push(one);
     }

@@ -16,7 +16,11 @@ export function totalsOf(records: Iterable<string>): string[] {
     const key = JSON.stringify([Math.floor(Date.parse(at) / SLOT_MS), group]);
     const sum = totals.get(key);
     totals.set(key, {
-      ...{ requestId, at, kind: 'total', outcome: 'ok', ...group },
+      requestId,
+      at,
+      kind: 'total',
+      outcome: 'ok',
+      ...group,
       ...Object.fromEntries(SUMMED.map((name) => [name, (sum?.[name] ?? 0) + (call[name] ?? 0)])),
       calls: (sum?.calls ?? 0) + (call.calls ?? 1),
     });

@@ -48,7 +48,8 @@ export interface OneShotLocation {
 
 /** Undefined if the command should call a server. */
 export function dataLocation(given: GivenOptions<string>): DataLocation | undefined {
-  const [dataDir, urlFile] = [givenPath(given, 'data-dir'), givenPath(given, 'database-url-file')];
+  const dataDir = givenPath(given, 'data-dir');
+  const urlFile = givenPath(given, 'database-url-file');
   if (urlFile === undefined) return dataDir === undefined ? undefined : { dataDir };
   if (dataDir !== undefined) throw new UsageError('specify only one storage location');
   return { urlFile, insecureTls: given.on('database-insecure-tls') };

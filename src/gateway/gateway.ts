@@ -169,7 +169,8 @@ export class Gateway {
       random,
       log,
     };
-    const [{ drainMs }, state] = [config, this.modelState];
+    const { drainMs } = config;
+    const state = this.modelState;
     const models = new ModelRoutes({ ...shared, budgets: client, shadow, state, drainMs });
     const mcp = new McpRoutes({ ...shared, client, mcp: config.mcp, serverUrls: urls, token });
     return { models, mcp, shadow, running: 0 };

@@ -28,7 +28,9 @@ const METRICS_LISTEN_DEFAULT = '127.0.0.1:9466';
 /** Leaves time to settle within the 30 seconds that Kubernetes allows by default. */
 const GRACE_DEFAULT = '25s';
 const GRACE_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
-const [GATEWAY, NETWORK, RUNTIME] = ['Gateway:', 'Network:', 'Runtime:'];
+const GATEWAY = 'Gateway:';
+const NETWORK = 'Network:';
+const RUNTIME = 'Runtime:';
 
 export const CONFIG_OPTION = {
   name: 'config-file',

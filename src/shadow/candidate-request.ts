@@ -18,8 +18,16 @@ export interface CandidateRequest {
 
 /** Set by the worker, or bookkeeping that does not shape the response. */
 const REMOVED = new Set([
-  ...['model', 'n', 'max_tokens', 'max_completion_tokens', 'stream', 'stream_options'],
-  ...['store', 'service_tier', 'prompt_cache_key', 'prompt_cache_retention'],
+  'model',
+  'n',
+  'max_tokens',
+  'max_completion_tokens',
+  'stream',
+  'stream_options',
+  'store',
+  'service_tier',
+  'prompt_cache_key',
+  'prompt_cache_retention',
   'prompt_cache_options',
 ]);
 /** `user`, `metadata`, `safety_identifier`, and the variations that proxies add. */
@@ -29,8 +37,16 @@ const IDENTIFYING = /(^|_)(user|metadata|identifier|id|headers|tags|key)$/i;
  * (token IDs differ between models) or bill them beyond the reservation.
  */
 const NOT_SHADOWABLE = [
-  ...['system', 'stop_sequences', 'instructions', 'logit_bias', 'audio'],
-  ...['web_search_options', 'search_parameters', 'plugins', 'models', 'best_of'],
+  'system',
+  'stop_sequences',
+  'instructions',
+  'logit_bias',
+  'audio',
+  'web_search_options',
+  'search_parameters',
+  'plugins',
+  'models',
+  'best_of',
 ];
 const TOOL_OPTIONS = new Set(['tool_choice', 'parallel_tool_calls', 'function_call']);
 /** More than any provider counts for one image, whatever its size. */

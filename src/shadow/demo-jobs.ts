@@ -14,12 +14,20 @@ export const DEMO_CONFIG = (url: string): object => ({
   production: { inputPrice: 2_500_000, outputPrice: 10_000_000 },
   candidates: [
     {
-      ...{ name: 'small', url, model: 'stand-in-small', maxOutputTokens: 500 },
-      ...{ inputPrice: 150_000, outputPrice: 600_000 },
+      name: 'small',
+      url,
+      model: 'stand-in-small',
+      maxOutputTokens: 500,
+      inputPrice: 150_000,
+      outputPrice: 600_000,
     },
     {
-      ...{ name: 'tiny', url, model: 'stand-in-tiny', maxOutputTokens: 500 },
-      ...{ inputPrice: 50_000, outputPrice: 200_000 },
+      name: 'tiny',
+      url,
+      model: 'stand-in-tiny',
+      maxOutputTokens: 500,
+      inputPrice: 50_000,
+      outputPrice: 200_000,
     },
   ],
 });

@@ -59,8 +59,13 @@ export class ShadowFront {
     this.routes = [...options.routes, ...probeRoutes];
     this.app = library.App();
     this.host = {
-      ...{ metrics, log, clock, requestIds, logAllowed: false },
-      ...{ draining: false, closesConnections: false },
+      metrics,
+      log,
+      clock,
+      requestIds,
+      logAllowed: false,
+      draining: false,
+      closesConnections: false,
       shedding: new LoadShedding({ metrics, log, clock, requestIds, sendAsks }),
       addresses: new ClientAddresses([]),
       catalog: catalogOf(this.routes),

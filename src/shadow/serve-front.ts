@@ -62,7 +62,8 @@ const EXIT_DELAY_MS = 10;
 export async function serveShadowFront(make: (options: WorkerOptions) => Worker): Promise<void> {
   const { name, data } = threadStart<ShadowFrontData>();
   const log = openLog(name, data.logLevel);
-  const [clock, random] = [systemClock, systemRandom];
+  const clock = systemClock;
+  const random = systemRandom;
   const isWrite = new Map(
     [shadowBudget, limiter].map((one) => [one.name as string, isWriteOf(one)]),
   );

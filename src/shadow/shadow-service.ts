@@ -62,14 +62,18 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
     const storage = await openServerStorage(options.backend, {
       replica: `shadow_${uuidV7(random, clock.wallMs())}`,
       actorThreads: COUNTS.actors,
-      ...{ clock, random, log },
+      clock,
+      random,
+      log,
       onDeath: (reason) => this.reportFatal(reason),
     });
     this.storage = storage;
     this.tokenWatch = await watchAdminTokens({
       path: options.jobTokenFile,
       kind: 'job',
-      ...{ clock, random, log },
+      clock,
+      random,
+      log,
       onTokens: (tokens) => {
         this.tokens = tokens;
         void this.updateHttpThread();
@@ -121,7 +125,13 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
     };
     const front = chooseFront(options.front);
     const data: ShadowFrontData = {
-      ...{ host: listen.host, port, front, config, pairKey, follows, logLevel },
+      host: listen.host,
+      port,
+      front,
+      config,
+      pairKey,
+      follows,
+      logLevel,
     };
     const entry = this.frontEntry;
     return new Supervisor<ShadowFrontControl>(

@@ -231,7 +231,8 @@ export class Worker {
   private logFailure({ name }: Candidate, called: CallResult): void {
     const { failure: reason, status, error = called.providerError?.cause } = called;
     if (reason === undefined || reason === 'killed' || reason === 'stopped') return;
-    const [kind, nowMs] = [`${reason} ${name}`, this.options.clock.monotonicMs()];
+    const kind = `${reason} ${name}`;
+    const nowMs = this.options.clock.monotonicMs();
     if (nowMs < (this.quietUntilMs.get(kind) ?? nowMs)) return;
     this.quietUntilMs.set(kind, nowMs + LOG_INTERVAL_MS);
     const why = {

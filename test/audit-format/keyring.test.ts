@@ -47,7 +47,8 @@ t.test('derived secrets are HKDF-SHA256 of the seed, one for each label', async 
 });
 
 t.test('a file may hold several keys, and the chain chooses among them', async (t) => {
-  const [one, two] = [newPem(), newPem()];
+  const one = newPem();
+  const two = newPem();
   const keyring = parseKeyring(`old key\n${one}\nnew key\n${two}`);
   const second = parseKeyring(two).current;
   t.equal(keyring.keys.length, 2);

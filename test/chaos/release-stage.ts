@@ -31,15 +31,22 @@ export class ReleaseStage {
     const url = proxies.notification.url + new URL(receiver.url).pathname;
     this.webhook = `webhook: ${JSON.stringify({ url, secretFile, allowPrivate: true })}\n`;
     const forge = {
-      ...{ type: 'github', url: proxies['pull request'].url, repository: 'ops/policy' },
+      type: 'github',
+      url: proxies['pull request'].url,
+      repository: 'ops/policy',
       tokenFile: write('forge-token', GITHUB_TOKEN),
     };
     mkdirSync(join(directory, 'policy'));
     this.publish('stable');
     this.serverOptions = [
-      ...['--policy-dir', join(directory, 'policy')],
-      ...['--forge-file', write('forge.yaml', JSON.stringify(forge))],
-      ...['--release-tick', '200ms', '--release-delay', '0s'],
+      '--policy-dir',
+      join(directory, 'policy'),
+      '--forge-file',
+      write('forge.yaml', JSON.stringify(forge)),
+      '--release-tick',
+      '200ms',
+      '--release-delay',
+      '0s',
     ];
   }
 

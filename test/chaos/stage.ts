@@ -49,7 +49,8 @@ export class Stage {
       return ['--audit-sinks-file', path];
     };
     const extra = (name: string): string[] => [
-      ...['--lease-ttl', `${LEASE_TTL_MS}ms`],
+      '--lease-ttl',
+      `${LEASE_TTL_MS}ms`,
       ...sinksOf(name),
       ...(releases?.serverOptions ?? []),
     ];

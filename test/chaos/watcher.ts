@@ -120,7 +120,8 @@ export function tokenFault(samples: readonly Sample[]): string | undefined {
 /** Describes a backward move of the cursor, if any. */
 export function cursorFault(samples: readonly Sample[]): string | undefined {
   for (let at = 1; at < samples.length; at += 1) {
-    const [before, after] = [samples[at - 1], samples[at]];
+    const before = samples[at - 1];
+    const after = samples[at];
     if (before !== undefined && after !== undefined && after.cursor < before.cursor) {
       return `the cursor went back from ${before.cursor} to ${after.cursor}`;
     }

@@ -79,7 +79,8 @@ t.test('an altered experiment history is rejected', async (t) => {
   const folder = t.testdir({
     policy: { 'releases.yaml': `releases: [${release('altered')}, ${release('intact')}]` },
   });
-  const [dataDir, installation] = [join(folder, 'data'), newInstallation()];
+  const dataDir = join(folder, 'data');
+  const installation = newInstallation();
   const policy = ['--policy-dir', join(folder, 'policy')];
   const server = await HaloServer.start(installation, ['--data-dir', dataDir], policy);
   t.teardown(() => server.stop('SIGKILL'));

@@ -22,11 +22,22 @@ t.teardown(() => databases.stop());
 
 /** Fields, at any depth, that vary with the backend or the time. */
 const VOLATILE_FIELDS = new Set([
-  ...['epoch', 'asOf', 'next', 'connections', 'requestId'],
+  'epoch',
+  'asOf',
+  'next',
+  'connections',
+  'requestId',
   // SCIM URLs, which contain the server's port.
-  ...['location', '$ref'],
+  'location',
+  '$ref',
   // These depend on the newest audit records, which the responding server wrote.
-  ...['leader', 'cursor', 'head', 'lagRecords', 'lagSeconds', 'lastDeliveredAt', 'verified'],
+  'leader',
+  'cursor',
+  'head',
+  'lagRecords',
+  'lagSeconds',
+  'lastDeliveredAt',
+  'verified',
 ]);
 
 /** A response without volatile fields or audit records newer than the import. */
@@ -54,8 +65,14 @@ t.test('all data from files reads the same after an import into a database', asy
   const database = await databases.database();
   const urlFile = urlFileOf(database.ownerUrl);
   const args = [
-    ...['import', '--from-data-dir', dataDir, '--database-url-file', urlFile, '--retire'],
-    ...['--signing-key-file', installation.keyFile],
+    'import',
+    '--from-data-dir',
+    dataDir,
+    '--database-url-file',
+    urlFile,
+    '--retire',
+    '--signing-key-file',
+    installation.keyFile,
   ];
   t.match(await runInProcess(runHaloServer, args), { exitCode: 3, err: /\(directory_held\)/ });
   await before.stop();

@@ -19,7 +19,10 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
   const options = ['--provider-key-file', join(parent, 'key'), '--domain', 'Halo.Example.com:8443'];
   t.match(await halo('init', directory, '--provider', 'Anthropic', ...options), { exitCode: 0 });
   t.match(await readGatewayConfig(join(directory, 'gateway.yaml')), {
-    ...{ decide: true, requireAgent: true, providers: [{ key: KEY }], warnings: { length: 0 } },
+    decide: true,
+    requireAgent: true,
+    providers: [{ key: KEY }],
+    warnings: { length: 0 },
     mcp: { publicUrl: 'https://halo.example.com:8443' },
   });
   const checked = await halo('policy', 'check', join(directory, 'policy'));

@@ -131,9 +131,14 @@ t.test('the same files run as separate processes on PostgreSQL', async (t) => {
   writeFileSync(join(setup.home, 'halos/secrets/database-url'), url, { mode: 0o600 });
   await setup.must(
     'halo-server',
-    ...['import', '--from-data-dir', 'halos/data/server', '--retire'],
-    ...['--database-url-file', 'halos/secrets/database-url'],
-    ...['--signing-key-file', 'halos/secrets/signing-key.pem'],
+    'import',
+    '--from-data-dir',
+    'halos/data/server',
+    '--retire',
+    '--database-url-file',
+    'halos/secrets/database-url',
+    '--signing-key-file',
+    'halos/secrets/signing-key.pem',
   );
   const storage = 'HALO_DATABASE_URL_FILE=secrets/database-url';
   setup.edit('halos/server.env', (text) =>

@@ -177,7 +177,8 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
   await until('the audience', () => isIssued('claude-code', `${gatewayUrl}/mcp/docs`));
   await until('the servers', async () => (await catalog()).mcp.length === 2);
   t.match(await setup.run('halod', 'setup', 'claude-code'), {
-    ...{ code: 0, out: /^MCP servers: docs$/m },
+    code: 0,
+    out: /^MCP servers: docs$/m,
     err: /skipped the MCP server closed: add \S+ to the audiences of claude-code/,
   });
   t.equal(tools.requests.length, 1);

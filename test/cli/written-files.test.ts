@@ -86,8 +86,16 @@ for (const [what, [text, read]] of Object.entries(FILES)) {
 
 t.test('an obvious mistake in a secret is rejected with its line', async (t) => {
   const mistakes = [
-    ...[`"${SECRET}"`, `'${SECRET}'`, `TOKEN=${SECRET}`, `TOKEN="${SECRET}"`, `ann,${SECRET}`],
-    ...[`${SECRET},`, `${SECRET};`, `<${SECRET}>`, `ann|${SECRET}`, `${SECRET}=,`],
+    `"${SECRET}"`,
+    `'${SECRET}'`,
+    `TOKEN=${SECRET}`,
+    `TOKEN="${SECRET}"`,
+    `ann,${SECRET}`,
+    `${SECRET},`,
+    `${SECRET};`,
+    `<${SECRET}>`,
+    `ann|${SECRET}`,
+    `${SECRET}=,`,
   ];
   for (const mistake of mistakes) {
     const expected = { message: /^line 2 contains quotes, NAME=, a comma or similar/ };

@@ -25,15 +25,30 @@ const VALUES = { current: 'a', candidate: 'b' };
 const idOf = ({ salt }: Vector): string => (salt === vectors[0]?.salt ? 'summarizer' : salt);
 
 function releaseOf(vector: Vector): Release {
-  const [id, { salt, share }, nowMs] = [idOf(vector), vector, Date.now()];
+  const id = idOf(vector);
+  const { salt, share } = vector;
+  const nowMs = Date.now();
   const metrics = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];
   const experiment = { name: id, candidate: 'b', share, minMs: 1e9, maxMs: 2e9 };
   return {
     spec: { id, current: 'a', metrics, experiment, steps: [], force: [] },
-    ...{ salt, stable: 'a', rejected: [], heads: {}, jobs: 0 },
+    salt,
+    stable: 'a',
+    rejected: [],
+    heads: {},
+    jobs: 0,
     experiment: {
-      ...{ kind: 'experiment', name: id, run: `run_${id}`, state: 'running', ...VALUES, share },
-      ...{ step: 1, metrics, sinceMs: nowMs, timerFromMs: nowMs, earlierRuns: [] },
+      kind: 'experiment',
+      name: id,
+      run: `run_${id}`,
+      state: 'running',
+      ...VALUES,
+      share,
+      step: 1,
+      metrics,
+      sinceMs: nowMs,
+      timerFromMs: nowMs,
+      earlierRuns: [],
     },
   };
 }

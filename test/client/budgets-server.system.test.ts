@@ -60,7 +60,9 @@ t.test('every hold is settled or released, and counts once', async (t) => {
       onEvent: (event) => event.type !== 'delayed' && events.push(event),
     });
   const gateways = [open(), open()];
-  let [started, granted, used] = [0, 0, 0];
+  let started = 0;
+  let granted = 0;
+  let used = 0;
   const seen = new Set<string>();
   const call = async (): Promise<void> => {
     const number = started++;

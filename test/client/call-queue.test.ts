@@ -14,7 +14,12 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 
 const at = new Date().toISOString();
 const callOf = (microusd: number, user = 'ann'): CallRecord => ({
-  ...{ requestId: `req_${microusd}`, at, kind: 'model', outcome: 'ok', user, microusd },
+  requestId: `req_${microusd}`,
+  at,
+  kind: 'model',
+  outcome: 'ok',
+  user,
+  microusd,
 });
 
 /** Counts each batch once. Like an older replica, it has no calls route until `hasRoute` is set. */
@@ -68,7 +73,8 @@ t.test('a crash keeps a call and its settlements, or neither', async (t) => {
   for (const moment of ['while settling', 'after recording', 'after closing the batch']) {
     const { state, open, all } = await startServer(t);
     const root = t.testdir();
-    const [live, copy] = [join(root, `live ${moment}`), join(root, `copy ${moment}`)];
+    const live = join(root, `live ${moment}`);
+    const copy = join(root, `copy ${moment}`);
     const client = open(live);
     recordAndSettle(client, 1);
     client.record(callOf(2), () => {

@@ -5,7 +5,11 @@ import type { UsageEvent } from '../../src/client/usage-events.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import type { FastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';
+import {
+  type Fault,
+  type ScriptedBudgets,
+  startScriptedBudgets,
+} from '../fixtures/mocks/budgets.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { steppedClock } from './fixtures/stepped-clock.js';
 
@@ -40,8 +44,9 @@ const use = (amount: number, subject = 'ann', budget = 'spend') => ({ budget, su
 
 t.test('usage batches are retried under the same ID until counted', async (t) => {
   const { server, budgets, events } = await open(t);
-  const faults = [
-    ...(['cut', 'lost'] as const),
+  const faults: Fault[] = [
+    'cut',
+    'lost',
     { status: 503, body: { code: 'store_unavailable' }, headers: { 'retry-after': '1' } },
     { status: 429 },
     { status: 502 },
@@ -87,7 +92,8 @@ t.test('flush waits for earlier usage, but not for usage reported meanwhile', as
   await until(() => server.requests.length === 1);
   budgets.report([use(2)]);
   const options = { timeoutMs: 60_000 };
-  const [first, second] = [budgets.flush(options), budgets.flush(options)];
+  const first = budgets.flush(options);
+  const second = budgets.flush(options);
   budgets.report([use(4)]);
   t.same([await first, await second].length, 2);
   t.ok(server.used() >= 3, 'concurrent flushes wait for all');
@@ -217,7 +223,8 @@ t.test('close ends a flush that is still waiting', async (t) => {
 t.test('close sends the remaining usage and reports what it could not send', async (t) => {
   const { server, budgets, events } = await open(t);
   budgets.report([use(1)]);
-  const [closing, again] = [budgets.close(), budgets.close()];
+  const closing = budgets.close();
+  const again = budgets.close();
   t.same([await closing, await again], [0, 0]);
   t.equal(server.used(), 1);
   budgets.report([use(2)]);

@@ -18,7 +18,8 @@ t.test('an operator finds an outdated device, and its owner sees the fix', async
   t.teardown(() => server.stop('SIGKILL'));
   const chromium = await startChromium([], 0);
   t.teardown(() => chromium.stop());
-  const [{ credential: token }] = [await server.enroll('emma'), await server.enroll('silas')];
+  const { credential: token } = await server.enroll('emma');
+  await server.enroll('silas');
   const report = (releaseDigest: string) => {
     const data = { releaseDigest, halodVersion: '0.9.1' };
     const body = { kind: 'device', at: new Date().toISOString(), data };

@@ -86,7 +86,11 @@ function isHealthy(port: number): boolean {
 
 const served = (data: string): string[] => [
   join(installed, 'dist/src/cli/halo-server.js'),
-  ...['serve', '--data-dir', data, '--metrics-listen', '127.0.0.1:0'],
+  'serve',
+  '--data-dir',
+  data,
+  '--metrics-listen',
+  '127.0.0.1:0',
 ];
 
 t.test('the image is based on a Node 24 tag and runs as an unprivileged user', async (t) => {

@@ -213,7 +213,8 @@ function testMigrations(charts: ChartRenderer): void {
     const example = join(CHART, 'ci/git-sync-values.yaml');
     const { manifests } = charts.render(example);
     const pod = manifests.find(({ kind }) => kind === 'StatefulSet')?.spec.template.spec;
-    const [[sidecar], [server]] = [pod.initContainers, pod.containers];
+    const [sidecar] = pod.initContainers;
+    const [server] = pod.containers;
     t.match(sidecar, { restartPolicy: 'Always', securityContext: server.securityContext });
     for (const arg of ['--root=/halos/policy', '--link=current', '--period=30s'])
       t.ok(sidecar.args.includes(arg), arg);

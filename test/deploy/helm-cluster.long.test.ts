@@ -132,8 +132,10 @@ if (requirePrograms(t, 'helm', 'etcd', 'kube-apiserver')) {
     };
     t.match(await admit(cluster, plain), /violates PodSecurity "restricted/);
     const securityContext = {
-      ...{ runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
-      ...{ allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+      runAsNonRoot: true,
+      seccompProfile: { type: 'RuntimeDefault' },
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
     };
     const unbounded = {
       ...plain,

@@ -36,7 +36,10 @@ async function start(): Promise<void> {
   t.teardown(() => provider.stop());
   halo = await startHaloCluster(2, {}, [
     ...provider.serverOptions(t.testdir()),
-    ...['--cookie-domain', 'example.com', '--trusted-proxies', '127.0.0.1/32'],
+    '--cookie-domain',
+    'example.com',
+    '--trusted-proxies',
+    '127.0.0.1/32',
   ]);
   t.teardown(() => halo.stop());
   application = await startApplication();

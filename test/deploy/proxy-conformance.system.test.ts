@@ -80,7 +80,8 @@ for (const [name, isInstalled, start] of PROXIES) {
   }
   for (const site of ['devices', 'people'] as const) {
     t.test(`${name} protects an application for ${site}`, async (t) => {
-      const [halos, application] = [await upstream(t, IDENTITY[site]), await upstream(t)];
+      const halos = await upstream(t, IDENTITY[site]);
+      const application = await upstream(t);
       const proxy = await start(t, site, { halos: halos.port, application: application.port });
       const seen = (by: MockUpstream, names: RegExp): unknown =>
         by.requests
@@ -124,7 +125,8 @@ for (const [name, isInstalled, start] of PROXIES) {
   }
 
   t.test(`${name} passes the routes of halod to Halos, and no other route`, async (t) => {
-    const [halos, application] = [await upstream(t, IDENTITY.devices), await upstream(t)];
+    const halos = await upstream(t, IDENTITY.devices);
+    const application = await upstream(t);
     const proxy = await start(t, 'devices', { halos: halos.port, application: application.port });
     const before = application.requests.length;
     const authorization = `Bearer ${freshSecret('device')}`;

@@ -52,9 +52,9 @@ if (!hasNginx()) {
     t.equal(group.status, 201, 'a large SCIM group');
 
     const url = `wss://127.0.0.1:${nginx.port}/api/v1/kill-list/stream`;
+    const tls = { servername: HOST, ca: nginx.certificate };
     const stream = new WebSocket(url, SUBPROTOCOL, {
-      ...{ servername: HOST },
-      ca: nginx.certificate,
+      ...tls,
       headers: { host: HOST, authorization: `Bearer ${GATEWAY_TOKEN}` },
     });
     t.teardown(() => stream.terminate());

@@ -40,7 +40,8 @@ async function replace({ halo, ports }: Site, index: number): Promise<number | s
   const code = await halo.servers[index]!.stop('SIGTERM');
   halo.servers[index] = await HaloServer.start(halo.installation, halo.storage(), [
     ...BEHIND_NGINX,
-    ...['--listen', `127.0.0.1:${ports[index]}`],
+    '--listen',
+    `127.0.0.1:${ports[index]}`,
   ]);
   return code;
 }

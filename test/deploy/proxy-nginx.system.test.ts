@@ -233,7 +233,8 @@ if (!hasNginx()) {
   });
 
   t.test('after a replica times out, the next one is tried', async (t) => {
-    const [stuck, application] = [await MockUpstream.start(silent), await MockUpstream.start()];
+    const stuck = await MockUpstream.start(silent);
+    const application = await MockUpstream.start();
     t.teardown(() => Promise.all([stuck.stop(), application.stop()]));
     // nginx plays the healthy replica, because this process can stall beyond the shipped timeout.
     const healthy = await freePort();

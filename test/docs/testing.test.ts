@@ -16,7 +16,9 @@ t.test('the page lists each randomized test with its number of rounds', async (t
     .flatMap((file) => {
       const found = ROUNDS.exec(readFileSync(`test/${file}`, 'utf8'));
       if (found === null) return [];
-      const [name, variable = '', rounds] = [file.slice(0, -8), found[1], found[2]];
+      const name = file.slice(0, -8);
+      const variable = found[1] ?? '';
+      const rounds = found[2];
       return [`${name}: ${variable} ${rounds} ${MORE_ROUNDS[name]?.[variable]}`];
     });
   t.equal(Object.keys(MORE_ROUNDS).length, tests.length, 'the long suite names no other file');

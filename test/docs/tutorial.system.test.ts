@@ -30,7 +30,9 @@ const WORDS_MAX = 1000;
 // The page's budgets and spend reports are per calendar period.
 await avoidMidnight();
 const root = realpathSync(mkdtempSync(join(tmpdir(), 'halos-tutorial-')));
-const [bin, server, laptop] = [join(root, 'bin'), join(root, 'server'), join(root, 'laptop')];
+const bin = join(root, 'bin');
+const server = join(root, 'server');
+const laptop = join(root, 'laptop');
 const setup = join(server, 'halos');
 for (const directory of [bin, server, laptop]) mkdirSync(directory);
 for (const name of ['halo', 'halod', 'halo-server', 'halo-verify']) {
@@ -203,7 +205,8 @@ t.test('the page is short', async (t) => {
 t.test('each step works, and its check prints what the page shows', async (t) => {
   for (const step of PAGE.split('\n## ').filter((section) => /^\d/.test(section))) {
     t.match(step, '```text', `${step.split('\n')[0]} has a check`);
-    let [script, output] = ['', ''];
+    let script = '';
+    let output = '';
     for (const [, language, text = ''] of step.matchAll(/^```(\w+)\n(.*?)^```/gms)) {
       if (language === 'sh') {
         script = localized(text);

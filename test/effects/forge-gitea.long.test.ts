@@ -50,7 +50,8 @@ if (requirePrograms(t, 'gitea', 'git')) {
   });
 
   t.test('an approval opens one pull request, and ending the request closes it', async (t) => {
-    const [policy, forge] = [join(directory, 'policy'), join(directory, 'forge.yaml')];
+    const policy = join(directory, 'policy');
+    const forge = join(directory, 'forge.yaml');
     mkdirSync(policy);
     writeFileSync(join(policy, 'requests.yaml'), OFFERS);
     writeFileSync(join(directory, 'token'), gitea.token);
@@ -78,7 +79,8 @@ if (requirePrograms(t, 'gitea', 'git')) {
       return atob((await gitea.api('GET', path)).content);
     };
 
-    const [ann, bob] = [await create('ann'), await create('bob', 'repository', 'payments')];
+    const ann = await create('ann');
+    const bob = await create('bob', 'repository', 'payments');
     await Promise.all([ann, bob, ann, bob].map((id) => act(id, 'approve')));
     for (const id of [ann, bob]) {
       await reaches(id, 'open');
@@ -90,7 +92,8 @@ if (requirePrograms(t, 'gitea', 'git')) {
     t.match(await proposed(bob, 'halos.yaml'), /id: bob[\s\S]*kind: repository, item: payments/);
 
     proxy.intercept = () => 'lose';
-    const [withdrawn, redundant] = [await create('cat'), await create('zoe')];
+    const withdrawn = await create('cat');
+    const redundant = await create('zoe');
     for (const id of [withdrawn, redundant]) {
       t.match((await act(id, 'approve')).json, {
         status: 'approved',

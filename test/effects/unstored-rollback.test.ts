@@ -55,7 +55,12 @@ onEachBackend(
           : (real[name]?.bind?.(real) ?? real[name]),
     });
     const environment: ControllerEnvironment = {
-      ...{ ask, store, settings, clock: systemClock, random: systemRandom, log: silentLog },
+      ask,
+      store,
+      settings,
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLog,
       hosts: new HostLookup(),
       terms: { follow: () => async () => undefined },
       forge: { ...forgeAt('github', github.url, '').settings, tokenFile },

@@ -30,7 +30,8 @@ export class AgentsOracle implements Oracle {
 
   async act(world: World, dice: Dice): Promise<void> {
     const what = this.recent.length === 0 ? 'exchange' : dice.weighted(SHARES);
-    const [replica, chain] = [world.any(dice), dice.pick(this.recent)];
+    const replica = world.any(dice);
+    const chain = dice.pick(this.recent);
     if (what === 'exchange') await this.exchange(world, [replica, world.any(dice)]);
     else if (what === 'use') await this.use(world, replica, chain, dice.pick(chain.tokens));
     else if (what === 'replay') await this.replay(world, replica, chain);

@@ -91,7 +91,8 @@ async function playRound(round: number): Promise<Attempt[]> {
   const users = usersOf(round);
   const devices = await Promise.all(users.map((user) => admin().enroll(user)));
   const attempt = async (index: number): Promise<Attempt> => {
-    const [user, gateway] = [users[index]!, gateways[index % 2]!];
+    const user = users[index]!;
+    const gateway = gateways[index % 2]!;
     const sent = streamOf('messages', { user });
     const reply = await call(gateway.process.url, devices[index]!.credential, sent).catch(
       () => undefined,
@@ -127,7 +128,9 @@ function withResolvers(): { promise: Promise<void>; resolve: () => void } {
 
 /** The states, as `used/held`, in which the user's budget may end. */
 function allowedStates({ user, hold, isComplete, isGatewayKilled }: Attempt): string[] {
-  const [settled, stillHeld, free] = [`${COST}/0`, `${hold}/${hold}`, '0/0'];
+  const settled = `${COST}/0`;
+  const stillHeld = `${hold}/${hold}`;
+  const free = '0/0';
   if (isComplete) return [settled];
   // A call that reached the provider can be incomplete only if its gateway was killed.
   if (reached.has(user)) return isGatewayKilled ? [stillHeld, settled] : [];

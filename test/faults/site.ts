@@ -68,7 +68,9 @@ export class Replica {
         ? halo.storage(url)
         : [
             ...halo.storage(pooler.bouncer.urlOf(url)),
-            ...['--database-pooled', '--database-direct-url-file', halo.storage(url)[1]!],
+            '--database-pooled',
+            '--database-direct-url-file',
+            halo.storage(url)[1]!,
           ];
     const server = await HaloServer.start(installation, storage, extra);
     return new Replica(name, halo, proxy, pooler, storage, extra, server);

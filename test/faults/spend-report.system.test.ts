@@ -64,7 +64,8 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
   };
   for (let round = 0; round < ROUNDS; round += 1) {
     const gateway = await (round % 2 ? startGateway(replica, old) : startGateway(old, replica));
-    const [before, clients] = [complete, Array.from({ length: CLIENTS }, () => load(gateway))];
+    const before = complete;
+    const clients = Array.from({ length: CLIENTS }, () => load(gateway));
     await eventually(() => complete > before + 20, WITHIN_MS, 'calls');
     await pause(dice.between(800, 1_500));
     const isReplicaKilled = round % 3 === 1;

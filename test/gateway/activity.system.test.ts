@@ -70,10 +70,23 @@ t.test('a call is recorded without its content, on its day in the policy’s zon
   const { items } = await get('/calls');
   t.equal(items.length, 1, 'an unknown credential leaves no record');
   t.match(items[0], {
-    ...{ requestId: reply.headers['x-halo-request-id'], kind: 'model', outcome: 'ok', status: 200 },
-    ...{ user: 'ann', team: 'red', device, session: 'session-1', gateway: /^gw_/ },
-    ...{ model: 'claude', provider: 'anthropic', inputTokens: 100, outputTokens: 20 },
-    ...{ microusd: COST, decision: String, durationMs: Number, firstByteMs: Number },
+    requestId: reply.headers['x-halo-request-id'],
+    kind: 'model',
+    outcome: 'ok',
+    status: 200,
+    user: 'ann',
+    team: 'red',
+    device,
+    session: 'session-1',
+    gateway: /^gw_/,
+    model: 'claude',
+    provider: 'anthropic',
+    inputTokens: 100,
+    outputTokens: 20,
+    microusd: COST,
+    decision: String,
+    durationMs: Number,
+    firstByteMs: Number,
   });
   t.notMatch(JSON.stringify(items), /confidential|Hello|halo_device/);
   const day = new Days(ZONE).at(Date.parse(items[0].at));
@@ -98,7 +111,10 @@ t.test('an error’s request ID leads to the policy, budget or kill that caused 
 
   await site.setLimit(user, 1);
   t.match(await explained(t, await gateway.call(credential)), {
-    ...{ outcome: 'insufficient_quota', budget: 'spend', subject: user, reason: /is full/ },
+    outcome: 'insufficient_quota',
+    budget: 'spend',
+    subject: user,
+    reason: /is full/,
   });
   await site.kill(t, 'user', user);
   for (const attempt of ['first', 'second']) {
@@ -174,9 +190,20 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
 async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
   const files = await site.gatewayFiles();
   const args = [
-    ...[PROGRAM, 'serve', '--config-file', join(files, 'gateway.yaml'), '--listen', '127.0.0.1:0'],
-    ...['--server-url', patientUrl(site.server.url), '--gateway-token-file', join(files, 'token')],
-    ...['--usage-dir', join(files, 'usage'), '--ready-file', join(files, 'ready')],
+    PROGRAM,
+    'serve',
+    '--config-file',
+    join(files, 'gateway.yaml'),
+    '--listen',
+    '127.0.0.1:0',
+    '--server-url',
+    patientUrl(site.server.url),
+    '--gateway-token-file',
+    join(files, 'token'),
+    '--usage-dir',
+    join(files, 'usage'),
+    '--ready-file',
+    join(files, 'ready'),
   ];
   const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_SERVICE_NAME: 'edge' };
   const traced = HaloServer.run(args, join(files, 'ready'), environment);
@@ -199,7 +226,8 @@ t.test(
       `http://127.0.0.1:${(collector.address() as AddressInfo).port}`,
     );
     const { credential, user } = await site.device();
-    const [trace, parent] = ['4bf92f3577b34da6a3ce929d0e0e4736', '00f067aa0ba902b7'];
+    const trace = '4bf92f3577b34da6a3ce929d0e0e4736';
+    const parent = '00f067aa0ba902b7';
     const headers = { traceparent: `00-${trace}-${parent}-00`, tracestate: 'a=confidential' };
     await call(traced.url, credential, { ...streamOf('messages'), headers });
     await eventually(() => bodies.length > 0, WITHIN_MS, 'a span');
@@ -219,13 +247,13 @@ t.test(
       ['chat claude', 3, trace, parent],
     );
     t.has(valuesOf(span), {
-      ...{ 'gen_ai.operation.name': 'chat', 'gen_ai.provider.name': 'anthropic' },
-      ...{ 'gen_ai.request.model': 'claude', 'gen_ai.usage.input_tokens': '100' },
-      ...{
-        'gen_ai.usage.output_tokens': '20',
-        'halos.user': user,
-        'halos.cost.microusd': `${COST}`,
-      },
+      'gen_ai.operation.name': 'chat',
+      'gen_ai.provider.name': 'anthropic',
+      'gen_ai.request.model': 'claude',
+      'gen_ai.usage.input_tokens': '100',
+      'gen_ai.usage.output_tokens': '20',
+      'halos.user': user,
+      'halos.cost.microusd': `${COST}`,
     });
     for (const secret of ['confidential', 'Hello', credential, PROVIDER_KEY]) {
       t.notOk(bodies[0]!.includes(secret));

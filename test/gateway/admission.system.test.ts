@@ -201,7 +201,10 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
 
 t.test('kills and policies apply to an advisor, and kills to provider-run tools', async (t) => {
   const models = ['mini', 'free'].map((name) => ({
-    ...{ name, provider: 'anthropic', maxInputTokens: 1_000, maxOutputTokens: 100 },
+    name,
+    provider: 'anthropic',
+    maxInputTokens: 1_000,
+    maxOutputTokens: 100,
     providerTools: ['advisor'],
   }));
   const { credential } = await site.device('ann');
@@ -214,7 +217,9 @@ t.test('kills and policies apply to an advisor, and kills to provider-run tools'
     return (await Promise.all(replies)).map(({ outcome }) => outcome);
   };
   t.same(await outcomes(true, ['mini', 'free', 'other']), [
-    ...['200', '403 policy_denied', '404 model_not_found'],
+    '200',
+    '403 policy_denied',
+    '404 model_not_found',
   ]);
   await site.kill(t, 'model', 'free');
   t.same(await outcomes(false, ['mini', 'free']), ['200', '403 killed']);

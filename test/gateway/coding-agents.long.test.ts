@@ -17,7 +17,9 @@ import { reportMissing } from '../fixtures/installed.js';
 const GUIDE = readFileSync('docs/guides/model-gateway.md', 'utf8');
 const CODEX_CONFIG = /```toml\n([^`]*)```/.exec(GUIDE)?.[1] ?? '';
 const CODEX_OFFLINE = [
-  ...['check_for_update_on_startup', 'analytics.enabled', 'feedback.enabled'],
+  'check_for_update_on_startup',
+  'analytics.enabled',
+  'feedback.enabled',
   ...['plugins', 'remote_plugin', 'plugin_sharing', 'apps'].map((name) => `features.${name}`),
 ];
 
@@ -33,10 +35,14 @@ const AGENTS: Record<string, Agent> = {
     prepare: (_home, url, key) => [
       ['--print', 'Say hello.'],
       {
-        ...{ ANTHROPIC_BASE_URL: url, ANTHROPIC_AUTH_TOKEN: key },
-        ...{ ANTHROPIC_MODEL: 'claude', ANTHROPIC_DEFAULT_HAIKU_MODEL: 'claude' },
-        ...{ CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', DISABLE_TELEMETRY: '1' },
-        ...{ DISABLE_AUTOUPDATER: '1', DISABLE_ERROR_REPORTING: '1' },
+        ANTHROPIC_BASE_URL: url,
+        ANTHROPIC_AUTH_TOKEN: key,
+        ANTHROPIC_MODEL: 'claude',
+        ANTHROPIC_DEFAULT_HAIKU_MODEL: 'claude',
+        CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+        DISABLE_TELEMETRY: '1',
+        DISABLE_AUTOUPDATER: '1',
+        DISABLE_ERROR_REPORTING: '1',
       },
     ],
   },

@@ -9,7 +9,8 @@ import { MODELS, PROVIDER_KEY, writeGatewayFiles } from '../fixtures/gateway/sit
 const PROVIDER_URL = 'http://127.0.0.1:1';
 
 async function run(...args: string[]): Promise<{ code: number; out: string; err: string }> {
-  let [out, err] = ['', ''];
+  let out = '';
+  let err = '';
   const code = await runHaloGateway(args, {
     environment: {},
     out: (text) => {

@@ -50,7 +50,8 @@ permit (principal == User::"ann", action, resource == Host::"${host}");`,
   t.teardown(() => gateway.stop('SIGKILL'));
   await eventually(() => readdirSync(files).includes('ready-1'), 60_000);
   const { egressUrl } = JSON.parse(readFileSync(join(files, 'ready-1'), 'utf8'));
-  const [ann, bob] = [await site.device('ann'), await site.device('bob')];
+  const ann = await site.device('ann');
+  const bob = await site.device('bob');
   const as = ({ credential }: typeof ann) => ({
     HTTPS_PROXY: egressUrl.replace('//', `//halos:${credential}@`),
   });

@@ -115,8 +115,10 @@ t.test('only public addresses and listed networks are allowed', async (t) => {
 });
 
 t.test('tunnels are limited per caller, and a closed one no longer counts', async (t) => {
-  const [ann, bob] = [await site.device(), await site.device()];
-  const [first, second] = [await usual.open(ann.credential), await usual.open(ann.credential)];
+  const ann = await site.device();
+  const bob = await site.device();
+  const first = await usual.open(ann.credential);
+  const second = await usual.open(ann.credential);
   t.equal((await usual.open(ann.credential)).outcome, '429 too_many_tunnels');
   const other = await usual.open(bob.credential);
   first.socket.destroy();
@@ -143,7 +145,8 @@ t.test('after a kill, no byte passes and no tunnel opens', async (t) => {
 t.test('a revocation or the idle timeout closes a tunnel', async (t) => {
   const { id, credential } = await site.device();
   const impatient = await proxy({ privateNetworks, idle: '100ms' }, { sweepMs: 20 });
-  const [idle, revoked] = [await impatient.open(credential), await usual.open(credential)];
+  const idle = await impatient.open(credential);
+  const revoked = await usual.open(credential);
   t.same([idle.outcome, revoked.outcome], ['200', '200']);
   for (const { socket } of [idle, revoked]) socket.resume();
   await idle.closed;

@@ -9,7 +9,8 @@ import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t);
-const [first, second] = [site.provider, await StandIn.start()];
+const first = site.provider;
+const second = await StandIn.start();
 t.teardown(() => second.close());
 const SIZES = { maxInputTokens: 10_000, maxOutputTokens: 1_000 };
 /** The second OpenAI provider has its own prices, and the second Anthropic one a surcharge. */
@@ -24,7 +25,8 @@ async function setUp(t: Test, firstUrl = first.url) {
     { name: 'second-anthropic', dialect: 'anthropic', url: second.url, priceFactor: 1.5 },
   ];
   const models = Object.entries({ mini: 'openai', claude: 'anthropic' }).map(([name, dialect]) => ({
-    ...{ name, ...SIZES },
+    name,
+    ...SIZES,
     providers: [{ name: dialect }, { name: `second-${dialect}`, model: 'us.*' }],
   }));
   let skippedMs = 0;

@@ -27,12 +27,22 @@ t.test('unknown fields, headers and queries reach the provider intact', async (t
 
 t.test('credentials, cookies and account headers never reach the provider', async (t) => {
   const names = [
-    ...['x-api-key', 'api-key', 'cookie', 'proxy-authorization', 'openai-organization'],
-    ...['openai-project', 'anthropic-workspace-id', 'x-halo-user', 'x-forwarded-for', 'x-hop'],
+    'x-api-key',
+    'api-key',
+    'cookie',
+    'proxy-authorization',
+    'openai-organization',
+    'openai-project',
+    'anthropic-workspace-id',
+    'x-halo-user',
+    'x-forwarded-for',
+    'x-hop',
   ];
   const headers = {
     ...Object.fromEntries(names.map((name) => [name, 'private'])),
-    ...{ connection: 'keep-alive, X-Hop', 'accept-encoding': 'gzip', 'x-copy': credential },
+    connection: 'keep-alive, X-Hop',
+    'accept-encoding': 'gzip',
+    'x-copy': credential,
   };
   await gateway.call(credential, { path: `${PATHS.chat}?key=${credential}&a=1`, headers });
   t.notMatch(JSON.stringify([provider.last.headers, provider.last.url]), /private|halo_device/);

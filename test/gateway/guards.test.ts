@@ -207,11 +207,9 @@ t.test('each replica of a workload has its own sessions and tunnels', async (t) 
     return exchanged(server, exchangeForm(source, form));
   };
   const key = new Issuer();
-  const [pod, rotated, other] = [
-    await tokenOf(key),
-    await tokenOf(key),
-    await tokenOf(new Issuer()),
-  ];
+  const pod = await tokenOf(key);
+  const rotated = await tokenOf(key);
+  const other = await tokenOf(new Issuer());
   const narrowed = await exchanged(server, delegationForm(pod));
   const { headers } = await gateways[0].call(pod, message('initialize', {}));
   const session = { 'mcp-session-id': headers['mcp-session-id'] };
@@ -245,7 +243,8 @@ t.test('the official SDK finds the token endpoint', async (t) => {
 
 t.test('each command of the incident response page works', async (t) => {
   const page = readFileSync('docs/operations/incident-response.md', 'utf8');
-  const [device, token] = [await site.device('ann'), await site.agentToken('tester')];
+  const device = await site.device('ann');
+  const token = await site.agentToken('tester');
   const { audience } = (
     await server.admin('GET', `/api/v1/mandate-signers/${publicKeyOf(KEYS.boss)}`)
   ).json;

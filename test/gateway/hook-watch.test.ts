@@ -8,7 +8,8 @@ const CALLER = { device: 'd', user: 'ann', agent: 'claude-code', teams: [] };
 /** Each request arrives a second after the one before it. */
 function watching(caller: object = CALLER) {
   let nowMs = 0;
-  const [reports, outage] = [[] as number[], { isUp: true }];
+  const reports = [] as number[];
+  const outage = { isUp: true };
   const send = async (results: any) => reports.push(results.withinMs);
   const watch = new HookWatch(send, outage, { ...systemClock, monotonicMs: () => nowMs });
   const request = (body: object): void => {

@@ -100,7 +100,8 @@ t.test('a denial is a tool error, and the tool is not called', async (t) => {
 
 t.test('an approval allows the identical call once, through any gateway', async (t) => {
   const { credential } = await site.device();
-  const [here, there] = [await connect(t, credential), await connect(t, credential, second)];
+  const here = await connect(t, credential);
+  const there = await connect(t, credential, second);
   const refOf = (text: string) => /^error: .*needs approval ([\w-]+)/.exec(text)?.[1];
   const given = { service: 'web', options: { replicas: 3 } };
   const ref = refOf(await here.call('deploy', given));
@@ -133,7 +134,8 @@ t.test('a mandate allows calls until it is used up, and metrics count them', asy
 });
 
 t.test('a session works only for its caller, on every gateway', async (t) => {
-  const [owner, other] = [await site.device(), await site.device()];
+  const owner = await site.device();
+  const other = await site.device();
   const id = (await connect(t, owner.credential)).transport.sessionId!;
   const send = async (credential: string, session: string) =>
     (await post(credential, toolCall('echo'), { 'mcp-session-id': session }, second)).outcome;
@@ -202,7 +204,12 @@ t.test('malformed and oversized messages reach no server', async (t) => {
     `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":${text}}`;
   const marked = { 'x-marker': 'malformed' };
   for (const body of [
-    ...['', '{', [echo], { jsonrpc: '2.0' }, toolCall(''), toolCall('echo', [])],
+    '',
+    '{',
+    [echo],
+    { jsonrpc: '2.0' },
+    toolCall(''),
+    toolCall('echo', []),
     ...[{ jsonrpc: '1.0' }, { id: null }, { method: 'Tools/Call' }, { result: {} }].map((one) => ({
       ...echo,
       ...one,

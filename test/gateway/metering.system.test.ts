@@ -49,7 +49,8 @@ type Script = Omit<Plan, 'paced'> & { readonly interruptAtChunk?: number | undef
 /** The provider generates each chunk once the client has received the previous one. */
 async function play(through: TestGateway, credential: string, sent: Sent, script: Script) {
   const id = `call_${billing.plans.size}`;
-  let [generated, wake] = [0, (): void => undefined];
+  let generated = 0;
+  let wake = (): void => undefined;
   const paced = () => {
     generated += 1;
     return new Promise<void>((resolve) => {
@@ -253,7 +254,8 @@ for (const holds of ['maximum', 'metered']) {
       return [reply];
     };
     const [, running] = await own.begin(credential, streamOf('chat'));
-    const [[first], [second]] = [await wait(), await wait()];
+    const [first] = await wait();
+    const [second] = await wait();
     const surplus = await own.call(credential);
     t.same(
       [surplus.outcome, surplus.headers['x-should-retry'], surplus.headers['retry-after']],

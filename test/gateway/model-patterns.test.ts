@@ -127,7 +127,8 @@ t.test('only a valid version that two polls have read is loaded', async (t) => {
     },
   };
   const [path = '', prices = ''] = user.config.sources.keys();
-  let [due, onIdle] = [(): void => undefined, (): void => undefined];
+  let due = (): void => undefined;
+  let onIdle = (): void => undefined;
   const schedule = (run: () => void) => {
     due = run;
     onIdle();

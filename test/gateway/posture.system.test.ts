@@ -76,7 +76,8 @@ t.test('a device is blocked with its hints until it reports the fix', async (t) 
 });
 
 t.test('an agent has the posture of its root device, and a workload has none', async (t) => {
-  const [root, other] = [await site.device('owner'), await site.device('owner')];
+  const root = await site.device('owner');
+  const other = await site.device('owner');
   await report(root.credential, false);
   await report(other.credential, true);
   const token = await site.personalToken(root.credential, [

@@ -11,10 +11,8 @@ const latin1 = (text: string): string => Buffer.from(text).toString('latin1');
 
 function read(api: Api, pieces: readonly string[], elapsedMs = 0, hidesUsage = false) {
   const request = prepared(api, { user: 'x'.repeat(4_989) });
-  const [splitter, reader] = [
-    new EventSplitter(),
-    new ResponseReader(request.endpoint, hidesUsage),
-  ];
+  const splitter = new EventSplitter();
+  const reader = new ResponseReader(request.endpoint, hidesUsage);
   const shown = pieces.map((piece) => reader.takeEvents(splitter.push(piece))).join('');
   const { usage, isFinal } = reader.usage;
   const progress = { usage, isFinal, generatedBytes: reader.generatedBytes, elapsedMs };

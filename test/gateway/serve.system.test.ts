@@ -146,7 +146,8 @@ t.test('a shutdown settles the calls that finish and those that it cuts', async 
   const graceMs = 300_000;
   const clock = fastClock(1);
   const gateway = await site.gateway(t, { clock });
-  const [one, other] = [await site.device(), await site.device()];
+  const one = await site.device();
+  const other = await site.device();
   const [finishing, upstream] = await gateway.begin(one.credential, streamOf('messages'));
   const [endless] = await gateway.begin(other.credential, streamOf('messages'));
   const stopping = gateway.inner.stop(graceMs);

@@ -206,7 +206,8 @@ t.test('a retry after a lost response holds and redeems nothing twice', async (t
 });
 
 t.test('a mandate with a user covers only the agent that acts for that user', async (t) => {
-  const [fay, gus] = [await member('fay'), await member('gus')];
+  const fay = await member('fay');
+  const gus = await member('gus');
   const signer = await server.admin('GET', `/api/v1/mandate-signers/${publicKeyOf(KEYS.boss)}`);
   const terms = { sub: 'Agent::assistant', actions: ['tool:call'], resources: ['Tool::ops/read'] };
   const jws = await signed(claimsOf(signer.json.audience, { ...terms, user: 'fay' }));
@@ -218,7 +219,8 @@ t.test('a mandate with a user covers only the agent that acts for that user', as
 });
 
 t.test('lists omit what the policy always denies, and audit nothing', async (t) => {
-  const [cy, bob] = [await member('cy'), await member('bob')];
+  const cy = await member('cy');
+  const bob = await member('bob');
   const models = async (token: string) =>
     (await first.call(token, { method: 'GET', path: '/v1/models' })).json.data.map(
       ({ id }: any) => id,
@@ -250,7 +252,8 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
 t.test('a team’s kill ends its members’ calls, also one that is being admitted', async (t) => {
   const [proxy, url] = await site.proxy(t);
   const slow = await site.gateway(t, { config, serverUrls: [url], isPatient: true });
-  const [hal, ivy] = [await member('hal'), await member('ivy')];
+  const hal = await member('hal');
+  const ivy = await member('ivy');
   const [running] = await gateways[1]!.begin(hal.token, streamOf('chat'));
   await slow.call(ivy.token);
   const calls = site.provider.calls.length;

@@ -23,20 +23,21 @@ const sizes: RuleExamples[] = [
   {
     rule: 'function-length',
     bad: [
-      src(`function long() {\n${many(70, '  work();')}}\n`),
-      src(`const long = () => {\n${many(70, '  work();')}};\n`),
-      [testFile(`t.test('long', () => {\n${many(70, '  work();')}});\n`)],
-      src(`class Long {\n  method() {\n${many(70, '    work();')}  }\n}\n`),
+      src(`function long() {\n${many(61, '  work();')}}\n`),
+      src(`const long = () => {\n${many(61, '  work();')}};\n`),
+      [testFile(`t.test('long', () => {\n${many(61, '  work();')}});\n`)],
+      src(`class Long {\n  method() {\n${many(61, '    work();')}  }\n}\n`),
     ],
     good: [
-      src(`function short() {\n${many(68, '  work();')}}\n`),
+      src(`function short() {\n${many(60, '  work();')}}\n`),
+      src(`const list = () => [\n${many(200, '  1,')}];\n`),
       [testFile(`function suite() {\n${many(40, "  t.test('x', () => {\n  work();\n  });")}}\n`)],
     ],
   },
   {
     rule: 'file-length',
-    bad: [src(many(401, 'work();')), [testFile(many(601, 'work();'))]],
-    good: [src(many(400, 'work();')), [testFile(many(600, 'work();'))]],
+    bad: [src(many(301, 'work();')), [testFile(many(501, 'work();'))]],
+    good: [src(many(300, 'work();')), [testFile(many(500, 'work();'))]],
   },
   {
     rule: 'line-length',
@@ -106,6 +107,22 @@ const language: RuleExamples[] = [
     rule: 'no-any',
     bad: [src('const x: any = 1;'), src('type List = Array<any>;')],
     good: [src('const any = 1;'), [testFile('const x: any = 1;')]],
+  },
+  {
+    rule: 'plain-literals',
+    bad: [
+      src('const x = { a, ...{ b, c } };'),
+      src("run(...['--port', port]);"),
+      src("const x = [...(['a', 'b'] as const), 'c'];"),
+      src('const [a, b] = [x, y];'),
+      [testFile('let [a, b]: [number, number] = [0, 0];')],
+    ],
+    good: [
+      src('const x = { a, ...(b && { b }), ...(c ? [c] : []) };'),
+      src('const [a, b] = [x, y].map(read);'),
+      src('const [first] = [...names];'),
+      src('[a, b] = [b, a];'),
+    ],
   },
   { rule: 'no-enum', bad: [src('enum Kind { One }')], good: [src("type Kind = 'one';")] },
   {

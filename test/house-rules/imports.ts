@@ -141,7 +141,8 @@ function wrongWay(from: string, path: string, target: string): string | undefine
     return 'the verifier shares nothing with the writer but the constants of the format';
   }
   const backend = (file: string): string | undefined => /^src\/storage\/(\w+)\//.exec(file)?.[1];
-  const [own, other] = [backend(path), backend(target)];
+  const own = backend(path);
+  const other = backend(target);
   if (own !== undefined && other !== undefined && own !== other) {
     return 'a backend imports no other backend';
   }
@@ -164,14 +165,20 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
   [
     /^(node:)?fs($|\/)/,
     [
-      ...['src/storage/file/', 'src/storage/postgres/', 'src/verify/'],
-      ...['src/command-line/', 'src/service/', 'src/server/', 'src/cli/'],
+      'src/storage/file/',
+      'src/storage/postgres/',
+      'src/verify/',
+      'src/command-line/',
+      'src/service/',
+      'src/server/',
+      'src/cli/',
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
       // File sinks that other programs read.
       'src/effects/json-lines-file.ts',
       // Usage that a gateway has not sent yet.
-      ...['src/client/spool-folder.ts', 'src/client/usage-spool.ts'],
+      'src/client/spool-folder.ts',
+      'src/client/usage-spool.ts',
     ],
   ],
 ];

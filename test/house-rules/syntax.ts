@@ -45,6 +45,28 @@ const noNonNull = nodeRule('no-non-null', outsideTests, (node) => {
   return claimed ? 'give it a value instead of claiming one' : undefined;
 });
 
+function unwrapped(node: ts.Expression): ts.Expression {
+  const isWrapper = ts.isParenthesizedExpression(node) || ts.isAsExpression(node);
+  return isWrapper ? unwrapped(node.expression) : node;
+}
+
+/** These forms only keep the formatter from giving each value its own line. */
+const plainLiterals = nodeRule(
+  'plain-literals',
+  () => true,
+  (node) => {
+    if (ts.isSpreadAssignment(node) || ts.isSpreadElement(node)) {
+      const spread = unwrapped(node.expression);
+      const isLiteral = ts.isObjectLiteralExpression(spread) || ts.isArrayLiteralExpression(spread);
+      return isLiteral ? 'write the items of this literal without a spread' : undefined;
+    }
+    if (!ts.isVariableDeclaration(node) || !ts.isArrayBindingPattern(node.name)) return undefined;
+    const value = node.initializer && unwrapped(node.initializer);
+    if (value === undefined || !ts.isArrayLiteralExpression(value)) return undefined;
+    return value.elements.some(ts.isSpreadElement) ? undefined : 'declare each variable separately';
+  },
+);
+
 /** The only modules that may touch the real clock and the system's randomness. */
 const PROVIDERS = new Set([
   'src/runtime/time/clock.ts',
@@ -151,6 +173,7 @@ export const syntaxRules: readonly UnitRule[] = [
   noAny,
   noEnum,
   noNonNull,
+  plainLiterals,
   injectedTime,
   exportedReturnTypes,
 ];

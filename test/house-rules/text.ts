@@ -3,7 +3,6 @@ import ts from 'typescript';
 import {
   commentsOf,
   lineOf,
-  type SourceUnit,
   type TextFile,
   type TextRule,
   type TreeRule,
@@ -12,56 +11,53 @@ import {
   walk,
 } from './source.js';
 
-/** A function fits on a screen of 70 lines, as in TigerBeetle's style. */
-const FUNCTION_LINES_MAX = 70;
-/** Keeps source files easy to read as a whole. Tests are more repetitive and may be longer. */
-const SOURCE_FILE_LINES_MAX = 400;
-const TEST_FILE_LINES_MAX = 600;
+/** Sizes count statements, so that writing a value on fewer lines gains nothing. */
+const FUNCTION_STATEMENTS_MAX = 60;
+/** A file that is larger rarely has one job. Tests are more repetitive and may be longer. */
+const SOURCE_FILE_STATEMENTS_MAX = 300;
+const TEST_FILE_STATEMENTS_MAX = 500;
 /** Fits two files side by side on one screen. */
 const LINE_COLUMNS_MAX = 100;
 
-function countLines(text: string): number {
-  return text.split('\n').length - (text.endsWith('\n') ? 1 : 0);
+/** Counts the statements below a node, except imports and those in a node that `skips` accepts. */
+function countStatements(node: ts.Node, skips = (_node: ts.Node) => false): number {
+  let count = 0;
+  node.forEachChild((child) => {
+    if (ts.isImportDeclaration(child) || skips(child)) return;
+    if (ts.isStatement(child) && !ts.isBlock(child)) count += 1;
+    count += countStatements(child, skips);
+  });
+  return count;
 }
 
 const functionLength: UnitRule = {
   name: 'function-length',
   check: (unit) => {
     const found: Violation[] = [];
+    // Each test is measured separately, so it does not count toward the function that registers it.
+    const isTest = (node: ts.Node): boolean =>
+      unit.path.startsWith('test/') &&
+      ts.isCallExpression(node) &&
+      /(^|\.)test$/.test(node.expression.getText(unit.tree));
     walk(unit.tree, (node) => {
-      if (!ts.isFunctionLike(node) || !('body' in node) || node.body === undefined) return;
-      const lines = countLines(node.getText(unit.tree)) - linesOfTests(node, unit);
-      if (lines <= FUNCTION_LINES_MAX) return;
-      const message = `a function of ${lines} lines; at most ${FUNCTION_LINES_MAX}`;
+      if (!ts.isFunctionLike(node)) return;
+      const count = countStatements(node, isTest);
+      if (count <= FUNCTION_STATEMENTS_MAX) return;
+      const message = `a function of ${count} statements; at most ${FUNCTION_STATEMENTS_MAX}`;
       found.push({ path: unit.path, line: lineOf(unit, node), message });
     });
     return found;
   },
 };
 
-/**
- * Counts the lines of the `t.test(…)` calls directly in a function. They do not count toward a
- * function that registers a suite, because each test is measured separately.
- */
-function linesOfTests(node: ts.Node, unit: SourceUnit): number {
-  if (!unit.path.startsWith('test/')) return 0;
-  let lines = 0;
-  const visit = (child: ts.Node): void => {
-    const called = ts.isCallExpression(child) ? child.expression.getText(unit.tree) : '';
-    if (/(^|\.)test$/.test(called)) lines += countLines(child.getText(unit.tree));
-    else child.forEachChild(visit);
-  };
-  node.forEachChild(visit);
-  return lines;
-}
-
 const fileLength: UnitRule = {
   name: 'file-length',
   check: (unit) => {
-    const most = unit.path.startsWith('test/') ? TEST_FILE_LINES_MAX : SOURCE_FILE_LINES_MAX;
-    const lines = countLines(unit.text);
-    if (lines <= most) return [];
-    return [{ path: unit.path, line: most + 1, message: `${lines} lines; at most ${most}` }];
+    const isTest = unit.path.startsWith('test/');
+    const most = isTest ? TEST_FILE_STATEMENTS_MAX : SOURCE_FILE_STATEMENTS_MAX;
+    const count = countStatements(unit.tree);
+    if (count <= most) return [];
+    return [{ path: unit.path, line: 1, message: `${count} statements; at most ${most}` }];
   },
 };
 

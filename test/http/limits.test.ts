@@ -143,7 +143,9 @@ t.test('a WebSocket client’s frames are limited to 256 bytes', async (t) => {
   t.teardown(() => push.close());
   await until(() => push.front.server.snapshot().push?.version === 0);
   const frameOf = (bytes: number): string => '{"type":"ack","version":0}'.padEnd(bytes, ' ');
-  const [fits, over, far] = [await push.open(), await push.open(), await push.open()];
+  const fits = await push.open();
+  const over = await push.open();
+  const far = await push.open();
   for (const client of [fits, over, far]) await until(() => client.frames.length > 0);
   fits.send(frameOf(CLIENT_FRAME_BYTES_MAX));
   over.send(frameOf(CLIENT_FRAME_BYTES_MAX + 1));

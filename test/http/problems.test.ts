@@ -51,7 +51,10 @@ const NEVER_RETURNED = [
   'term_over',
   'token_key_invalid',
   // Reasons for rejecting a release pointer, which only its status shows.
-  ...['wrong_channel', 'bad_signature', 'malformed', 'too_large'],
+  'wrong_channel',
+  'bad_signature',
+  'malformed',
+  'too_large',
 ];
 
 t.test('actors reject callers only with declared problems', (t) => {

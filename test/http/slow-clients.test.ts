@@ -119,7 +119,8 @@ t.test('clients that send or read slowly are closed, and others are served', asy
   const tookMs = Math.round(performance.now() - startMs);
   t.same([...new Set(openOnes().map(({ what }) => what))], [], `all closed after ${tookMs} ms`);
   waitedMs.sort((a, b) => a - b);
-  const [medianMs = 0, slowestMs = 0] = [waitedMs[waitedMs.length >> 1], waitedMs.at(-1)];
+  const medianMs = waitedMs[waitedMs.length >> 1] ?? 0;
+  const slowestMs = waitedMs.at(-1) ?? 0;
   const message = `${waitedMs.length} served, the slowest in ${slowestMs.toFixed()} ms`;
   t.ok(slowestMs < SERVED_WITHIN_MS, message);
   t.ok(medianMs < MEDIAN_MAX_MS, `median ${medianMs.toFixed(1)} ms`);

@@ -110,8 +110,12 @@ const TIMING = { ratePerSecond: 1_000, warmUpMs: 100, durationMs: 1_500 };
 const DUE = ((TIMING.warmUpMs + TIMING.durationMs) * TIMING.ratePerSecond) / 1_000;
 
 const KINDS = [
-  ...['authenticate', 'authenticate, just revoked', 'authenticate, just enrolled'],
-  ...['mint a token', 'enroll', 'revoke'],
+  'authenticate',
+  'authenticate, just revoked',
+  'authenticate, just enrolled',
+  'mint a token',
+  'enroll',
+  'revoke',
 ];
 /** Some kinds follow a response, which a busy machine may deliver only after a short run. */
 const SLOW_TIMING = { ratePerSecond: 400, warmUpMs: 100, durationMs: 10_000 };

@@ -71,7 +71,8 @@ interface Run {
 /** Runs against two servers with increasing durations until there are enough responses. */
 async function runForLongEnough(t: Test, generator: Generator): Promise<Run> {
   for (let durationMs = DURATION_MS; ; durationMs *= 4) {
-    const [left, right] = [await serve(t), await serve(t)];
+    const left = await serve(t);
+    const right = await serve(t);
     const result = await generator.run({ ...job(left.url, right.url), durationMs });
     const isEnough = result.answered > RESPONSES_MIN;
     if (isEnough || durationMs >= DURATION_MAX_MS) {
@@ -206,7 +207,8 @@ t.test('autocannon applies its rate across all connections', async (t) => {
   const { url } = await serve(t);
   const generator = new AutocannonGenerator();
   t.teardown(() => generator.stop());
-  const [seconds, ratePerSecond] = [2, 400];
+  const seconds = 2;
+  const ratePerSecond = 400;
   const result = await generator.run({ ...job(url), durationMs: 1_000 * seconds, ratePerSecond });
   const all = seconds * ratePerSecond;
   // A per-connection rate would give eight times as many, and a twice-divided rate an eighth.

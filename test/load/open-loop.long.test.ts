@@ -11,8 +11,15 @@ t.test('device churn on two replicas causes no incorrect response', async (t) =>
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['device-auth-churn', '--rate', '300', '--duration', '2', '--devices', '40'],
-    ...['--json', json],
+    'device-auth-churn',
+    '--rate',
+    '300',
+    '--duration',
+    '2',
+    '--devices',
+    '40',
+    '--json',
+    json,
   );
   const { kinds, facts } = checkedReport(t, ended, json);
   t.ok(facts['sent']! >= 600 && kinds!.some(({ kind }) => kind === 'enroll'));
@@ -24,7 +31,13 @@ t.test('the overload profile runs and reports its results', async (t) => {
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['overload', '--duration', '1', '--devices', '40', '--json', json],
+    'overload',
+    '--duration',
+    '1',
+    '--devices',
+    '40',
+    '--json',
+    json,
   );
   const { facts } = checkedReport(t, ended, json);
   t.ok(facts['capacityPerSecond']! > 0 && facts['acceptedPerSecond']! > 0);

@@ -107,7 +107,9 @@ t.test('a broken connection fails its request, and a new one takes over', async 
 });
 
 t.test('seeded fractions repeat, and percentiles are observed values', async (t) => {
-  const [one, same, other] = [seededFractions(7), seededFractions(7), seededFractions(8)];
+  const one = seededFractions(7);
+  const same = seededFractions(7);
+  const other = seededFractions(8);
   const drawn = Array.from({ length: 100 }, () => one());
   t.same(
     Array.from({ length: 100 }, () => same()),

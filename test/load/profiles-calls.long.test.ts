@@ -7,7 +7,13 @@ t.test('decisions run at a fixed and at maximum rate, and each is in the audit l
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['decisions', '--rate', '100', '--duration', '0.3', '--json', json],
+    'decisions',
+    '--rate',
+    '100',
+    '--duration',
+    '0.3',
+    '--json',
+    json,
   );
   const { verdicts } = checkedReport(t, ended, json);
   t.ok(verdicts.some(({ what, met }) => what === 'decisions missing from the audit log' && met));
@@ -77,8 +83,17 @@ t.test('checks are measured with few subjects and with many', async (t) => {
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['budget-check', '--subjects', '1500', '--duration', '0.5', '--rounds', '1'],
-    ...['--connections', '8', '--json', json],
+    'budget-check',
+    '--subjects',
+    '1500',
+    '--duration',
+    '0.5',
+    '--rounds',
+    '1',
+    '--connections',
+    '8',
+    '--json',
+    json,
   );
   const { measured, facts } = checkedReport(t, ended, json);
   t.same(

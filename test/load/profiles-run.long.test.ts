@@ -7,7 +7,15 @@ t.test('session and device authentication are compared on one server', async (t)
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['session-auth', '--duration', '1', '--rounds', '1', '--devices', '40', '--json', json],
+    'session-auth',
+    '--duration',
+    '1',
+    '--rounds',
+    '1',
+    '--devices',
+    '40',
+    '--json',
+    json,
   );
   const { measured, facts } = checkedReport(t, ended, json);
   t.same(

@@ -50,12 +50,24 @@ t.test('idle connections and mass reconnection are measured', async (t) => {
   const json = join(directory, 'report.json');
   const idle = await run(
     directory,
-    ...['idle-streams', '--streams', '60', '--duration', '0.5', '--json', json],
+    'idle-streams',
+    '--streams',
+    '60',
+    '--duration',
+    '0.5',
+    '--json',
+    json,
   );
   t.match(checkedReport(t, idle, json).facts, { streams: 60 });
   const storm = await run(
     directory,
-    ...['reconnect-storm', '--streams', '60', '--duration', '0.5', '--json', json],
+    'reconnect-storm',
+    '--streams',
+    '60',
+    '--duration',
+    '0.5',
+    '--json',
+    json,
   );
   const { facts } = checkedReport(t, storm, json);
   t.ok(facts['cutBackMs']! > 0 && facts['restartDownMs']! > 0 && facts['restartBackMs']! > 0);

@@ -14,8 +14,17 @@ t.test('a short file backend run measures all four servers and cleans up', async
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['device-auth', '--duration', '1', '--rounds', '1', '--devices', '50'],
-    ...['--connections', '8', '--json', json],
+    'device-auth',
+    '--duration',
+    '1',
+    '--rounds',
+    '1',
+    '--devices',
+    '50',
+    '--connections',
+    '8',
+    '--json',
+    json,
   );
   const report = checkedReport(t, ended, json);
   t.same(
@@ -43,8 +52,21 @@ t.test('two replicas on one database authenticate each other’s devices', async
   const json = join(directory, 'report.json');
   const ended = await run(
     directory,
-    ...['device-auth', '--backend', 'postgres', '--replicas', '2', '--duration', '1'],
-    ...['--rounds', '1', '--devices', '50', '--connections', '8', '--json', json],
+    'device-auth',
+    '--backend',
+    'postgres',
+    '--replicas',
+    '2',
+    '--duration',
+    '1',
+    '--rounds',
+    '1',
+    '--devices',
+    '50',
+    '--connections',
+    '8',
+    '--json',
+    json,
   );
   const { measured } = checkedReport(t, ended, json);
   t.ok(measured.every(({ answered }) => answered > 0));
@@ -56,8 +78,19 @@ t.test('a server authenticates devices that were seeded directly', async (t) => 
     const json = join(directory, 'report.json');
     const ended = await run(
       directory,
-      ...['device-scale', '--backend', backend, '--duration', '0.3', '--rounds', '1'],
-      ...['--devices', '12345', '--connections', '8', '--json', json],
+      'device-scale',
+      '--backend',
+      backend,
+      '--duration',
+      '0.3',
+      '--rounds',
+      '1',
+      '--devices',
+      '12345',
+      '--connections',
+      '8',
+      '--json',
+      json,
     );
     const { measured, facts } = checkedReport(t, ended, json);
     t.ok(measured.every(({ answered, wrong }) => answered > 0 && wrong === 0));

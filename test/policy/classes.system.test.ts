@@ -142,7 +142,12 @@ const someText = fc.record({ n: numbers, s: texts }, { requiredKeys: [] });
 const reference = fc.nat(5).map((id) => `i${id}`);
 const context = fc.record(
   {
-    ...{ n: numbers, m: numbers, s: texts, u: texts, b: fc.boolean(), r: someText },
+    n: numbers,
+    m: numbers,
+    s: texts,
+    u: texts,
+    b: fc.boolean(),
+    r: someText,
     l: fc.uniqueArray(texts, { maxLength: 2 }),
   },
   { requiredKeys: [] },
@@ -225,7 +230,8 @@ t.test('a class gives each request the decision that it would get alone', async 
     callers: fc.array(caller, { minLength: 150, maxLength: 150 }),
   });
   const kinds = new Map<string, number>();
-  let [all, alone] = [0, 0];
+  let all = 0;
+  let alone = 0;
   let refused = 0;
   for (const { policies, halos, requests, callers } of fc.sample(worlds, {
     seed: SEED,
@@ -241,7 +247,8 @@ t.test('a class gives each request the decision that it would get alone', async 
       if (process.env.WHY) console.error(checked.issues[0]?.message, policies);
       continue;
     }
-    const [withClasses, perRequest] = [opened(checked), opened(withoutClasses(checked))];
+    const withClasses = opened(checked);
+    const perRequest = opened(withoutClasses(checked));
     for (const [number, one] of requests.entries()) {
       const by = callers[number] ?? { type: 'gateway', id: 'g1' };
       const verdict = plain(perRequest.policy.decide(one, by));
@@ -444,10 +451,8 @@ action entity appliesTo { principal: Agent, resource: Tool,
     );
     return [0, 999, 1_000, 3_600_000].map((atMs) => {
       const context = action === 'plain' ? {} : { by: { type: 'Agent', id: 'b' } };
-      const [principal, resource] = [
-        { type: 'Agent', id: 'a' },
-        { type: 'Tool', id: 't' },
-      ];
+      const principal = { type: 'Agent', id: 'a' };
+      const resource = { type: 'Tool', id: 't' };
       const request = { principal, action, resource, context };
       t.equal(policy.decide(request, { type: 'gateway', id: 'g1' }, atMs).decision, 'allow');
       return asked();

@@ -70,12 +70,30 @@ t.test('a misnamed policy file is reported with the right name', async (t) => {
     'team/eu/halos.yaml': 'halos.yaml',
   };
   const ignored = [
-    ...['agents.cedar~', 'agents.cedar.bak', 'agents.cedar.orig', '#agents.cedar#'],
-    ...['.agents.cedar.swp', '.agents.cedar', '._agents.cedar', 'agents.cedar.rpmsave'],
-    ...['agents.cedar.json', 'schema.cedarschema.json', 'older.cedarschema'],
-    ...['README.md', 'LICENSE', 'values.yaml', 'halos-staging.yaml', 'server.cer', 'notes.txt'],
-    ...['.git/agents.cedar', '..2026_01_01/agents.cedar', 'old/agents.cedar', 'tests/halos.yaml'],
-    ...['v41/agents.cedar', '2026-01-31/agents.cedar', 'agents.bak/agents.cedar'],
+    'agents.cedar~',
+    'agents.cedar.bak',
+    'agents.cedar.orig',
+    '#agents.cedar#',
+    '.agents.cedar.swp',
+    '.agents.cedar',
+    '._agents.cedar',
+    'agents.cedar.rpmsave',
+    'agents.cedar.json',
+    'schema.cedarschema.json',
+    'older.cedarschema',
+    'README.md',
+    'LICENSE',
+    'values.yaml',
+    'halos-staging.yaml',
+    'server.cer',
+    'notes.txt',
+    '.git/agents.cedar',
+    '..2026_01_01/agents.cedar',
+    'old/agents.cedar',
+    'tests/halos.yaml',
+    'v41/agents.cedar',
+    '2026-01-31/agents.cedar',
+    'agents.bak/agents.cedar',
   ];
   const policy = join(directory(t), 'policy');
   for (const name of [...Object.keys(intendedNames), ...ignored]) {
@@ -96,10 +114,8 @@ t.test('a directory with only settings files is valid and denies requests', asyn
   const files = await readPolicyDirectory(t.testdir({ 'budgets.yaml': text }));
   const { policy, issues } = acceptPolicy(files, SETTINGS_FILES);
   t.strictSame(issues, []);
-  const [principal, resource] = [
-    { type: 'Agent', id: 'a' },
-    { type: 'Tool', id: 't', attrs: {} },
-  ];
+  const principal = { type: 'Agent', id: 'a' };
+  const resource = { type: 'Tool', id: 't', attrs: {} };
   const request = { principal, action: 'call', resource, context: {} };
   const verdict = policy?.decide(request, { type: 'gateway', id: 'gw_1' });
   t.strictSame(verdict, { decision: 'deny', reasons: ['no_policy'] });

@@ -76,7 +76,8 @@ function randomWorld(dice: Dice): World {
 
 function randomQuestion({ schema }: World, dice: Dice): Question {
   const kind = dice.pick(schema.kinds);
-  const [principal, resource] = [schema.uid(kind.principal), schema.uid(kind.resource)];
+  const principal = schema.uid(kind.principal);
+  const resource = schema.uid(kind.resource);
   const isOwn = isDeepStrictEqual(principal, resource);
   const attrs = isOwn || dice.chance(0.3) ? {} : schema.values(schema.fieldsOf(resource.type), 0.9);
   const context = schema.values(schema.actions.get(kind.action)?.context ?? {}, 1);

@@ -134,7 +134,8 @@ t.test('a slice decides like the full policy set for any request', async (t) => 
       { name: 'p.cedar', text: policies.join('\n') },
       { name: 'halos.yaml', text: halos },
     ]);
-    const [whole, sliced] = [opened(unsliced(checked)), opened(checked)];
+    const whole = opened(unsliced(checked));
+    const sliced = opened(checked);
     for (const one of requests) {
       const verdict = whole.decide(one, caller);
       const isSame = isDeepStrictEqual(sliced.decide(one, caller), verdict);

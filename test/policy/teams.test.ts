@@ -89,7 +89,8 @@ t.test('a paid call is never unlimited because its caller lacks a subject', asyn
     const { items, lacking } = planHold(budgets, { model, amounts: { microusd: 5 } });
     return lacking ? 'rejected' : items.map(({ budget }) => budget).join();
   };
-  const [all, team] = [rule('all', { subject: 'all' }), rule('team', { subject: 'a' })];
+  const all = rule('all', { subject: 'all' });
+  const team = rule('team', { subject: 'a' });
   t.equal(plan('m', rule('user'), all), 'rejected');
   t.equal(plan('m', rule('user'), team, all), 'team,all');
   t.equal(plan('m', rule('user', { listed: true }), team), 'rejected');

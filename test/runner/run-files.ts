@@ -23,9 +23,16 @@ const fail = root.fail.bind(root);
 
 /** Test files call these methods on tap's root test. They are redirected to the file's subtest. */
 const REDIRECTED = [
-  ...(['test', 'before', 'beforeEach', 'afterEach', 'teardown'] as const),
-  ...(['testdir', 'comment', 'pass', 'fail'] as const),
-];
+  'test',
+  'before',
+  'beforeEach',
+  'afterEach',
+  'teardown',
+  'testdir',
+  'comment',
+  'pass',
+  'fail',
+] as const;
 
 function redirectRoot(file: Test): void {
   for (const method of REDIRECTED)

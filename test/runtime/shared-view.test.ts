@@ -74,7 +74,10 @@ async function openActor(journal: Journal) {
   const notified: string[] = [];
   const context = { clock: systemClock, publish: () => undefined } as unknown as ActorContext;
   const behavior: any = {
-    ...{ follows: [], writes: [], shares: [usersView], inspect: () => ({}) },
+    follows: [],
+    writes: [],
+    shares: [usersView],
+    inspect: () => ({}),
     emptyState: (views: any) => views.use(usersView, (key: string) => notified.push(key)),
     read: (users: Set<string>) => users,
     needs: () => ({}),

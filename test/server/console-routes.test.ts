@@ -65,10 +65,8 @@ t.test('the first download is under 60 KB and all assets are under 200 KB', asyn
 
 t.test('browsers get an error page, and API clients get problem details', async (t) => {
   for (const path of ['/missing', '/api/v1/devices', '/api/v1/auth/session']) {
-    const [html, json] = [
-      await server.call('GET', path, BROWSER),
-      await server.call('GET', path, JAVA),
-    ];
+    const html = await server.call('GET', path, BROWSER);
+    const json = await server.call('GET', path, JAVA);
     t.equal(html.status, json.status, path);
     t.match(html.text, `${json.json.code}, request ${html.headers.get('x-request-id')}`);
     t.match(html.headers.get('content-security-policy'), "style-src 'sha256-");

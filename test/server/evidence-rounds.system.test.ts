@@ -67,7 +67,8 @@ class Site {
 
   /** Runs one client for a round. Every ref that it receives must be durable. */
   ask(): Promise<void> {
-    const [untilMs, wanted] = [Date.now() + LOAD_MS, this.answered.answers + ANSWERS_MIN];
+    const untilMs = Date.now() + LOAD_MS;
+    const wanted = this.answered.answers + ANSWERS_MIN;
     return this.answered.ask(
       () => Date.now() >= untilMs && this.answered.answers > wanted,
       () => ({

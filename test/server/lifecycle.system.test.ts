@@ -188,7 +188,8 @@ t.test('SIGTERM lets requests finish, removes the ready file and exits with code
 
 t.test('closing the terminal stops the server like SIGTERM', async (t) => {
   const { directory } = newInstallation();
-  const [readyFile, data] = [join(directory, 'ready'), join(directory, 'data')];
+  const readyFile = join(directory, 'ready');
+  const data = join(directory, 'data');
   const address = '--listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0';
   const command = `exec '${process.execPath}' '${PROGRAM}' serve --data-dir '${data}' ${address}`;
   const words = ['-qec', `${command} --ready-file '${readyFile}'`, '/dev/null'];

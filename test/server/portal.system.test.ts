@@ -32,7 +32,8 @@ async function all(server: HaloServer, path: string, field: string): Promise<str
 }
 
 async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
-  const [eve, guest] = [await signIn(one, 'Eve', 'staff'), await signIn(one, 'guest')];
+  const eve = await signIn(one, 'Eve', 'staff');
+  const guest = await signIn(one, 'guest');
   const requested = await eve('POST', '/requests', {
     kind: 'role',
     item: 'viewer',

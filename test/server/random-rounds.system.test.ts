@@ -124,7 +124,8 @@ async function play(round: Round): Promise<void> {
   if (minted === undefined) return;
   round.t.equal(minted.status, 201, minted.text);
   const { token } = minted.json;
-  const [own, other] = [newDeviceKey(), newDeviceKey()];
+  const own = newDeviceKey();
+  const other = newDeviceKey();
   const keys = [own, own, own, other, undefined, undefined];
   const count = 2 + Math.floor(random.fraction() * 5);
   await Promise.all(

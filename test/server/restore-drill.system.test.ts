@@ -73,7 +73,8 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   const [old] = halo.servers as [HaloServer];
   await archive.takeBase(halo.cluster.server);
 
-  const [kept, lost] = [await old.enroll('ann'), await old.enroll('bob')];
+  const kept = await old.enroll('ann');
+  const lost = await old.enroll('bob');
   await run(old, 'kill', 'agent', 'early', '--reason', 'r', '--yes');
   const [now] = await halo.database.sql('SELECT clock_timestamp()::text AS moment');
   await run(old, 'devices', 'revoke', lost.id, '--reason', 'lost on a train');

@@ -103,7 +103,8 @@ async function upgrade(t: Test, released: string): Promise<void> {
       [old, next],
       [next, old],
     ] as const) {
-      const [kept, lost] = [await one.enroll(), await one.enroll()];
+      const kept = await one.enroll();
+      const lost = await one.enroll();
       site.use(kept.credential);
       await other.admin('POST', `/api/v1/devices/${lost.id}/revoke`, { reason: 'lost' });
       t.equal(await one.authenticate(lost.credential), 'device_revoked');

@@ -31,7 +31,8 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   const older = await HaloServer.start(installation, halo.storage(), [], olderProgram);
   t.teardown(() => older.stop('SIGKILL'));
   const newer = await halo.add();
-  const [first, second] = [await older.enroll(), await newer.enroll()];
+  const first = await older.enroll();
+  const second = await newer.enroll();
   for (const server of [older, newer]) {
     t.equal(await server.authenticate(first.credential), 'in');
     t.equal(await server.authenticate(second.credential), 'in');

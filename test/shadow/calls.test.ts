@@ -327,7 +327,8 @@ t.test('sampling selects its share of jobs, the same ones on every worker', asyn
     await idle();
     return reserved.map(({ job }) => job);
   };
-  const [one, two] = [await taken(), await taken()];
+  const one = await taken();
+  const two = await taken();
   t.same(one, two);
   t.ok(one.length > 25 && one.length < 75, `${one.length} of 200`);
 });

@@ -20,7 +20,8 @@ const VIEWER_TOKEN = 'a-token-that-may-only-look-000000000000000';
 
 /** Runs a command in this process, which is faster than spawning one. */
 async function command(...args: readonly string[]): Promise<Ran> {
-  const [out, err]: [string[], string[]] = [[], []];
+  const out: string[] = [];
+  const err: string[] = [];
   const console = {
     environment: {},
     out: (text: string) => void out.push(text),
@@ -37,7 +38,8 @@ t.test('spending survives a worker’s crash, and a new scope starts at zero', a
   const worker = await shadow.start(data);
   t.equal((await worker.call('POST', '/api/v1/shadow-jobs', { body: jobBody('a') })).status, 401);
   // Quick calls release their unused reservation; slow ones fill the budget.
-  let [held, jobs] = [0, 0];
+  let held = 0;
+  let jobs = 0;
   const isFull = async (): Promise<boolean> => {
     jobs += 1;
     const { pairs, status } = await sendJob(worker, `job-${jobs}`);

@@ -52,7 +52,8 @@ t.test('a truncated authentication tag is rejected', async (t) => {
 });
 
 t.test('after a rotation, the new key encrypts and both keys decrypt', async (t) => {
-  const [old, next] = [newKey(), newKey()];
+  const old = newKey();
+  const next = newKey();
   const before = seal(keyOf(old), 'a', TEXT, systemRandom);
   const both = parsePairKeys(`# the newest first\nof-march: ${next}\n${old}\n`);
   const after = seal(both[0], 'b', TEXT, systemRandom);
@@ -63,7 +64,8 @@ t.test('after a rotation, the new key encrypts and both keys decrypt', async (t)
 
 t.test('a key is read however its file was saved, and mistakes are reported', async (t) => {
   const bytes = Buffer.from(systemRandom.bytes(32));
-  const [base64, hex] = [bytes.toString('base64'), bytes.toString('hex')];
+  const base64 = bytes.toString('base64');
+  const hex = bytes.toString('hex');
   const files = {
     plain: base64,
     hex: `${hex}\n`,

@@ -25,8 +25,13 @@ async function agentLife(world: World, number: number): Promise<void> {
     if (history.lastRestoreMs < beganMs) world.fail(`agent ${number}: ${what}`);
   };
   const subject = {
-    ...{ workload: 'pod', agent: SIMULATED_AGENT, scope: [], audiences: ['tools'] },
-    ...{ ttlMs: LIFETIME_MS, replayId: `token-${number}`, notBeforeMs: 0 },
+    workload: 'pod',
+    agent: SIMULATED_AGENT,
+    scope: [],
+    audiences: ['tools'],
+    ttlMs: LIFETIME_MS,
+    replayId: `token-${number}`,
+    notBeforeMs: 0,
     expiresAtMs: Math.floor(clock.wallMs()) + LIFETIME_MS,
   };
   const issued = claimsIn(
@@ -36,7 +41,8 @@ async function agentLife(world: World, number: number): Promise<void> {
   const [root] = issued;
   if (root === undefined) return;
   const [claims = root] = claimsIn([await ask({ kind: 'exchange', subject: root })]);
-  let [isRevoking, revokedMs] = [false, Number.POSITIVE_INFINITY];
+  let isRevoking = false;
+  let revokedMs = Number.POSITIVE_INFINITY;
   const use = async (): Promise<void> => {
     const askedMs = clock.monotonicMs();
     const answer = await ask({ kind: 'useToken', claims });

@@ -14,7 +14,9 @@ t.test(`every invariant holds in ${SEEDS} simulated runs from seed ${FIRST_SEED}
 });
 
 t.test('a simulated run is determined by its seed', async (t) => {
-  const [first, again, other] = [await simulate(7), await simulate(7), await simulate(8)];
+  const first = await simulate(7);
+  const again = await simulate(7);
+  const other = await simulate(8);
   t.ok(first.calls > 100);
   t.same(again.trace, first.trace);
   t.equal(again.hash, first.hash);

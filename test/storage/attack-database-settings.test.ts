@@ -239,7 +239,9 @@ t.test(
 t.test('a replica whose commits would not be durable is not ready', async (t: Test) => {
   const database = await cluster.database();
   const probe = new PostgresProbe({
-    ...{ url: database.url, replica: 'a', clock: systemClock },
+    url: database.url,
+    replica: 'a',
+    clock: systemClock,
     keptForMs: 0,
   });
   await probe.ping();

@@ -222,7 +222,8 @@ t.test('segments keep the records of deleted logs, and old ones may be archived'
 
 t.test('a hard-linked copy and its original never write to each other’s files', async (t) => {
   const dir = t.testdir({});
-  const [live, copy] = [join(dir, 'live'), join(dir, 'copy')];
+  const live = join(dir, 'live');
+  const copy = join(dir, 'copy');
   const head = async (opened: ReturnType<typeof open>): Promise<number> => {
     const store = opened.connect();
     t.equal(await verified(store), 'verified');

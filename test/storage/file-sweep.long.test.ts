@@ -5,7 +5,9 @@ import { Tables } from '../../src/storage/file/tables/tables.js';
 
 t.test('a table that gets 400 rows a second stops growing', async (t) => {
   // Time is counted in the sweeper's periods of 30 s.
-  const [rowsOfPeriod, lifePeriods, batch] = [12_000, 150, 1_000];
+  const rowsOfPeriod = 12_000;
+  const lifePeriods = 150;
+  const batch = 1_000;
   const rows = new Map<number, Expiring>();
   const sweep = new Sweep(rows);
   for (let now = 0; now < 3 * lifePeriods; now += 1) {

@@ -18,15 +18,23 @@ import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 /** A table that is neither copied nor listed here fails a test, so a new one needs a decision. */
 const NOT_COPIED = [
   // Filled by the migrations. The import updates the write format and the audit log's head.
-  ...['halo_store', 'halo_audit_head', 'halo_schema_migrations'],
+  'halo_store',
+  'halo_audit_head',
+  'halo_schema_migrations',
   // They describe running processes.
-  ...['halo_leases', 'halo_replicas', 'halo_gateway_acks'],
+  'halo_leases',
+  'halo_replicas',
+  'halo_gateway_acks',
   // The file backend has no outbox.
-  ...['halo_evidence_outbox', 'halo_evidence_writers'],
+  'halo_evidence_outbox',
+  'halo_evidence_writers',
   // Rebuilt from the audit log.
-  ...['halo_audit_blocks', 'halo_audit_marks'],
+  'halo_audit_blocks',
+  'halo_audit_marks',
   // Filled from the copied documents.
-  ...['halo_calls', 'halo_call_batches', 'halo_spend'],
+  'halo_calls',
+  'halo_call_batches',
+  'halo_spend',
 ];
 
 /** More than the shortest TTL that `makeStoppedDirectory` writes. */
@@ -93,7 +101,10 @@ t.test('an imported database returns the same data as the files', async (t) => {
 function delayedSource(source: StoppedStore, until: () => unknown): CopySource {
   const { writeFormat, newestTimeMs, head, bytes } = source;
   return {
-    ...{ writeFormat, newestTimeMs, head, bytes },
+    writeFormat,
+    newestTimeMs,
+    head,
+    bytes,
     rows: (nowMs) => source.rows(nowMs),
     chainRows: () => source.chainRows(),
     requireUnused: async () => {

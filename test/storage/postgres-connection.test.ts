@@ -153,7 +153,8 @@ t.test('new connections use a renewed certificate and password', async (t) => {
   const { server, root } = await startWithCertificate('127.0.0.1', 'scram');
   t.teardown(() => server.stop());
   const folder = t.testdir({ 'ca.crt': selfSigned('127.0.0.1').certificate });
-  const [ca, urlFile] = [join(folder, 'ca.crt'), join(folder, 'url')];
+  const ca = join(folder, 'ca.crt');
+  const urlFile = join(folder, 'url');
   const renewed = `${server.superuserUrl()}?sslmode=verify-full&sslrootcert=${ca}`;
   const url = renewed.replace(/:[^:]*@/, ':expired@');
   const pool = new pg.Pool({

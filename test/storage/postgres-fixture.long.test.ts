@@ -93,7 +93,8 @@ t.test('test files that share a server get separate databases, and clean them up
     );
     return rows.map(({ datname }) => datname);
   };
-  const [one, two] = [await openDatabases(), await openDatabases()];
+  const one = await openDatabases();
+  const two = await openDatabases();
   const made = [await one.database(), await one.emptyDatabase(), await two.database()];
   t.same(
     await names(),

@@ -77,7 +77,8 @@ t.test('lock and read in one statement miss what is committed during the wait', 
   const { url } = database;
   const store = openStore(t, url);
   const view = await View.replay(store, ['a']);
-  const [holder, waiter] = [await rawClient(t, url), await rawClient(t, url)];
+  const holder = await rawClient(t, url);
+  const waiter = await rawClient(t, url);
   const lock = `pg_advisory_xact_lock(${lockNumber('a')})`;
   await holder.query('BEGIN');
   await holder.query(`SELECT ${lock}`);

@@ -20,7 +20,8 @@ async function setUp(t: Test, pooled = false) {
   t.teardown(() => proxy.stop());
   let position: Position = await store.replay(['kills'], () => undefined);
   const record = async (what: string): Promise<void> => {
-    [site.trips, site.seen] = [0, []];
+    site.trips = 0;
+    site.seen = [];
     const unit = { streams: [], position, isOptimistic: true };
     ({ position } = await store.commit(unit, (locked) => {
       site.seen.push(locked);
@@ -113,10 +114,8 @@ t.test('a lost response to an optimistic commit is an unknown outcome', async (t
 
 t.test('identical reads that queue for a connection share a query', async (t) => {
   const { site, store } = await setUp(t);
-  const [one, other] = [
-    { kind: 'note', id: 'one' },
-    { kind: 'note', id: 'other' },
-  ] as const;
+  const one = { kind: 'note', id: 'one' };
+  const other = { kind: 'note', id: 'other' };
   const put = async (body: string): Promise<void> => {
     const unit = { streams: [], position: await store.position(), documents: [one] };
     await store.commit(unit, () => ({

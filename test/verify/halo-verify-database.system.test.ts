@@ -102,14 +102,20 @@ t.test('a chain in a database is verified, also against its key and a checkpoint
   );
   await writeFile(join(dir, 'checkpoint'), String(rows.at(-1)?.['record']));
   const { exitCode, result } = await verify([
-    ...['--database-url-file', one.urlFile],
-    ...['--key', join(dir, 'key'), '--checkpoint', join(dir, 'checkpoint')],
+    '--database-url-file',
+    one.urlFile,
+    '--key',
+    join(dir, 'key'),
+    '--checkpoint',
+    join(dir, 'checkpoint'),
   ]);
   t.equal(exitCode, 0);
   t.match(result, { ok: true, pinned: true, pending: 0, records: 10 });
   const { exitCode: other, result: accused } = await verify([
-    ...['--database-url-file', (await chained(t)).urlFile],
-    ...['--checkpoint', join(dir, 'checkpoint')],
+    '--database-url-file',
+    (await chained(t)).urlFile,
+    '--checkpoint',
+    join(dir, 'checkpoint'),
   ]);
   t.equal(other, 10, 'a checkpoint of another chain');
   t.equal(accused.firstBad.check, 'pinned_checkpoint');
@@ -389,7 +395,8 @@ t.test('a long chain in a database is verified in bounded memory', async (t) => 
   const dir = t.testdir({ url: database.url });
   const rawUs = rawVerifyCpuUs();
   const { exitCode, out, rssMb, cpuUs, seconds } = await runProgram(
-    ...['--database-url-file', join(dir, 'url')],
+    '--database-url-file',
+    join(dir, 'url'),
   );
   t.equal(exitCode, 0, out);
   t.equal(JSON.parse(out).records, seq + 1);

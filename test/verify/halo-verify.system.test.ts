@@ -146,7 +146,8 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
 
 t.test('the accepted restore that lost a pinned checkpoint is named', async (t) => {
   const { lines } = new ChainBuilder().addSome(5).checkpoint().addSome(1).checkpoint();
-  const [first, last] = [lines[6]!, lines[8]!];
+  const first = lines[6]!;
+  const last = lines[8]!;
   const restored = (toHash: string): readonly string[] => {
     const chain = new ChainBuilder().addSome(3).acceptRestore({ fromSeq: 4, toSeq: 8, toHash });
     return chain.addSome(4).checkpoint().lines;

@@ -75,12 +75,16 @@ t.test('any truncated, duplicated, swapped or removed line is located', async (t
       fc.nat(lines.length - 1),
       fc.constantFrom('remove', 'double', 'swap', 'cut'),
       async (one, two, how) => {
-        const [first, second] = [Math.min(one, two), Math.max(one, two)];
+        const first = Math.min(one, two);
+        const second = Math.max(one, two);
         const changed = [...lines];
         if (how === 'remove') changed.splice(first, second - first + 1);
         else if (how === 'double') changed.splice(second, 0, lines[first]!);
         else if (how === 'cut') changed.splice(first);
-        else [changed[first], changed[second]] = [lines[second]!, lines[first]!];
+        else {
+          changed[first] = lines[second]!;
+          changed[second] = lines[first]!;
+        }
         if (exportOf(changed) === exportOf(lines)) return true;
         const { status, finding } = await verify(changed);
         const place = changed.findIndex((line, index) => line !== lines[index]);

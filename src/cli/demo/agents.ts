@@ -11,7 +11,8 @@ import type { Sample } from './demo.js';
 import { USERS } from './people.js';
 import { AGENTS, RUNAWAY_AGENT } from './spending.js';
 
-const [PERSONAL_AGENT, TOOLS] = ['coding-assistant', 'https://tools.example.com'];
+const PERSONAL_AGENT = 'coding-assistant';
+const TOOLS = 'https://tools.example.com';
 
 const workloadEntry = (agent: string): string => `  - name: ${agent}-prod
     issuer: ${CLUSTER}

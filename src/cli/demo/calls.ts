@@ -48,13 +48,19 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
       weight: (one.share * (0.4 + demo.random())) / length,
     }));
   }).sort(() => demo.random() - 0.5);
-  let [left, weights] = [microusd, parts.reduce((sum, { weight }) => sum + weight, 0)];
+  let left = microusd;
+  let weights = parts.reduce((sum, { weight }) => sum + weight, 0);
   return parts.flatMap(({ model, provider, perInput, weight }, at): CallRecord[] => {
     const cost = at === parts.length - 1 ? left : Math.round((left * weight) / weights);
-    [left, weights] = [left - cost, weights - weight];
+    left = left - cost;
+    weights = weights - weight;
     const inputTokens = Math.round(cost / perInput / 4);
     const usage = {
-      ...{ outcome: 'ok', model, provider, microusd: cost, inputTokens },
+      outcome: 'ok',
+      model,
+      provider,
+      microusd: cost,
+      inputTokens,
       cachedTokens: Math.round(inputTokens * (0.7 + 0.25 * demo.random())),
       outputTokens: Math.round(inputTokens / 40),
     };

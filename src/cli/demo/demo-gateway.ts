@@ -43,7 +43,10 @@ export async function startDemoGateway(
     serverUrls: [demo.url],
     token: async () => token,
     usageDir: join(directory, 'usage'),
-    ...{ limits: LIMITS, clock: systemClock, random: systemRandom, log: silentLog },
+    limits: LIMITS,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLog,
   });
   const listening = gateway.listen({ host: '127.0.0.1', port: 0 });
   demo.onStop(() => listening.then(() => gateway.stop(0)));

@@ -17,7 +17,8 @@ const COMMANDS = [
   'terraform apply',
 ];
 const HOME = '/Users/demo';
-const [STATE, EVENT] = ['halod', 'terraform-apply.json'];
+const STATE = 'halod';
+const EVENT = 'terraform-apply.json';
 
 function eventOf(command: string): string {
   const event = { session_id: 'demo-deploy', cwd: `${HOME}/infra`, tool_name: 'Bash' };

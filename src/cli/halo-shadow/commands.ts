@@ -40,7 +40,8 @@ const exportPairs: ShadowCommand = {
     ...DATA_OPTIONS,
   ],
   run: async (given, console) => {
-    const [candidate, after] = [given.text('candidate'), given.text('after')];
+    const candidate = given.text('candidate');
+    const after = given.text('after');
     await withStore(given, async (store) => {
       const filter = {
         ...(candidate === undefined ? {} : { candidate }),

@@ -67,7 +67,8 @@ async function runScenario(
 }
 
 async function demoOptions(folder: string, providerUrl: string): Promise<ShadowOptions> {
-  const [configFile, pairKeyFile] = [join(folder, 'shadow.yaml'), join(folder, 'pair-key')];
+  const configFile = join(folder, 'shadow.yaml');
+  const pairKeyFile = join(folder, 'pair-key');
   await writeFile(configFile, JSON.stringify(DEMO_CONFIG(providerUrl)));
   await writeFile(pairKeyFile, Buffer.from(systemRandom.bytes(32)).toString('base64'));
   const free = { host: '127.0.0.1', port: 0 };

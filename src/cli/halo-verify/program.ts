@@ -175,7 +175,8 @@ async function findFormatProblem(
 }
 
 async function readPins(given: GivenOptions<Name>): Promise<Pins> {
-  const [keyPath, checkpointPath] = [given.text('key'), given.text('checkpoint')];
+  const keyPath = given.text('key');
+  const checkpointPath = given.text('checkpoint');
   return {
     ...(keyPath === undefined ? {} : { key: await readPinnedKey(given.origin('key'), keyPath) }),
     ...(checkpointPath === undefined

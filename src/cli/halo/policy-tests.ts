@@ -51,8 +51,17 @@ const sharedFields = {
 const KINDS = ['shell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
 const example = object({
   ...sharedFields,
-  ...{ shell: long, read: long, write: long, fetch: long, tool: long, action: optional(name) },
-  ...{ principal: entity, resource: entity, attrs: json, context: json, arguments: json },
+  shell: long,
+  read: long,
+  write: long,
+  fetch: long,
+  tool: long,
+  action: optional(name),
+  principal: entity,
+  resource: entity,
+  attrs: json,
+  context: json,
+  arguments: json,
   expect: word(...RESULTS),
   /** A policy that must be among the reasons. */
   policy: optional(name),

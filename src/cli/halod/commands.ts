@@ -159,7 +159,8 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
 }
 
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
-  const [agent, scope] = [given.text('agent'), given.text('scope')];
+  const agent = given.text('agent');
+  const scope = given.text('scope');
   const audiences = given.text('audience')?.split('\n');
   if (agent === undefined && (audiences ?? scope) !== undefined) {
     throw new UsageError('--audience and --scope require --agent');

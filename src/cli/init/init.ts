@@ -88,11 +88,14 @@ async function readProviders(given: Given): Promise<Provider[]> {
   const exception = keyed.length < names.length ? ', except for clouds' : '';
   const keyFiles = valuesOf('provider-key-file', keyed, exception);
   const providers = names.map(async (name): Promise<Provider[]> => {
-    const [url, file, cloud] = [urls.get(name), keyFiles.get(name), readCloud(name, given)];
+    const url = urls.get(name);
+    const file = keyFiles.get(name);
+    const cloud = readCloud(name, given);
     const [wrong] = url === undefined ? [] : upstreamUrl.validate(url);
     if (wrong !== undefined) throw new UsageError(`--provider-url ${wrong.message}`);
     if (cloud === undefined) {
-      const [dialect, key] = [name as ProviderName, file === undefined ? '' : await readKey(file)];
+      const dialect = name as ProviderName;
+      const key = file === undefined ? '' : await readKey(file);
       return [{ name, dialect, url: url ?? PROVIDERS[dialect].url, key }];
     }
     const claude = { name, dialect: 'anthropic', url, cloud, key: undefined } as const;

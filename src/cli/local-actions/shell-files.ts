@@ -66,7 +66,8 @@ export function addFilesOf(program: string, args: readonly Text[], files: Files)
 /** Adds the files that options name, and returns the other arguments that may be files. */
 function operandsOf(program: string, args: readonly Text[], files: Files): Text[] {
   const operands: Text[] = [];
-  const [outputs, skipped] = [OUTPUTS.get(program), NOT_READ.get(program)];
+  const outputs = OUTPUTS.get(program);
+  const skipped = NOT_READ.get(program);
   let previous = '';
   let hasOptions = true;
   for (const { value: whole, computed } of args) {

@@ -93,7 +93,8 @@ class Script {
   /** Adds the actions. Returns the source with patches and here-document data summarized. */
   scan(): string {
     this.visit(parse(this.source));
-    let [text, at] = ['', 0];
+    let text = '';
+    let at = 0;
     for (const { pos, end, text: replacement } of this.edits.sort((a, b) => a.pos - b.pos)) {
       if (pos < at) continue;
       text += this.source.slice(at, pos) + replacement;
@@ -175,7 +176,8 @@ class Script {
   }
 
   private runArguments(words: readonly Argument[], outer: Outer): void {
-    const [first, last] = [words[0], words.at(-1)];
+    const first = words[0];
+    const last = words.at(-1);
     if (first === undefined || last === undefined) return;
     const value = words.map((word) => word.value).join(' ');
     const computed = outer.computed || words.some((word) => word.computed);

@@ -6,7 +6,8 @@ import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 /** Dropped for clouds: they select guardrails, tiers or the billed project, or are signed. */
 const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
 /** Vertex has its own name for Anthropic's first API version. */
-const [FIRST_VERSION, FIRST_VERTEX_VERSION] = ['2023-06-01', 'vertex-2023-10-16'];
+const FIRST_VERSION = '2023-06-01';
+const FIRST_VERTEX_VERSION = 'vertex-2023-10-16';
 
 export interface Adaptation {
   readonly cloud?: Cloud | undefined;
@@ -48,7 +49,8 @@ function keptHeaders(headers: readonly string[], { cloud, dropBetas }: Adaptatio
     );
   const kept: string[] = [];
   for (let at = 0; at < headers.length; at += 2) {
-    const [name, value] = [headers[at] as string, headers[at + 1] as string];
+    const name = headers[at] as string;
+    const value = headers[at + 1] as string;
     if (name === 'anthropic-beta' && dropBetas !== undefined) {
       const flags = value.split(',').map((flag) => flag.trim());
       if (flags.some(isKept)) kept.push(name, flags.filter(isKept).join(','));

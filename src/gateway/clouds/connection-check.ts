@@ -107,7 +107,8 @@ async function send(settings: UpstreamSettings, probe: Probe, clock: Clock): Pro
   });
   const error = Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' });
   const timer = clock.schedule(() => resolve({ error }), CHECK_MS);
-  let [status, text] = [0, ''];
+  let status = 0;
+  let text = '';
   upstream.forward(
     { method: 'POST', url: '', headers: {}, rawHeaders: probe.headers },
     { path: probe.path, body: Buffer.from(JSON.stringify(probe.body)), credential: '\n' },

@@ -99,7 +99,8 @@ export class RenewedCredential {
 
   private heldOf(credential: Credential): Held {
     const { token, expiresAtMs = Infinity } = credential;
-    const [nowMs, leftMs] = [this.clock.monotonicMs(), expiresAtMs - this.clock.wallMs()];
+    const nowMs = this.clock.monotonicMs();
+    const leftMs = expiresAtMs - this.clock.wallMs();
     if (!(leftMs > 0)) throw failure('expired');
     if (token !== undefined) this.mask.add(token);
     const freshMs = leftMs === Infinity ? REREAD_MS : leftMs - Math.min(AHEAD_MS, leftMs / 2);

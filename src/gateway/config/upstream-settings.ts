@@ -51,7 +51,10 @@ export async function mcpServerOf(written: WrittenServer, files: SecretFiles): P
     headers.push(withKey({ name: 'authorization', user: basic.user }, password) as SecretHeader);
   }
   const settings = {
-    ...{ name, url, callerToken, keyHeader: keyHeader.toLowerCase() },
+    name,
+    url,
+    callerToken,
+    keyHeader: keyHeader.toLowerCase(),
     headers: headers.length === 0 ? undefined : headers,
     oauth: written.oauth && (await oauthOf(written.oauth, files)),
     proxy: await proxyOf(written, files),

@@ -112,7 +112,8 @@ export class EgressProxy {
   private async serve(attempt: Attempt): Promise<void> {
     const { admission, metrics, clock, log } = this.options;
     const { client, request, requestId } = attempt;
-    const [startMs, peer] = [clock.monotonicMs(), client.remoteAddress];
+    const startMs = clock.monotonicMs();
+    const peer = client.remoteAddress;
     this.attempts.add(attempt);
     let rejection: Rejection | undefined;
     try {

@@ -3,7 +3,8 @@
  * character per byte, so it is forwarded unchanged wherever a chunk ends.
  */
 
-const [LF, CR] = [10, 13];
+const LF = 10;
+const CR = 13;
 
 /** The cost is linear in the response's length. */
 export class EventSplitter {

@@ -5,13 +5,24 @@ import type { KeyMask } from './key-mask.js';
 
 /** RFC 9110 §7.6.1, and the length, which the gateway sets itself. */
 const HOP_BY_HOP = [
-  ...['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding'],
-  ...['upgrade', 'proxy-authenticate', 'proxy-authorization', 'content-length'],
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'content-length',
 ];
 /** Headers that select or reveal the account that the provider key belongs to. */
 const ACCOUNT = [
-  ...['openai-organization', 'openai-project', 'anthropic-organization-id'],
-  ...['anthropic-workspace-id', 'anthropic-user-profile-id'],
+  'openai-organization',
+  'openai-project',
+  'anthropic-organization-id',
+  'anthropic-workspace-id',
+  'anthropic-user-profile-id',
 ];
 const CREDENTIALS = ['authorization', 'x-api-key', 'api-key', 'x-goog-api-key'];
 
@@ -19,17 +30,28 @@ const NOT_SENT = new Set([
   ...HOP_BY_HOP,
   ...ACCOUNT,
   ...CREDENTIALS,
-  ...['cookie', 'host', 'expect', 'accept-encoding', 'content-type', 'forwarded', 'x-real-ip'],
+  'cookie',
+  'host',
+  'expect',
+  'accept-encoding',
+  'content-type',
+  'forwarded',
+  'x-real-ip',
   // Some servers let these change the route or the method.
-  ...['x-http-method-override', 'x-http-method', 'x-method-override'],
-  ...['x-original-url', 'x-rewrite-url'],
+  'x-http-method-override',
+  'x-http-method',
+  'x-method-override',
+  'x-original-url',
+  'x-rewrite-url',
 ]);
 const NOT_RETURNED = new Set([
   ...HOP_BY_HOP,
   ...ACCOUNT,
   ...CREDENTIALS,
   // These would apply to the gateway's origin.
-  ...['set-cookie', 'alt-svc', 'strict-transport-security'],
+  'set-cookie',
+  'alt-svc',
+  'strict-transport-security',
 ]);
 
 /** Enough for ten IPv6 hops. The server reads the list from its end. */
@@ -89,7 +111,8 @@ export interface ResponseHead {
 /** Filters the headers of an upstream response, and masks the key in them. */
 export function responseHead(raw: readonly Buffer[], mask: KeyMask): ResponseHead {
   let headers: string[] = [];
-  let [isEventStream, isCompressed] = [false, false];
+  let isEventStream = false;
+  let isCompressed = false;
   let perHop: readonly string[] = [];
   for (let index = 0; index < raw.length; index += 2) {
     const name = (raw[index] as Buffer).toString('latin1').toLowerCase();

@@ -9,8 +9,14 @@ import { quoted, Rejection } from '../errors.js';
 const VALUES_MAX = 1_000_000;
 const DEPTH_MAX = 200;
 const KEYS_MAX = 1_000;
-const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
-const [OPEN_OBJECT, CLOSE_OBJECT, OPEN_ARRAY, CLOSE_ARRAY] = [0x7b, 0x7d, 0x5b, 0x5d];
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const BACKSLASH = 0x5c;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+const OPEN_ARRAY = 0x5b;
+const CLOSE_ARRAY = 0x5d;
 /** The UTF-8 byte-order mark, read as Latin-1. */
 const BOM = '\xef\xbb\xbf';
 const NOT_PLAIN = /[^ -[\]-~]/;
@@ -106,7 +112,10 @@ export class JsonObject {
 
   /** Finds the top-level fields and bounds the work of `JSON.parse`, which validates the rest. */
   private scan(text: string): void {
-    let [depth, values, keyStart, keyEnd] = [0, 0, 0, 0];
+    let depth = 0;
+    let values = 0;
+    let keyStart = 0;
+    let keyEnd = 0;
     let open: Field | undefined;
     for (let at = 0; at < text.length; at += 1) {
       const code = text.charCodeAt(at);

@@ -69,7 +69,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     }
     this.status = status;
     for (let index = 0; index < headers.length; index += 2) {
-      const [name, value] = [headers[index] as string, headers[index + 1] as string];
+      const name = headers[index] as string;
+      const value = headers[index + 1] as string;
       // The server's challenge would send the client to another authorization server.
       if (name === 'www-authenticate') continue;
       this.headers.push(name, name === SESSION_HEADER ? sessions.seal(value) : value);

@@ -35,7 +35,8 @@ export class Sessions {
   /** The server's ID. Throws a 404 `Rejection`, which tells a client to start a new session. */
   open(sealed: string): string {
     const id = sealed.slice(0, Math.max(0, sealed.lastIndexOf('.')));
-    const [sent, expected] = [Buffer.from(sealed), Buffer.from(this.seal(id))];
+    const sent = Buffer.from(sealed);
+    const expected = Buffer.from(this.seal(id));
     if (sent.length === expected.length && timingSafeEqual(sent, expected)) return id;
     throw new Rejection('session_not_found', 'This caller has no such session. Start a new one.');
   }

@@ -126,14 +126,18 @@ export class Failover {
   /** Of the paused providers, a call tries only the one whose pause ends first. */
   private best(tools: Iterable<string> = this.request.providerTools): Model | undefined {
     const { state, admission } = this.host;
-    let [best, bestRank]: [Model | undefined, number] = [undefined, Infinity];
+    let best: Model | undefined;
+    let bestRank: number = Infinity;
     for (const model of this.untried) {
       const targets = providerTargets(model, tools);
       if (targets.some(({ kind, id }) => admission.kills.find(kind, id))) continue;
       const pausedMs = state.health.pausedForMs(model);
       if (pausedMs > 0 && this.hasTriedPaused) continue;
       const rank = pausedMs || (model.provider.name === this.preferred ? -1 : 0);
-      if (rank < bestRank) [best, bestRank] = [model, rank];
+      if (rank < bestRank) {
+        best = model;
+        bestRank = rank;
+      }
     }
     return best;
   }

@@ -31,7 +31,9 @@ export function inputSize(
   dialect: Dialect,
   stored: Pick<StoredContext, 'find'>,
 ): InputSize {
-  let [textBytes, likely, most] = [bytes.length, 0, content.isUnbounded ? Infinity : 0];
+  let textBytes = bytes.length;
+  let likely = 0;
+  let most = content.isUnbounded ? Infinity : 0;
   const image = IMAGE_TOKENS[dialect];
   for (const { length, isOriginal } of content.images) {
     textBytes -= length;
@@ -60,7 +62,8 @@ export function inputSize(
 
 /** The characters beyond ASCII in UTF-8, each of which counts as a token. */
 function wideCharacters(text: Buffer): { readonly count: number; readonly bytes: number } {
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   // Most blocks of a request are ASCII, which is checked natively.
   for (let start = 0; start < text.length; start += 4_096) {
     const block = text.length <= 4_096 ? text : text.subarray(start, start + 4_096);

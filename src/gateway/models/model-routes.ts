@@ -298,8 +298,13 @@ export class ModelRoutes {
     // A pattern also serves names that are not listed.
     const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
     const data = (await this.usableModels(request, known)).map(({ name, provider }) => ({
-      ...{ id: wanted ?? name, object: 'model', created: 0, owned_by: provider.name },
-      ...{ type: 'model', display_name: name, created_at: '1970-01-01T00:00:00Z' },
+      id: wanted ?? name,
+      object: 'model',
+      created: 0,
+      owned_by: provider.name,
+      type: 'model',
+      display_name: name,
+      created_at: '1970-01-01T00:00:00Z',
     }));
     if (wanted !== undefined) {
       const [one] = data;

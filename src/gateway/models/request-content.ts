@@ -11,20 +11,54 @@ type Json = Readonly<Record<string, unknown>>;
 
 /** Content whose tokens are all in the request's bytes. */
 const INLINE = new Set([
-  ...['text', 'input_text', 'output_text', 'reasoning_text', 'refusal', 'message', 'content'],
-  ...['tool_use', 'tool_result', 'tool_reference', 'thinking', 'redacted_thinking'],
-  ...['function_call', 'function_call_output', 'custom_tool_call', 'custom_tool_call_output'],
-  ...['local_shell_call', 'local_shell_call_output', 'shell_call', 'shell_call_output'],
-  ...['apply_patch_call', 'apply_patch_call_output', 'additional_tools', 'search_result'],
-  ...['computer_call', 'computer_call_output', 'tool_search_call', 'tool_search_output'],
-  ...['tool_addition', 'tool_removal'],
+  'text',
+  'input_text',
+  'output_text',
+  'reasoning_text',
+  'refusal',
+  'message',
+  'content',
+  'tool_use',
+  'tool_result',
+  'tool_reference',
+  'thinking',
+  'redacted_thinking',
+  'function_call',
+  'function_call_output',
+  'custom_tool_call',
+  'custom_tool_call_output',
+  'local_shell_call',
+  'local_shell_call_output',
+  'shell_call',
+  'shell_call_output',
+  'apply_patch_call',
+  'apply_patch_call_output',
+  'additional_tools',
+  'search_result',
+  'computer_call',
+  'computer_call_output',
+  'tool_search_call',
+  'tool_search_output',
+  'tool_addition',
+  'tool_removal',
 ]);
 const IMAGES = new Set(['image', 'image_url', 'input_image', 'computer_screenshot']);
 const DOCUMENTS = new Set(['document', 'file', 'input_file']);
 /** Tools that the client runs, without the date that versions them. */
 const CLIENT_TOOLS = new Set([
-  ...['function', 'custom', 'namespace', 'local_shell', 'apply_patch', 'computer_use_preview'],
-  ...['computer', 'computer_toolset', 'browser_toolset', 'bash', 'text_editor', 'memory', 'wait'],
+  'function',
+  'custom',
+  'namespace',
+  'local_shell',
+  'apply_patch',
+  'computer_use_preview',
+  'computer',
+  'computer_toolset',
+  'browser_toolset',
+  'bash',
+  'text_editor',
+  'memory',
+  'wait',
 ]);
 /** Request fields that refer to input stored at the provider. */
 const STORED_CONTEXT = ['previous_response_id', 'conversation', 'prompt', 'container', 'thread'];

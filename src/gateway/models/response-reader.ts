@@ -93,7 +93,9 @@ export class ResponseReader {
   /** Takes complete events, and returns those that the client is to receive. */
   takeEvents(text: string): string {
     const pattern = STREAM_MARKS[this.endpoint.name] ?? CHAT_MARKS;
-    let [shown, shownUntil, parsedUntil] = ['', 0, 0];
+    let shown = '';
+    let shownUntil = 0;
+    let parsedUntil = 0;
     pattern.lastIndex = 0;
     for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
       if (match[1] !== undefined) {

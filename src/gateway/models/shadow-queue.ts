@@ -96,7 +96,8 @@ export class ShadowQueue {
 
 /** The first choice of a streamed response, in the form of an unstreamed completion. */
 function assembled(events: string): { readonly choices: object[]; readonly usage?: unknown } {
-  let [content, usage]: [string, unknown] = ['', undefined];
+  let content: string = '';
+  let usage: unknown;
   const toolCalls: unknown[] = [];
   for (const chunk of eventData(events)) {
     usage = chunk['usage'] ?? usage;

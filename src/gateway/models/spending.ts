@@ -27,7 +27,8 @@ export function firstHold(
   candidates: readonly Model[] | undefined,
   isMetered: boolean,
 ): { readonly held: Charge; readonly hold: Needs['hold'] } {
-  let [held, isFree] = [heldCharge(request, isMetered), request.price.isFree];
+  let held = heldCharge(request, isMetered);
+  let isFree = request.price.isFree;
   for (const { price = request.price } of candidates ?? []) {
     const other = heldCharge({ ...request, price }, isMetered);
     if (other.microusd > held.microusd) held = other;

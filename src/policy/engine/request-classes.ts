@@ -58,7 +58,8 @@ export class RequestClasses {
    */
   of(query: PolicyQuery): Json | undefined {
     const { principal, action, resource, attrs, context, grants, posture = null, groups } = query;
-    const [principalId, resourceId] = [this.idIfNamed(principal), this.idIfNamed(resource)];
+    const principalId = this.idIfNamed(principal);
+    const resourceId = this.idIfNamed(resource);
     if (principalId === undefined || resourceId === undefined) return undefined;
     const shape = this.isPlain(query) ? shapeOf({ context, attrs }) : undefined;
     if (shape === undefined) return undefined;
@@ -70,9 +71,12 @@ export class RequestClasses {
       ...all.map(entityKey),
     ]);
     const kind = [
-      ...[principal.type, principalId],
-      ...[action.type, action.id],
-      ...[resource.type, resourceId],
+      principal.type,
+      principalId,
+      action.type,
+      action.id,
+      resource.type,
+      resourceId,
       ...memberships,
     ];
     // Conditions can reach a named entity's attributes without mentioning `resource`.

@@ -39,7 +39,8 @@ export function intendedFileName(
 function resembles(actual: string, meant: string): boolean {
   let same = 0;
   while (same < actual.length && actual[same] === meant[same]) same += 1;
-  const [rest, due] = [actual.slice(same), meant.slice(same)];
+  const rest = actual.slice(same);
+  const due = meant.slice(same);
   const isTypo =
     rest === due.slice(1) ||
     rest.slice(1) === due ||

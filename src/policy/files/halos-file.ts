@@ -108,7 +108,8 @@ class Reader {
       approvals: (value) =>
         yaml.each(value, {
           ttl: (ttl) => {
-            const [least, most] = [APPROVAL_TTL_MIN_MS, APPROVAL_TTL_MAX_MS];
+            const least = APPROVAL_TTL_MIN_MS;
+            const most = APPROVAL_TTL_MAX_MS;
             const ms = yaml.duration(ttl, least, most, 'ttl must be a duration from 1s to 7d');
             this.approvalTtlMs = ms ?? this.approvalTtlMs;
           },

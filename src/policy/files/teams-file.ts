@@ -48,7 +48,8 @@ export const teamsFile: SettingsFile<Teams> = {
     if (written === undefined) return undefined;
     if (written.length > TEAMS_MAX) yaml.atPath(['teams'], `teams: list at most ${TEAMS_MAX}`);
     const all = written.map((team) => ({ ...team, users: team.users.map(canonicalUser) }));
-    const [seen, byMember] = [new Set<string>(), new Map<string, number[]>()];
+    const seen = new Set<string>();
+    const byMember = new Map<string, number[]>();
     for (const [index, team] of all.entries()) {
       const folded = team.name.normalize().toLowerCase();
       if (seen.has(folded)) yaml.atPath(['teams', index, 'name'], 'duplicate team name');

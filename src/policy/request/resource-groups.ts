@@ -27,7 +27,8 @@ export function hostGroups(id: string): string[] {
   const host = canonicalHost(id, 443);
   if (host === undefined) return [];
   const colon = host.lastIndexOf(':');
-  const [name, port] = [host.slice(0, colon), host.slice(colon)];
+  const name = host.slice(0, colon);
+  const port = host.slice(colon);
   const labels = IP_ADDRESS.test(name) ? [name] : name.split('.');
   const names = [name, ...labels.map((_, at) => ['*', ...labels.slice(at + 1)].join('.'))];
   return [...new Set(names)].flatMap((one) => [one + port, one]).filter((one) => one !== id);

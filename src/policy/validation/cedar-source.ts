@@ -103,10 +103,15 @@ const STATEMENT_PARTS = /"(?:[^"\\]|\\.)*"|\/\/[^\n]*|\s+|;|[^"/;\s]+|\//gs;
 /** Splits valid Cedar source into policies in source order, which the library does not keep. */
 function statementsOf(source: string): { readonly text: string; readonly offset: number }[] {
   const statements: { text: string; offset: number }[] = [];
-  let [start, offset, bytes] = [-1, 0, 0];
+  let start = -1;
+  let offset = 0;
+  let bytes = 0;
   for (const { 0: part, index } of source.matchAll(STATEMENT_PARTS)) {
     const isBetween = start < 0 && (/^\s/.test(part) || part.startsWith('//'));
-    if (start < 0 && !isBetween) [start, offset] = [index, bytes];
+    if (start < 0 && !isBetween) {
+      start = index;
+      offset = bytes;
+    }
     bytes += Buffer.byteLength(part);
     if (part !== ';') continue;
     statements.push({ text: source.slice(start, index + 1), offset });

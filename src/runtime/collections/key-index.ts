@@ -82,7 +82,8 @@ function positionOf(chunk: readonly string[], entry: string): number {
 
 /** Binary search for the first position at which `holds` is false. */
 export function countWhile(length: number, holds: (at: number) => boolean): number {
-  let [from, to] = [0, length];
+  let from = 0;
+  let to = length;
   while (from < to) {
     const middle = (from + to) >> 1;
     if (holds(middle)) from = middle + 1;

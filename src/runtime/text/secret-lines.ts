@@ -51,7 +51,8 @@ export function* parseTokens(text: string): Generator<ParsedToken> {
         'looks like a comment: start comments with #, or put a name before the token',
       );
     }
-    const [first, last] = [content.indexOf(':'), content.lastIndexOf(':')];
+    const first = content.indexOf(':');
+    const last = content.lastIndexOf(':');
     const token = content.slice(last + 1).trim();
     requirePlain({ line, text: token });
     const name = first < 0 ? undefined : content.slice(0, first).trim();

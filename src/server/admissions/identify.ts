@@ -81,7 +81,10 @@ async function identifyKey(
     );
   }
   return {
-    ...{ caller: { ...caller, teams }, identity: key.id, watch, credential: { caller } },
+    caller: { ...caller, teams },
+    identity: key.id,
+    watch,
+    credential: { caller },
     expiresAt: new Date(key.expiresAtMs).toISOString(),
     isPostureExempt: key.postureExempt,
   };
@@ -93,7 +96,8 @@ async function identifyAgent(
 ): Promise<Identification> {
   const claims = await agentTokens.keys.verify(request.credential);
   if (claims === undefined) throw problemError(agentProblems.agent_token_invalid);
-  const [caller, { targets, identity }] = [callerOf(claims), holderOf(claims)];
+  const caller = callerOf(claims);
+  const { targets, identity } = holderOf(claims);
   const token = { exp: request.recheck ? Infinity : claims.exp, halo: claims.halo };
   const { teams, watch } = await ask(agents).identify({ caller, token, targets });
   if (!isFor(claims, request.audience)) {

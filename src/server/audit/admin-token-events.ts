@@ -32,7 +32,8 @@ export class AdminTokenAuditor {
 }
 
 function diffTokens(before: readonly AdminToken[], after: readonly AdminToken[]): TokensChange {
-  const [old, now] = [digestsByName(before), digestsByName(after)];
+  const old = digestsByName(before);
+  const now = digestsByName(after);
   return {
     added: [...now.keys()].filter((name) => !old.has(name)),
     replaced: [...now.keys()].filter((name) => old.has(name) && old.get(name) !== now.get(name)),

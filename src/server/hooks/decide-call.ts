@@ -65,7 +65,10 @@ export async function decideHookCall(
   const result: Result = {
     decision: decided.decision === 'allow' && hook?.confirm ? 'confirm' : decided.decision,
     reasons: [...decided.reasons],
-    ...{ ref, approval, mandate, message },
+    ref,
+    approval,
+    mandate,
+    message,
     action: hook?.action,
     resource: hook?.resource,
     observed: hook?.observed ?? undefined,

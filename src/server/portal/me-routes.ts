@@ -119,10 +119,18 @@ const getMe = defineRoute({
     const { version, demo = false } = await status();
     const roles = [...rolesOf(caller)];
     const view: Me = {
-      ...{ kind: 'token', name: administrator(caller).id, roles, permanentRoles: roles },
-      ...{ groups: [], grants: [], budgets: [], requestable: [], enrollment: NO_ENROLLMENT },
+      kind: 'token',
+      name: administrator(caller).id,
+      roles,
+      permanentRoles: roles,
+      groups: [],
+      grants: [],
+      budgets: [],
+      requestable: [],
+      enrollment: NO_ENROLLMENT,
       ...(caller.kind === 'person' ? await accessOf(ask, caller) : {}),
-      ...{ demo, version },
+      demo,
+      version,
     };
     return { status: 200, view };
   },

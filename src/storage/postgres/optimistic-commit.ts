@@ -139,7 +139,10 @@ function onlyRecords({ evidence = [], ...others }: Changes): boolean {
 function expected(position: Position, writeFormat: number, storeTimeMs: number): unknown[] {
   const cursors = Object.values(position.cursors);
   return [
-    ...[position.epoch, writeFormat, position.serverStart || '0', storeTimeMs],
+    position.epoch,
+    writeFormat,
+    position.serverStart || '0',
+    storeTimeMs,
     Object.keys(position.cursors),
     cursors.map(({ id }) => id),
     cursors.map(({ batch }) => batch),

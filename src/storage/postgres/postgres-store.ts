@@ -95,8 +95,11 @@ export class PostgresStore implements Store {
     this.reader = new CatchUpReader({ ...reading, clock, random, watch, current });
     const poolMax = connectionsMax - 1;
     this.connections = new Connections({
-      ...{ config, connectionsMax: poolMax, pooled },
-      ...{ watch, current },
+      config,
+      connectionsMax: poolMax,
+      pooled,
+      watch,
+      current,
     });
     this.epochs = new Epochs(this.connections, random);
     const outbox = new OutboxWriters(random, evidence?.seal, evidence?.onEnqueued);

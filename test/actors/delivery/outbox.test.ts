@@ -13,7 +13,8 @@ import { SimulatedClock } from '../../simulation/simulated-clock.js';
 t.test('jobs of one subject keep their order when a term ends during an outage', async (t) => {
   const clock = new SimulatedClock();
   const database = new ModelDatabase(clock, systemRandom);
-  const [store, leases] = [new ModelStore(database), new ModelLeases(database)];
+  const store = new ModelStore(database);
+  const leases = new ModelLeases(database);
   const ids = ['a.1', 'a.2', 'b.1', 'b.2'];
   const documents = ids.map(
     (id) => ({ op: 'put', kind: 'job', id, body: '', expiresAtMs: null }) as const,

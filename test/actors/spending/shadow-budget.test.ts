@@ -180,7 +180,8 @@ onEachBackend(
   limitedTo(LIMIT),
   async (one, two, t) => {
     const random = seededRandom(seed);
-    let [settled, expired] = [0, 0];
+    let settled = 0;
+    let expired = 0;
     for (let round = 0; round < ROUNDS; round += 1) {
       for (const { job, amount, charged } of await runRound([one, two], random, round)) {
         // Repeating the job reveals an unacknowledged reservation, or is rejected if there is none.

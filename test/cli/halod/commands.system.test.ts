@@ -76,7 +76,8 @@ t.test('an owner reads the hint, and the running daemon reports the fix', async 
 });
 
 t.test('halod token works as the API key helper of an agent behind the gateway', async (t) => {
-  const [machine, gateway] = [await enrolled(), await site.gateway(t)];
+  const machine = await enrolled();
+  const gateway = await site.gateway(t);
   // Claude Code sends the helper's output in both headers.
   const call = async (key: string): Promise<string> => {
     const headers = { 'x-api-key': key };

@@ -8,12 +8,13 @@ import { systemRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
 
 const TARGET: Target = {
-  ...{ home: '~', environment: {}, agent: 'codex', gatewayUrl: 'https://gateway.example' },
-  ...{
-    allowsWebSearch: false,
-    hookMode: 'observe',
-    mcp: [{ name: 'a.b', url: 'https://mcp.example' }],
-  },
+  home: '~',
+  environment: {},
+  agent: 'codex',
+  gatewayUrl: 'https://gateway.example',
+  allowsWebSearch: false,
+  hookMode: 'observe',
+  mcp: [{ name: 'a.b', url: 'https://mcp.example' }],
   halod: (...words) => ['/my bin/halod', ...words],
 };
 
@@ -57,7 +58,8 @@ t.test(
 t.test('a user’s later hooks stay trusted when setup is repeated or undone', async (t) => {
   for (const steps of [['first'], ['moved'], ['undo'], ['moved', 'undo']]) {
     const directory = t.testdir();
-    const [file, record] = [join(directory, 'config.toml'), join(directory, 'record.json')];
+    const file = join(directory, 'config.toml');
+    const record = join(directory, 'record.json');
     const setUp = async (program: string) => {
       const setting = hookSetting(file, [program, 'hook', 'codex']);
       await replaceSettings(record, [setting], systemRandom);

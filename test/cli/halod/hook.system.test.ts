@@ -184,7 +184,8 @@ t.test('a hook waits for its approver, and the approval is used once', async (t)
 });
 
 t.test('an approval is bound to the user, directory and command, not to free text', async (t) => {
-  const [own, other] = [await laptop(t), await laptop(t)];
+  const own = await laptop(t);
+  const other = await laptop(t);
   const command = 'terraform apply; git push -f';
   await settle(refIn(await own.use('Bash', { command, description: 'Deploy' })));
   t.match(await other.use('Bash', { command }, undefined, { cwd: own.cwd }), /needs approval/);
@@ -197,7 +198,8 @@ t.test('an approval is bound to the user, directory and command, not to free tex
 });
 
 t.test('a mandate is matched automatically, if it covers all that needs approval', async (t) => {
-  const [own, other] = [await laptop(t), await laptop(t)];
+  const own = await laptop(t);
+  const other = await laptop(t);
   const chain = (await server.admin('GET', '/api/v1/audit?limit=1')).json.items[0].hash;
   const scope = {
     sub: 'Agent::claude-code',
@@ -289,7 +291,8 @@ async function agentToken(machine: Machine): Promise<string> {
 
 t.test('a session that runs tools without its hook flags the device once', async (t) => {
   const gateway = await site.gateway(t);
-  const [hooked, bare] = [await laptop(t), await laptop(t, undefined, 1)];
+  const hooked = await laptop(t);
+  const bare = await laptop(t, undefined, 1);
   const turn = (id: number) => [
     { role: 'assistant', content: [{ type: 'tool_use', id: `t${id}`, name: 'Bash', input: {} }] },
     { role: 'user', content: [{ type: 'tool_result', tool_use_id: `t${id}`, content: 'ok' }] },

@@ -135,7 +135,8 @@ t.test('a captive portal’s 200 does not confirm a rotation', async (t) => {
 });
 
 t.test('credentialDigest is safe to repeat, and rejected if it is in use', async (t) => {
-  const [own, other] = [await server.enroll(), await server.enroll()];
+  const own = await server.enroll();
+  const other = await server.enroll();
   const rotate = async (token: string, credentialDigest: string): Promise<string> => {
     const path = `/api/v1/devices/${own.id}/rotate`;
     const { status, json } = await server.call('POST', path, { token, body: { credentialDigest } });

@@ -13,7 +13,9 @@ const FAILED = { isFailed: true, retryAfterMs: 0 };
 
 /** Returns a function that gives the seconds of running time until the next report. */
 function scheduled() {
-  let [runningMs, wallMs, pendingJumpMs] = [0, 0, 0];
+  let runningMs = 0;
+  let wallMs = 0;
+  let pendingJumpMs = 0;
   const clock = {
     ...systemClock,
     wallMs: () => wallMs,
@@ -30,7 +32,8 @@ function scheduled() {
   const { signal } = new AbortController();
   const schedule = new Schedule(300_000, { clock, random: seededRandom(1) }, signal);
   return async (last: Attempt, { jumpMs = 0, isChanged = false } = {}): Promise<number> => {
-    [runningMs, pendingJumpMs] = [0, jumpMs];
+    runningMs = 0;
+    pendingJumpMs = jumpMs;
     await schedule.wait(last, () => isChanged);
     return runningMs / 1000;
   };

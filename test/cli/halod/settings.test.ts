@@ -87,7 +87,9 @@ t.test('TOML keeps its comments, strings and what Codex adds later', async (t) =
   const { home, setUp, undo, read } = machine(t, 'codex', { '.codex': { 'config.toml': TOML } });
   await setUp();
   t.has(parseToml(read(path)), {
-    ...{ model_provider: 'halos', web_search: 'disabled', notes: parseToml(TOML)['notes'] },
+    model_provider: 'halos',
+    web_search: 'disabled',
+    notes: parseToml(TOML)['notes'],
     model_providers: { halos: { base_url: `${URL}/v1`, auth: { command: "/it's here/halod" } } },
     mcp_servers: { 'docs-v2': { url: DOCS[0]?.url } },
   });

@@ -200,7 +200,8 @@ const PATIENCE = `const schedule = setTimeout;
 async function check(providers: object[], more: object = {}) {
   const models = [{ ...MODELS[1], provider: 'bedrock' }];
   const directory = writeGatewayFiles(site.directory, cloud.url, { providers, models });
-  const [recorder, list] = [join(directory, 'record.cjs'), join(directory, 'loaded')];
+  const recorder = join(directory, 'record.cjs');
+  const list = join(directory, 'loaded');
   writeFileSync(
     recorder,
     `${PATIENCE}

@@ -17,7 +17,8 @@ class Bench {
   timeOut = (): void => undefined;
   private readonly renewed = new RenewedCredential(
     {
-      ...{ what: 'a token', hint: '' },
+      what: 'a token',
+      hint: '',
       obtain: () => new Promise((resolve, reject) => this.requests.push({ resolve, reject })),
     },
     new TokenClient(undefined, systemClock),

@@ -57,7 +57,8 @@ t.test('cloud model IDs have catalog prices, and a surcharge applies once', asyn
 });
 
 t.test('init lists the providers of one dialect for failover, each at its price', async (t) => {
-  const [whole, key] = [join(directory, 'both'), join(directory, 'direct.key')];
+  const whole = join(directory, 'both');
+  const key = join(directory, 'direct.key');
   writeFileSync(key, 'a-direct-key');
   const options = ['--provider', 'bedrock,anthropic', '--aws-region', 'us-east-1'];
   await runInProcess(runHalo, ['init', whole, ...options, '--provider-key-file', key]);
@@ -126,7 +127,8 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     ['vertex', ['--gcp-project', 'acme'], VERTEX],
     ['azure', ['--azure-resource', 'acme'], AZURE],
   ] as const) {
-    const [whole, file] = [join(directory, type), join(directory, `only-${type}`, 'gateway.yaml')];
+    const whole = join(directory, type);
+    const file = join(directory, `only-${type}`, 'gateway.yaml');
     const missing = await runInProcess(runHalo, ['init', whole, '--provider', type]);
     t.match(missing, { exitCode: 2, err: `needs ${options[0]}` });
     const { out } = await runInProcess(runHalo, ['init', whole, '--provider', type, ...options]);

@@ -42,7 +42,8 @@ function registerClaims(backend: ContractBackend): void {
   t.test(`${name}: a live lease is exclusive and keeps its token`, async (t) => {
     const opened = await backend.open();
     t.teardown(() => opened.close());
-    const [one, other] = [opened.leases(), opened.leases()];
+    const one = opened.leases();
+    const other = opened.leases();
     const first = await claim(one, 'a');
     t.match(first, { lease: 'l', granted: true, holder: 'a', stepDownToken: null });
     t.ok(first.token >= 1 && first.remainingMs > LONG_MS - 5_000 && first.remainingMs <= LONG_MS);

@@ -13,8 +13,22 @@ export interface PartyFilter {
 
 /** The fields of an event's data that name what it concerns. */
 const TARGET_FIELDS = [
-  ...['target', 'principal', 'resource', 'user', 'device', 'gateway', 'session', 'request'],
-  ...['budget', 'subject', 'approval', 'group', 'lease', 'replica', 'name', 'mandate'],
+  'target',
+  'principal',
+  'resource',
+  'user',
+  'device',
+  'gateway',
+  'session',
+  'request',
+  'budget',
+  'subject',
+  'approval',
+  'group',
+  'lease',
+  'replica',
+  'name',
+  'mandate',
 ];
 
 interface Parties {
@@ -28,7 +42,8 @@ interface Parties {
  * invalid JSON never matches.
  */
 export function partyMatcher({ actor, target }: PartyFilter): (text: string) => boolean {
-  const [actors, targets] = [spellingsOf(actor), spellingsOf(target)];
+  const actors = spellingsOf(actor);
+  const targets = spellingsOf(target);
   // Records are canonical JSON, so most can be ruled out without parsing them.
   const quoted = [actors, targets].flatMap((names) =>
     names ? [names.map((name) => JSON.stringify(name))] : [],

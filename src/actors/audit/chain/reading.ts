@@ -52,7 +52,9 @@ async function read(
   const matches = partyMatcher({ actor, target });
   const records: ChainedRecord[] = [];
   let { from } = search;
-  for (let [scanned, bytes] = [0, 0]; scanned < SCAN_MAX && bytes < SCAN_BYTES_MAX; ) {
+  let scanned = 0;
+  let bytes = 0;
+  while (scanned < SCAN_MAX && bytes < SCAN_BYTES_MAX) {
     const limit = Math.min(SCAN_PAGE, SCAN_MAX - scanned);
     const page = await readIndexed(store, { ...search, filter, from, limit }, headSeq);
     for (const record of page.records) {

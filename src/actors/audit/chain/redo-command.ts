@@ -44,7 +44,8 @@ async function readEvents(path: string): Promise<readonly Fields[]> {
 
 /** Binary search: the log has every event up to the restore point and none after it. */
 async function firstLost(api: Api, events: readonly Fields[]): Promise<number> {
-  let [known, lost] = [0, events.length];
+  let known = 0;
+  let lost = events.length;
   while (known < lost) {
     const middle = Math.floor((known + lost) / 2);
     if (await isKnown(api, events[middle])) known = middle + 1;

@@ -127,7 +127,8 @@ function userRedo(word: 'deprovision' | 'reinstate', data: Data): TargetedRedo {
 }
 
 function withReason(collection: string, id: string, verb: string, data: Data): TargetedRedo {
-  const [path, body] = [pathOf(collection, id, verb), { reason: idOf(data, 'reason') }];
+  const path = pathOf(collection, id, verb);
+  const body = { reason: idOf(data, 'reason') };
   return { name: id, what: `${verb} ${id}`, call: { method: 'post', path, body } };
 }
 

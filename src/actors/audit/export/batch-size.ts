@@ -21,7 +21,8 @@ export class BatchSize {
 
   /** The records that fit in the next batch. The first is included even if it is too large. */
   fit<Record extends { readonly text: string }>(records: readonly Record[]): readonly Record[] {
-    let [bytes, count] = [0, 0];
+    let bytes = 0;
+    let count = 0;
     for (const { text } of records) {
       const size = Buffer.byteLength(text);
       if (count > 0 && bytes + size > this.bytesMax) break;

@@ -98,7 +98,8 @@ async function withCurrentSecrets(last: WebhookSinkSettings): Promise<WebhookSin
 }
 
 function messageOf(name: string, { records, epoch }: SinkBatch): Parameters<typeof postWebhook>[1] {
-  const [first, last] = [records[0], records.at(-1)];
+  const first = records[0];
+  const last = records.at(-1);
   return {
     eventId: `audit-${name}-${epoch}-${first?.seq ?? 0}-${last?.seq ?? 0}`,
     contentType: 'application/x-ndjson',

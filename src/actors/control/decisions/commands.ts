@@ -175,7 +175,8 @@ function readRequest(words: readonly string[], given: GivenOptions<string>): Pol
 function readExtras(
   given: GivenOptions<string>,
 ): Pick<Decide, 'approval' | 'mandate' | 'arguments'> {
-  const [approval, mandate] = [given.text('approval')?.trim(), given.text('mandate')?.trim()];
+  const approval = given.text('approval')?.trim();
+  const mandate = given.text('mandate')?.trim();
   const all = jsonObject(given, 'arguments');
   if (approval !== undefined && mandate !== undefined) {
     throw new UsageError('specify either --approval or --mandate');

@@ -59,7 +59,8 @@ export class KillListDraft {
     const killedAtMs = this.entries.get(name)?.atMs;
     this.entries.delete(name);
     this.slots.delete(name);
-    const [version, atMs] = [this.version + 1, this.unit.nowMs];
+    const version = this.version + 1;
+    const atMs = this.unit.nowMs;
     this.append({ type: 'lift', version, target, by, atMs, slot, killedAtMs });
   }
 

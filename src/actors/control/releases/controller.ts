@@ -50,7 +50,8 @@ export class Controller {
   async run(onTick: (durationMs: number) => void): Promise<void> {
     const { clock, log, settings } = this.environment;
     const { term } = this;
-    let [isFirst, isLogged] = [true, false];
+    let isFirst = true;
+    let isLogged = false;
     while (!term.signal.aborted && term.isTrusted()) {
       const startMs = clock.monotonicMs();
       const { digest } = settings;
@@ -61,7 +62,8 @@ export class Controller {
         log.warn({ code: failure.code, error: failure.message }, 'A controller tick failed.');
       }
       const wasFailing = failure !== undefined;
-      [isFirst, isLogged] = [false, wasFailing && !isFirst];
+      isLogged = wasFailing && !isFirst;
+      isFirst = false;
       // A new policy starts the next tick early, so that new releases apply immediately.
       const nextMs =
         startMs + (wasFailing ? Math.min(1_000, this.timing.tickMs) : this.timing.tickMs);

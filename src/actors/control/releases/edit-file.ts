@@ -58,7 +58,8 @@ function withCurrent(text: string, { release, to }: CurrentChange): string {
 
 function withoutExperiment(text: string, { release }: CurrentChange): string {
   const { document, entry, pair } = locate(text, release, 'experiment');
-  const [[start], [, end]] = [rangeOf(pair.key), rangeOf(pair.value)];
+  const [start] = rangeOf(pair.key);
+  const [, end] = rangeOf(pair.value);
   const lineStart = text.lastIndexOf('\n', start) + 1;
   if (!entry.flow && text.slice(lineStart, start).trim() === '') {
     const lineEnd = text.indexOf('\n', end - 1);

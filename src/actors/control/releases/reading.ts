@@ -76,7 +76,16 @@ async function viewsOf(
     const history = (bodies.get(documentName(historyKey(kind, spec.id))) ?? []) as HistoryEntry[];
     const pullRequest = bodies.get(documentName(proposalOf(trial))) as PullRequestView | undefined;
     return {
-      ...{ name, kind, release: spec.id, run, state, current, candidate, share, step, sinceMs },
+      name,
+      kind,
+      release: spec.id,
+      run,
+      state,
+      current,
+      candidate,
+      share,
+      step,
+      sinceMs,
       steps: kind === 'rollout' ? Math.max(step, spec.steps.length) : 1,
       ...(reason && { reason }),
       ...(verdict && { verdict }),

@@ -120,7 +120,8 @@ function estimateOf(
       ((one[arm].sums[index] ?? 0) - mean * one[arm].count) / count;
     return { count, mean, residual };
   };
-  const [current, candidate] = [armOf('current'), armOf('candidate')];
+  const current = armOf('current');
+  const candidate = armOf('candidate');
   const allowed = Math.max(tolerance * current.mean, floor);
   // A relative tolerance is itself estimated from the current arm.
   const weight = tolerance * current.mean > floor ? 1 + tolerance : 1;
@@ -135,7 +136,8 @@ function estimateOf(
   const ifEqual = ofCurrent * (1 + current.count / candidate.count) + least;
   const width = bound(variance, 3 * allowed, METRIC_ALPHA);
   const difference = candidate.mean - current.mean;
-  const [low, high] = [difference - width, difference + width];
+  const low = difference - width;
+  const high = difference + width;
   const status = low > allowed ? 'worse' : high < allowed ? 'acceptable' : 'undecided';
   const means = { current: current.mean, candidate: candidate.mean };
   return {

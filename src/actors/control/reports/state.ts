@@ -49,10 +49,8 @@ export class ReportsDraft {
   /** Returns false if the same or a higher sequence is already stored. */
   put(report: Report): boolean {
     const trial = this.trialOf(report);
-    const [current, candidate] = [
-      armOf(report.current, trial.metrics),
-      armOf(report.candidate, trial.metrics),
-    ];
+    const current = armOf(report.current, trial.metrics);
+    const candidate = armOf(report.candidate, trial.metrics);
     const [ownRow, totalsRow, countRow, sharedRow] = rowsOf(report);
     const row = { sequence: report.sequence, current, candidate };
     const rows = this.get<number>(countRow) ?? 0;

@@ -109,7 +109,8 @@ function newKey(draft: Draft, input: CreateKey): Omit<StoredKey, 'digest'> {
   const { state, changed, random } = draft;
   const { nowMs } = draft.unit;
   const { user, name, audiences, postureExempt, by } = input;
-  let [slot, own] = [0, 0];
+  let slot = 0;
+  let own = 0;
   for (let at = 1; at < state.nextSlot || changed.has(at) || slot === 0; at += 1) {
     const key = changed.get(at) ?? state.bySlot.get(at);
     if (key === undefined || !isListed(state, key, nowMs)) slot ||= at;
@@ -118,8 +119,16 @@ function newKey(draft: Draft, input: CreateKey): Omit<StoredKey, 'digest'> {
   if (own >= USER_KEYS_MAX || slot > KEYS_MAX)
     throw problemError(apiKeyProblems.api_key_limit_reached);
   return {
-    ...{ slot, id: `key_${uuidV7(random, nowMs)}`, user, name, audiences, postureExempt },
-    ...{ createdBy: by.id, creatorType: by.type, createdAtMs: nowMs, isRevoked: false },
+    slot,
+    id: `key_${uuidV7(random, nowMs)}`,
+    user,
+    name,
+    audiences,
+    postureExempt,
+    createdBy: by.id,
+    creatorType: by.type,
+    createdAtMs: nowMs,
+    isRevoked: false,
     expiresAtMs: nowMs + input.ttlSeconds * 1000,
     generation: userIn(state.directory, user).generation,
   };

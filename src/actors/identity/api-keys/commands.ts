@@ -50,10 +50,13 @@ const CREATE: CommandSpec = {
     { name: 'posture-exempt', help: 'Let gateways with requirePosture admit the key' },
   ],
   prepare: ({ words: [user = ''], given }) => {
-    const [name, ttl] = [given.text('name'), given.text('ttl')];
+    const name = given.text('name');
+    const ttl = given.text('ttl');
     if (name === undefined) throw new UsageError('specify --name NAME, what the key is for');
     const body = {
-      ...{ user, name, postureExempt: given.on('posture-exempt') },
+      user,
+      name,
+      postureExempt: given.on('posture-exempt'),
       ttlSeconds: ttl && Math.floor(parseDurationMs('--ttl', ttl, TTL_BOUNDS) / 1000),
       audiences: given.text('audience')?.split('\n'),
     };

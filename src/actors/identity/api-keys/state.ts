@@ -27,8 +27,19 @@ export interface StoredKey extends KnownKey {
 }
 
 const FIELDS = [
-  ...['slot', 'id', 'user', 'name', 'audiences', 'postureExempt', 'createdBy', 'creatorType'],
-  ...['createdAtMs', 'expiresAtMs', 'generation', 'digest', 'isRevoked'],
+  'slot',
+  'id',
+  'user',
+  'name',
+  'audiences',
+  'postureExempt',
+  'createdBy',
+  'creatorType',
+  'createdAtMs',
+  'expiresAtMs',
+  'generation',
+  'digest',
+  'isRevoked',
 ] as (keyof StoredKey)[];
 
 export class ApiKeysState {

@@ -47,8 +47,14 @@ export class BindingsDraft extends BindingIndex<
     const { scimId, externalId } = parts.find((part) => part.scimId !== '') ?? UNBOUND;
     for (const { ordinal } of others) this.put({ ...UNBOUND, ordinal, names: [] });
     this.put({
-      ...{ ordinal: first?.ordinal ?? this.nextOrdinal, names: mergedNames(parts, name) },
-      ...{ issuer, subject, isOpen, barred, scimId, externalId },
+      ordinal: first?.ordinal ?? this.nextOrdinal,
+      names: mergedNames(parts, name),
+      issuer,
+      subject,
+      isOpen,
+      barred,
+      scimId,
+      externalId,
       ...change,
     });
   }

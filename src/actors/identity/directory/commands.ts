@@ -24,7 +24,8 @@ const RELINK: CommandSpec = {
   ],
   prepare: ({ words: [user], given }) => {
     if (given.on('all') === (user !== undefined)) throw new UsageError('specify a user or --all');
-    const [issuer, subject] = [given.text('issuer'), given.text('subject')];
+    const issuer = given.text('issuer');
+    const subject = given.text('subject');
     if ((issuer === undefined) !== (subject === undefined)) {
       throw new UsageError('--issuer and --subject must be used together');
     }

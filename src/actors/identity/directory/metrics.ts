@@ -13,7 +13,9 @@ export function directoryFamilies(actors: readonly ActorSnapshot[]): MetricFamil
   if (found === undefined) return [];
   const { provisioned, massRemovalAtMs } = found.facts as unknown as DirectoryFacts;
   const gauge = (name: string, help: string, value: number): MetricFamily => ({
-    ...{ name, help, type: 'gauge' },
+    name,
+    help,
+    type: 'gauge',
     samples: [{ labels: {}, value }],
   });
   return [

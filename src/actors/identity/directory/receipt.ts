@@ -73,7 +73,11 @@ export async function receiptOf(
   ]);
   const created = lists.flat();
   const body = {
-    ...{ user, known, active, generation, groups },
+    user,
+    known,
+    active,
+    generation,
+    groups,
     otherNames: names.length > 1 ? names.slice(1) : undefined,
     identity:
       binding && isClosed(binding)
@@ -85,7 +89,10 @@ export async function receiptOf(
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }
         : undefined,
-    ...{ by: last?.by.id, reason: last?.reason, at: timeText(last?.atMs), ref: last?.ref },
+    by: last?.by.id,
+    reason: last?.reason,
+    at: timeText(last?.atMs),
+    ref: last?.ref,
   };
   return { status: 200, body, ...(last === undefined ? {} : { ref: last.ref }) };
 }

@@ -125,7 +125,8 @@ function relinkAllUsers(sources: UserSources): Route {
         // One key per page: a retry continues where the first attempt stopped.
         const idempotency = call.idempotency(`${page?.from ?? 0}:${principalOf(by)}`);
         const done = await ask(directory).relinkAll({
-          ...{ ...call.body, by },
+          ...call.body,
+          by,
           ...(page && { page }),
           ...(idempotency && { idempotency }),
         });

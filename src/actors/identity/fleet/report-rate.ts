@@ -27,7 +27,9 @@ export class ReportRate {
     const nowMs = this.clock.monotonicMs();
     const recent = this.recent(key, nowMs);
     if (nowMs - this.youngSinceMs >= WINDOW_MS) {
-      [this.old, this.young, this.youngSinceMs] = [this.young, new Map(), nowMs];
+      this.old = this.young;
+      this.young = new Map();
+      this.youngSinceMs = nowMs;
     }
     this.young.set(key, [...recent, nowMs]);
   }

@@ -76,12 +76,24 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   unit.evidence.record({ kind: 'access-request.made', by, data });
   const request: AccessRequest = {
     slot: draft.takeSlot(),
-    ...{ id, user, generation, kind, item, seconds },
+    id,
+    user,
+    generation,
+    kind,
+    item,
+    seconds,
     reason: unit.evidence.mask('reason', reason),
-    ...{ askedByType: by.type, askedBy: by.id, askedAtMs: nowMs },
-    ...{ decision: undefined, decidedBy: undefined, decisionReason: undefined },
-    ...{ decidedAtMs: undefined, endsAtMs: undefined },
-    ...{ endedBy: undefined, endReason: undefined, endedAtMs: undefined },
+    askedByType: by.type,
+    askedBy: by.id,
+    askedAtMs: nowMs,
+    decision: undefined,
+    decidedBy: undefined,
+    decisionReason: undefined,
+    decidedAtMs: undefined,
+    endsAtMs: undefined,
+    endedBy: undefined,
+    endReason: undefined,
+    endedAtMs: undefined,
   };
   draft.put(request);
   return { isNew: true, request: draft.view(request) };

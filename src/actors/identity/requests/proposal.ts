@@ -29,7 +29,8 @@ export function proposes(
 /** For a request that was just approved. */
 export function proposalOf(request: AccessRequest, atMs: number): Proposal<AccessChange> {
   const { id, user, kind, item, reason, decidedBy = '', decisionReason = '' } = request;
-  const [who, what] = [JSON.stringify(user), JSON.stringify(item)];
+  const who = JSON.stringify(user);
+  const what = JSON.stringify(item);
   return {
     key: proposalKeyOf(id),
     atMs,

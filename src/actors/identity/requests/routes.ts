@@ -90,7 +90,9 @@ const createRequest = defineRoute({
       );
     }
     const { isNew, request } = await ask(requests).create({
-      ...{ ...what, user, ...requester.as },
+      ...what,
+      user,
+      ...requester.as,
       ...(seconds === undefined ? {} : { seconds }),
     });
     if (isNew) return { status: 201, view: request };
@@ -131,7 +133,8 @@ const listRequests = defineRoute({
     const { items, staleMs } = isOthers
       ? { items: [] }
       : await ask(requests).page({
-          ...{ after, limit: limit + 1 },
+          after,
+          limit: limit + 1,
           ...staleOption(call.query),
           ...(user === undefined ? {} : { user }),
           ...(status === undefined ? {} : { status }),
@@ -213,7 +216,9 @@ const endRequest = defineRoute({
     const { as, user, onlyUser } = await resolveRequester(call, ask);
     const ofUser = onlyUser('approver');
     const ended = await ask(requests).end({
-      ...{ ...call.path, ...call.body, ...as },
+      ...call.path,
+      ...call.body,
+      ...as,
       ...(user === undefined ? {} : { asUser: user }),
       ...(ofUser === undefined ? {} : { ofUser }),
     });
@@ -259,8 +264,12 @@ function decisionResponse(
   throw new HttpProblem(otherwise, {
     detail: `The request is ${status}${whose}.`,
     decision: {
-      ...{ status, by, reason, at: timeText(atMs) },
-      ...{ endsAt: timeText(decision?.endsAtMs), endedAt: timeText(endedAtMs) },
+      status,
+      by,
+      reason,
+      at: timeText(atMs),
+      endsAt: timeText(decision?.endsAtMs),
+      endedAt: timeText(endedAtMs),
     },
   });
 }

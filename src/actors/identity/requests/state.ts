@@ -94,13 +94,22 @@ export function viewOf(
   const { endedBy, endReason } = request;
   const decided = { by: decidedBy, reason: decisionReason, atMs: decidedAtMs };
   return {
-    ...{ id, status, user, kind, item, reason, seconds, askedBy, askedAtMs },
+    id,
+    status,
+    user,
+    kind,
+    item,
+    reason,
+    seconds,
+    askedBy,
+    askedAtMs,
     ...(status === 'pending' ? { expiresAtMs: askedAtMs + UNDECIDED_MAX_MS } : {}),
     ...(decision === undefined
       ? {}
       : {
           decision: {
-            ...{ status: decision, ...decided },
+            status: decision,
+            ...decided,
             ...(endsAtMs === undefined ? {} : { endsAtMs }),
           },
         }),

@@ -82,7 +82,9 @@ export class Rankings {
       return { count: found.length, first: found.slice(0, TOP).map(({ subject }) => subject) };
     };
     const summary = {
-      ...{ used: total('used'), held: total('held'), subjects: subjects.length },
+      used: total('used'),
+      held: total('held'),
+      subjects: subjects.length,
       top: subjects.slice(0, TOP),
       exhausted: inState('exhausted'),
       nearlyExhausted: inState('nearly_exhausted'),

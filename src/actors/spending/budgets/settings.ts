@@ -103,7 +103,8 @@ function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof b
   if (one.period !== 'total') yaml.warnAt(at('retain'), NO_RETAIN);
   checkScope(yaml, index, written);
   const amountOf = (value: number | string, ...path: string[]): number => {
-    const [where, label] = [['budgets', index, ...path], path.join('.')];
+    const where = ['budgets', index, ...path];
+    const label = path.join('.');
     if (typeof value === 'number') {
       const warning = one.unit === 'microusd' ? unitWarning(value) : undefined;
       if (warning !== undefined) yaml.warnAt(where, `${label}: ${warning}`);

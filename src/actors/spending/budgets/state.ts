@@ -336,7 +336,8 @@ export class BudgetUsage {
   view(): SubjectView {
     const slots = this.activeSlots().map((slot) => {
       const [used, held] = this.count.slots[slot] ?? [0, 0];
-      const [fromMs, untilMs] = [this.slots.startsAtMs(slot), this.slots.endsAtMs(slot)];
+      const fromMs = this.slots.startsAtMs(slot);
+      const untilMs = this.slots.endsAtMs(slot);
       return { fromMs, untilMs, used, held };
     });
     const own = this.use.ownLimit(this.budget) ?? null;

@@ -134,7 +134,8 @@ class CallsActor implements ActorHandlers {
   /** A record from a clock that is ahead counts at the current time. */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
     return this.enqueue(() => {
-      const [nowMs, sinceMs] = [this.clock.wallMs(), this.keptSinceMs];
+      const nowMs = this.clock.wallMs();
+      const sinceMs = this.keptSinceMs;
       const all = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
       const records = all.filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs);
       this.addedSincePrune += records.length;

@@ -56,7 +56,8 @@ export class CallDocuments implements CallStore {
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const index = await this.loaded();
     const sums = totals.map((total) => {
-      const [sum, before] = [{ ...total }, index.total(total)];
+      const sum = { ...total };
+      const before = index.total(total);
       if (before !== undefined) addMeasures(sum, before);
       return sum;
     });

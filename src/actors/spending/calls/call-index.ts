@@ -97,7 +97,8 @@ export class CallIndex {
   }
 
   calls({ filter, sinceMs, before, limit }: CallQuery): StoredCall[] {
-    const [entries, matches] = [this.sorted(), matcherOf(filter)];
+    const entries = this.sorted();
+    const matches = matcherOf(filter);
     const found: StoredCall[] = [];
     for (let at = entries.length - 1; at >= 0 && found.length < limit; at -= 1) {
       const call = entries[at]?.call as StoredCall;

@@ -183,9 +183,14 @@ export class CallTables implements CallStore {
           AND (c."user", c.agent) IS NOT DISTINCT FROM (s."user", s.agent)
       ) AS sums ORDER BY last DESC`;
     return (await this.read(sessions, values)).map((row) => ({
-      ...{ session: text(row, 0), user: row[1] ?? undefined, agent: row[2] ?? undefined },
-      ...{ firstAtMs: integer(row, 3), lastAtMs: integer(row, 4) },
-      ...{ calls: integer(row, 5), failed: integer(row, 6), microusd: Number(row[7]) },
+      session: text(row, 0),
+      user: row[1] ?? undefined,
+      agent: row[2] ?? undefined,
+      firstAtMs: integer(row, 3),
+      lastAtMs: integer(row, 4),
+      calls: integer(row, 5),
+      failed: integer(row, 6),
+      microusd: Number(row[7]),
     }));
   }
 

@@ -45,7 +45,8 @@ function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
 
 /** Sends a number of days as is, because the dates depend on the server's time zone. */
 function rangeOf(given: GivenOptions<string>): Query {
-  const [since = '30d', to] = [given.text('since'), given.text('until')];
+  const since = given.text('since') ?? '30d';
+  const to = given.text('until');
   if (to !== undefined && !isDay(to)) {
     throw new UsageError('--until must be a date such as 2026-01-31');
   }
@@ -96,7 +97,9 @@ const CALLS: CommandSpec = {
     CSV,
   ],
   prepare: ({ words: [requestId], given }) => {
-    const [since, forText, limit] = [given.text('since'), given.text('for'), limitOf(given)];
+    const since = given.text('since');
+    const forText = given.text('for');
+    const limit = limitOf(given);
     if (forText !== undefined && !given.on('follow'))
       throw new UsageError('--for requires --follow');
     const forMs =

@@ -46,7 +46,9 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
     if (typeof value === 'string' && value !== '') return value;
     throw new UnusableCall(`the event has no ${key}`);
   };
-  const [tool, session, directory] = [field('tool_name'), field('session_id'), field('cwd')];
+  const tool = field('tool_name');
+  const session = field('session_id');
+  const directory = field('cwd');
   if (!isAbsolute(directory)) throw new UnusableCall('the event’s cwd is not an absolute path');
   const sent = event['tool_input'];
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');

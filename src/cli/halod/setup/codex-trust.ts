@@ -10,12 +10,14 @@ const KEY = /^(.+):pre_tool_use:(\d+):(\d+)$/s;
 
 /** Call this after removing groups from the list `before`. Returns the changed paths. */
 export function moveTrust(file: string, table: Table, before: unknown): string[][] {
-  const [trust, after = []] = [valueAt(table, TRUST), valueAt(table, HOOKS)];
+  const trust = valueAt(table, TRUST);
+  const after = valueAt(table, HOOKS) ?? [];
   if (!isTable(trust) || !Array.isArray(before) || !Array.isArray(after)) return [];
   const names = namesOf(file);
   const moves = Object.entries(trust).flatMap(([from, value]) => {
     const [, name = '', group, hook] = KEY.exec(from) ?? [];
-    const [old, at] = [Number(group), after.indexOf(before[Number(group)])];
+    const old = Number(group);
+    const at = after.indexOf(before[Number(group)]);
     if (!names.includes(name) || old >= before.length || at === old) return [];
     return [{ from, to: at < 0 ? undefined : `${name}:pre_tool_use:${at}:${hook}`, value }];
   });

@@ -21,7 +21,8 @@ export function isSame(one: unknown, other: unknown): boolean {
   }
   if (one instanceof Date && other instanceof Date) return one.getTime() === other.getTime();
   if (Object.is(one, other)) return true;
-  const [left, right] = [one === undefined ? {} : one, other === undefined ? {} : other];
+  const left = one === undefined ? {} : one;
+  const right = other === undefined ? {} : other;
   if (!isTable(left) || !isTable(right)) return false;
   return Object.keys({ ...left, ...right }).every((key) =>
     isSame(valueAt(left, [key]), valueAt(right, [key])),

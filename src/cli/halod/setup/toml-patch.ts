@@ -61,7 +61,9 @@ function replace(text: string, path: Path, value: unknown): string {
 
 function statements(text: string): Statement[] {
   const all: Statement[] = [];
-  let [start, depth, table]: [number, number, Path] = [0, 0, []];
+  let start: number = 0;
+  let depth: number = 0;
+  let table: Path = [];
   for (const { 0: token, index } of text.matchAll(TOKEN)) {
     if (token === '[' || token === '{') depth += 1;
     if (token === ']' || token === '}') depth -= 1;

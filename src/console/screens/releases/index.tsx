@@ -75,7 +75,8 @@ function action({ kind, name, run, step }: Trial, command: keyof typeof COMMANDS
 
 /** The interval of the increase as a bar, against zero and the dashed tolerance. */
 function Plot({ of: { metric, low, high, tolerance } }: { readonly of: Interval }): VNode {
-  const [from, to] = [Math.min(low, 0), Math.max(high, tolerance)];
+  const from = Math.min(low, 0);
+  const to = Math.max(high, tolerance);
   const x = (value: number): number => 8 + (224 * (value - from)) / (to - from);
   const label =
     `${metric}: increase from ${number(low)} to ${number(high)}, allowed ` + `${number(tolerance)}`;

@@ -25,7 +25,9 @@ interface Series {
 function seriesOf({ items }: SpendReport, by: Dimension): Series[] {
   const all = new Map<string | null | undefined, Series>();
   for (const item of items) {
-    const [key, name, isOther] = [item.other ? null : item[by], nameOf(item, by), !!item.other];
+    const key = item.other ? null : item[by];
+    const name = nameOf(item, by);
+    const isOther = !!item.other;
     const series = all.get(key) ?? { name, isOther, days: new Map(), total: 0 };
     all.set(key, series);
     series.days.set(item.day, item.microusd);
@@ -50,7 +52,8 @@ function roundUp(value: number): number {
 
 function Stacks({ report, by }: { readonly report: SpendReport; readonly by: Dimension }): VNode {
   const [hovered, setHovered] = useState<string>();
-  const [series, days] = [seriesOf(report, by), daysOf(report)];
+  const series = seriesOf(report, by);
+  const days = daysOf(report);
   const sumOn = (day: string) => series.reduce((sum, one) => sum + (one.days.get(day) ?? 0), 0);
   const top = roundUp(Math.max(...days.map(sumOn)));
   const colorOf = ({ isOther }: Series, at: number) => `series-${isOther ? 'other' : at}`;

@@ -112,9 +112,14 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
   const { items, from, to } = await get<SpendReport>(withQuery('/spend', { ...filter, by }));
   const counts = ['calls', 'input_tokens', 'cached_tokens', 'output_tokens'];
   const rows = items.map((item) => [
-    ...[from, to, item[by] ?? ''],
+    from,
+    to,
+    item[by] ?? '',
     ...[item.microusd, item.estimatedMicrousd, item.fallbackMicrousd].map((one) => one / 1e6),
-    ...[item.calls, item.inputTokens, item.cachedTokens, item.outputTokens],
+    item.calls,
+    item.inputTokens,
+    item.cachedTokens,
+    item.outputTokens,
   ]);
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }

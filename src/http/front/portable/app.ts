@@ -136,7 +136,8 @@ class PortableApp implements TemplatedApp {
   private serve(message: IncomingMessage, response: ServerResponse, upgrade?: Upgrade): void {
     const req = new PortableRequest(message);
     const res = new PortableResponse(message, response, upgrade);
-    const [path, method] = [req.getUrl(), req.getMethod()];
+    const path = req.getUrl();
+    const method = req.getMethod();
     const isMatch = (route: Route): boolean =>
       (route.method === '' || route.method === method) && matches(route.pattern, path);
     const route = this.routes.find(isMatch);

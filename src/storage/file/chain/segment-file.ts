@@ -53,7 +53,8 @@ export class SegmentFile {
     const { from, to, count } = this.step(lines);
     const bytes = await this.reader.read(this.path, from, to);
     return lines.slice(0, count).map((line) => {
-      const [start, end] = [index.offset(line) - from, index.offset(line + 1) - from];
+      const start = index.offset(line) - from;
+      const end = index.offset(line + 1) - from;
       return recordOf(this.firstSeq + line, bytes.toString('utf8', start, end - 1));
     });
   }

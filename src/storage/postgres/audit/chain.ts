@@ -297,7 +297,8 @@ function leaveOutbox(queued: readonly QueuedEvent[], newest: ReadonlyMap<string,
 /** Throws `damaged` if the head's record is missing or different, so nothing is appended to it. */
 function tailOf(row: Row | undefined): ChainTail {
   const head = headOf(row);
-  const [record, chainId] = [text(row ?? [], 2), text(row ?? [], 3)];
+  const record = text(row ?? [], 2);
+  const chainId = text(row ?? [], 3);
   if (head.seq >= 0 && (record === '' || chainId === '')) {
     const message =
       'The newest audit record does not match the head of the audit log: restore halo_audit.';

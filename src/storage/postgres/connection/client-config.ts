@@ -267,7 +267,8 @@ function tlsOptions(target: Target): NonNullable<pg.ClientConfig['ssl']> {
   }
   if (mode === 'disable' || host.startsWith('/')) return false;
   const root = parameters.get('sslrootcert');
-  const [cert, key] = [parameters.get('sslcert'), parameters.get('sslkey')];
+  const cert = parameters.get('sslcert');
+  const key = parameters.get('sslkey');
   if (mode === 'verify-ca' && root === undefined) throw invalid('requires sslrootcert');
   return {
     ...(root === undefined ? {} : { ca: root === 'system' ? requireSystemRoots() : rootsIn(root) }),

@@ -22,7 +22,8 @@ export interface ServerRun {
 
 /** Enough for milliseconds until the year 2109, leaving room for two million timelines. */
 const START_BITS = 42n;
-const [SYSTEM, AGE] = [0, 1];
+const SYSTEM = 0;
+const AGE = 1;
 
 /** A later timeline always has a greater `age`. */
 export function serverRun(system: bigint, timeline: number, startMs: number): ServerRun {

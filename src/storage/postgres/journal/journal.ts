@@ -79,9 +79,16 @@ function catchUp(storeColumns: string): string {
     ) r ON true`;
 }
 
-const [TIME, EPOCH, WRITE_FORMAT, RECOVERY, START, NUMBER, ID, BATCH, KEY, BODY] = [
-  0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
-] as const;
+const TIME = 0;
+const EPOCH = 1;
+const WRITE_FORMAT = 2;
+const RECOVERY = 3;
+const START = 4;
+const NUMBER = 5;
+const ID = 6;
+const BATCH = 7;
+const KEY = 8;
+const BODY = 9;
 
 export interface CatchUpQuery {
   readonly position: Position;

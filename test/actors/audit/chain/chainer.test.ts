@@ -321,10 +321,8 @@ t.test('databases that share a key and a checkpoint file track separate chains',
 t.test('each running replica records a restore, and the chain continues', async (t) => {
   const database = await cluster.database();
   const pem = newSigningKeyPem();
-  const [one, two] = [
-    await replica(t, database.url, pem, { id: 'one' }),
-    await replica(t, database.url, pem, { id: 'two' }),
-  ];
+  const one = await replica(t, database.url, pem, { id: 'one' });
+  const two = await replica(t, database.url, pem, { id: 'two' });
   const restore = await copyTables(database);
   await recordMany([one, two], 20);
   await until('all are chained', async () => (await one.store.evidence.pending()) === 0);
@@ -353,7 +351,8 @@ t.test('each running replica records a restore, and the chain continues', async 
 
 t.test('after a rotation a replica without the new key neither opens nor enqueues', async (t) => {
   const database = await cluster.database();
-  const [old, next] = [newSigningKeyPem(), newSigningKeyPem()];
+  const old = newSigningKeyPem();
+  const next = newSigningKeyPem();
   const both = await replica(t, database.url, old + next, { id: 'both' });
   const only = await replica(t, database.url, old, { id: 'only' });
   t.ok(only.allowed());

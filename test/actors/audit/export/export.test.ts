@@ -57,7 +57,8 @@ t.test('batches adapt to a receiver’s size limit, and recover after an outage'
   const world = new ExportWorld(SEED);
   const receiver = new Receiver();
   const sink = receiver.sink('siem', 100);
-  let [recordsMax, rejected] = [7, 0];
+  let recordsMax = 7;
+  let rejected = 0;
   const deliver: typeof sink.deliver = async (batch, signal) => {
     if (batch.records.length <= recordsMax) return sink.deliver(batch, signal);
     rejected += 1;
@@ -69,7 +70,8 @@ t.test('batches adapt to a receiver’s size limit, and recover after an outage'
   t.strictSame(receiver.seqs, upTo(600));
   t.ok(rejected <= 8, `${rejected} rejections for ${receiver.batches.length} batches`);
   await one.stop();
-  [recordsMax, rejected] = [0, 0];
+  recordsMax = 0;
+  rejected = 0;
   await world.chain(400);
   const two = world.replica('two', [{ ...sink, deliver }]);
   await world.until('the outage has lasted', () => rejected >= 6);
@@ -160,7 +162,8 @@ t.test('forwarding resumes from the cursor after a restart', async (t) => {
 
 t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) => {
   const world = new ExportWorld(SEED);
-  const [hanging, healthy] = [new Receiver(), new Receiver()];
+  const hanging = new Receiver();
+  const healthy = new Receiver();
   hanging.behave = never;
   await world.chain(5);
   const one = world.replica('one', [hanging.sink('deaf'), healthy.sink('well')]);

@@ -132,7 +132,8 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
 });
 
 t.test('a failing sink delays no other, and catches up when it recovers', async (t) => {
-  const [bad, good] = [await WebhookReceiver.start(), await WebhookReceiver.start()];
+  const bad = await WebhookReceiver.start();
+  const good = await WebhookReceiver.start();
   t.teardown(() => Promise.all([bad.close(), good.close()]));
   bad.responseMode = 500;
   const site = await open(t, [

@@ -292,7 +292,8 @@ t.test('private addresses are rejected unless allowed', async (t) => {
 });
 
 t.test('a host is resolved once, so DNS rebinding has no effect', async (t) => {
-  const [good, bad] = [await receiver(t), await receiver(t)];
+  const good = await receiver(t);
+  const bad = await receiver(t);
   let callCount = 0;
   const rebinding: ResolveHost = async () => {
     callCount += 1;

@@ -6,10 +6,14 @@ import { STARTER, writeFiles } from '../../../fixtures/hooks/starter.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
-const [AT, URL] = ['2026-01-31T12:00:00.000Z', 'https://halo.example'];
+const AT = '2026-01-31T12:00:00.000Z';
+const URL = 'https://halo.example';
 const APPROVAL = {
-  ...{ principal: { id: 'codex' }, caller: { user: 'ann@example.com' }, hook: {} },
-  ...{ arguments: { command: 'terraform apply' }, expiresAt: '2026-01-31T13:00:00.000Z' },
+  principal: { id: 'codex' },
+  caller: { user: 'ann@example.com' },
+  hook: {},
+  arguments: { command: 'terraform apply' },
+  expiresAt: '2026-01-31T13:00:00.000Z',
 };
 
 function message(events: readonly [string, object, string?][]): any {

@@ -65,7 +65,8 @@ t.test('settings are shared at the moment when their policy becomes active', asy
     last: undefined,
     retain: ({ digest }) => shared.push(digest),
   });
-  const [clock, random] = [manualClock(), seededRandom(1)];
+  const clock = manualClock();
+  const random = seededRandom(1);
   const store = new ModelStore(new ModelDatabase(clock, random), {});
   const common = { store, clock, random, log: silentLog, evidence: testRecorder };
   const actor = decisionsActor({ ...common, chaining: { replica: { id: 'r' } }, policySource });

@@ -266,12 +266,25 @@ action use appliesTo { principal: [User], resource: [Tool], context: { ${values}
   const secret = 'hunter2';
   const user = { type: 'User', id: secret };
   const odd: JsonObject[string][] = [
-    ...[secret, 7072065, [secret], [7072065], { text: secret }, { [`x`]: secret, text: 'x' }],
-    ...[{ long: secret, text: 'x' }, user, { __entity: user }, { type: 'Letter', id: secret }],
+    secret,
+    7072065,
+    [secret],
+    [7072065],
+    { text: secret },
+    { [`x`]: secret, text: 'x' },
+    { long: secret, text: 'x' },
+    user,
+    { __entity: user },
+    { type: 'Letter', id: secret },
     ...['ip', 'datetime', 'decimal', 'duration', 'none'].map((fn) => ({
       __extn: { fn, arg: secret },
     })),
-    ...[null, 1.5, { __expr: secret }, { __entity: secret }, { __extn: secret }, [[secret], 1]],
+    null,
+    1.5,
+    { __expr: secret },
+    { __entity: secret },
+    { __extn: secret },
+    [[secret], 1],
   ];
   const names = ['text', 'long', 'flag', 'at', 'ip', 'sum', 'user', 'list', 'more', 'letter', 'no'];
   const reasons = new Set<string>();

@@ -53,7 +53,8 @@ onEachBackend('large arguments are audited by size and HMAC', WANTED, async (one
     const { ref } = await deploy(one, { arguments: { region } });
     return { ...(await decisionOf(one.store, ref))!, ref };
   };
-  const [fitting, large] = ['word '.repeat(26_000), 'word '.repeat(200_000)];
+  const fitting = 'word '.repeat(26_000);
+  const large = 'word '.repeat(200_000);
   t.ok((await recorded(fitting)).arguments?.['region'] === fitting);
   const { ref, context, arguments: digest } = await recorded(large);
   t.match(digest, { omitted: true, bytes: large.length + 13, hmac: /^\w+\.[\w-]+$/ });

@@ -158,7 +158,8 @@ t.test('a retried call creates nothing twice and returns a new token', async (t)
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const create = (replica: GatewayReplica, body?: string) =>
     replica.gateways.create({ ...EDGE, ...key('POST /gateways k', body) });
-  const [first, again] = [await create(a), await create(b)];
+  const first = await create(a);
+  const again = await create(b);
   t.equal(again.id, first.id);
   t.equal(await a.authenticate(again.token), first.id);
   t.equal(await a.authenticate(first.token), 'token_unknown', 'the lost token is invalid');
@@ -167,7 +168,8 @@ t.test('a retried call creates nothing twice and returns a new token', async (t)
   const { id } = first;
   const rotate = (replica: GatewayReplica, call = 'POST /rotate k') =>
     replica.gateways.rotate({ id, overlapSeconds: 60, by: adminParty('root'), ...key(call) });
-  const [lost, got] = [await rotate(a), await rotate(b)];
+  const lost = await rotate(a);
+  const got = await rotate(b);
   t.equal(await a.authenticate(lost.token), 'token_unknown');
   t.equal(await a.authenticate(got.token), id);
   t.equal(await a.authenticate(again.token), id, 'the old token keeps its overlap');

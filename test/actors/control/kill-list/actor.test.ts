@@ -257,7 +257,9 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
   const older = async (isKill: boolean, id: string): Promise<void> => {
     const { version, entries } = await a.list();
     if (!isKill && !entries.some((entry) => entry.id === id)) return;
-    const [kind, by, atMs] = ['agent', 'root', clock.wallMs()];
+    const kind = 'agent';
+    const by = 'root';
+    const atMs = clock.wallMs();
     const next = { version: version + 1, slot: undefined };
     const record: KillListRecord = isKill
       ? { type: 'kill', ...next, entry: { kind, id, reason: 'r', by, atMs } }

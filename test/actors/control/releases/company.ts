@@ -214,7 +214,8 @@ export const SITUATIONS = {
   /** The outage begins before most users have had a candidate call. */
   outageIsRolledBack(setting: Setting) {
     const company = new Company(setting);
-    const [from, calls] = [company.below(5 / setting.share), 200 / setting.share];
+    const from = company.below(5 / setting.share);
+    const calls = 200 / setting.share;
     const run = new Run(company, (_a, _b, call) =>
       call >= from && call < from + calls ? 1 : 0.02,
     );

@@ -34,8 +34,11 @@ const ISSUER = 'https://halo.example.com';
 const GITHUB = 'https://token.actions.githubusercontent.com';
 const BY = { type: 'admin', id: 'root' };
 const HOUR_MS = 3_600_000;
-const [cluster, second, stranger] = [new Issuer(), new Issuer(), new Issuer()];
-const [ci, spire] = [new Issuer('RS256'), new Issuer()];
+const cluster = new Issuer();
+const second = new Issuer();
+const stranger = new Issuer();
+const ci = new Issuer('RS256');
+const spire = new Issuer();
 const filesDir = mkdtempSync(join(tmpdir(), 'halo-agents-'));
 root.teardown(() => rmSync(filesDir, { recursive: true }));
 const bundle = JSON.stringify({ keys: [{ ...spire.jwk, use: 'jwt-svid' }], spiffe_sequence: 1 });
@@ -198,7 +201,8 @@ onEachBackend('each issuer’s token format matches its entry', wanted, async (o
 
 onEachBackend('a holder key renews a token until it is revoked', wanted, async (one, two, t) => {
   const { issue, outcome } = front(two);
-  const [key, token] = [new Issuer(), await cluster.token('coder')];
+  const key = new Issuer();
+  const token = await cluster.token('coder');
   const form = async (by = key, claims = {}) =>
     exchangeForm(token, await by.holder(token, ISSUER, claims));
   const first = await form();
@@ -258,7 +262,8 @@ onEachBackend('random chains never gain privileges', wanted, async (one, _two, t
       codes.add(error.code);
     });
     if (child === undefined) continue;
-    const [before, after] = [claimsOf(parent), claimsOf(child)];
+    const before = claimsOf(parent);
+    const after = claimsOf(child);
     const isWithin =
       after.scope.split(' ').every((one: string) => before.scope.split(' ').includes(one)) &&
       after.aud.every((one: string) => before.aud.includes(one)) &&
@@ -299,7 +304,8 @@ onEachBackend(
       const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
       for (const { by, subject, actor, recipient, ...requested } of steps) {
         const pick = (at: unknown) => held[by][Number(at) % held[by].length];
-        const [parent, own] = [pick(subject), await cluster.token(by)];
+        const parent = pick(subject);
+        const own = await cluster.token(by);
         const form = parent
           ? delegationForm(parent, actor === 'own' ? own : pick(actor), requested)
           : exchangeForm(own, requested);

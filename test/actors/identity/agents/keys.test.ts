@@ -19,7 +19,9 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 
 keepAlive(t);
-const [old, next, stranger] = [new Issuer(), new Issuer(), new Issuer()];
+const old = new Issuer();
+const next = new Issuer();
+const stranger = new Issuer();
 
 function publishing(...issuers: Issuer[]): UpstreamBehavior {
   const body = JSON.stringify({ keys: issuers.map(({ jwk }) => jwk) });
@@ -60,7 +62,8 @@ function verifierOf(sources: Record<string, object>) {
 }
 
 t.test('a cluster’s tokens do not throttle the key rotation of another', async (t) => {
-  const [east, west] = [await served(t), await served(t)];
+  const east = await served(t);
+  const west = await served(t);
   west.server.behavior = publishing(stranger);
   const verify = verifierOf({ east: east.source, west: west.source });
   for (const _ of [1, 2]) t.match(await verify(stranger.token('a')), { workload: 'west' });

@@ -136,7 +136,8 @@ t.test('forward auth and introspection accept only a valid, matching token', asy
 });
 
 t.test('only the owner obtains a personal token', async (t) => {
-  const [ann, bob] = [await server.enroll('ann'), await server.enroll('bob')];
+  const ann = await server.enroll('ann');
+  const bob = await server.enroll('bob');
   t.match(await personal(bob.credential), { status: 403, json: { code: 'principal_not_own' } });
   t.equal((await personal(bob.credential, 'reviewer')).status, 403, 'it has no personal entry');
   const { status, json } = await personal(ann.credential);

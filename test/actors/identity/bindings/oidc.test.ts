@@ -50,10 +50,22 @@ async function storeOldSessions(
   const position = await store.replay([SESSIONS_STREAM], () => undefined);
   await store.commit({ streams: [SESSIONS_STREAM], position }, ({ storeTimeMs }) => {
     const stored = sessions.map(({ subject, user }, slot) => ({
-      ...{ slot, id: `ses_${slot}`, user, generation: 0, signedOut: 0, groups: [] },
-      ...{ digest: `d${slot}`, neighbourDigest: undefined, endedAtMs: undefined },
-      ...{ signedInAtMs: storeTimeMs - 100 + slot, idleMs: 1, expiresAtMs: storeTimeMs },
-      ...{ issuer: ISSUER, subject, providerSession: '', issuedAtMs: 1 },
+      slot,
+      id: `ses_${slot}`,
+      user,
+      generation: 0,
+      signedOut: 0,
+      groups: [],
+      digest: `d${slot}`,
+      neighbourDigest: undefined,
+      endedAtMs: undefined,
+      signedInAtMs: storeTimeMs - 100 + slot,
+      idleMs: 1,
+      expiresAtMs: storeTimeMs,
+      issuer: ISSUER,
+      subject,
+      providerSession: '',
+      issuedAtMs: 1,
     }));
     return { appends: stored.map((session) => sessionRecord(session, 1)) };
   });

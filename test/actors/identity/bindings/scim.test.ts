@@ -52,11 +52,9 @@ onEachBackend('a new user cannot take over a departed user’s name', WANTED, as
 });
 
 onEachBackend('an unproven identity inherits no groups', WANTED, async (one, two, t) => {
-  const [ann, bob, eve] = [
-    await provision(one, 'ann'),
-    await provision(one, 'bob', 'b'),
-    await provision(one, 'eve', 'e'),
-  ];
+  const ann = await provision(one, 'ann');
+  const bob = await provision(one, 'bob', 'b');
+  const eve = await provision(one, 'eve', 'e');
   await addGroup(one, { displayName: 'ops' }, ann.id, bob.id, eve.id);
   await patch(one, ann.id, { active: false });
   t.same((await provision(two, 'ann')).groups, []);
@@ -114,8 +112,15 @@ onEachBackend('revocations follow a re-creation', WANTED, async (one, two, t) =>
 onEachBackend('SCIM records of an earlier release seed bindings', WANTED, async (one, two, t) => {
   const position = await one.store.replay([SCIM_STREAM], () => undefined);
   const data = {
-    ...{ ordinal: 0, id: 'old', name: 'ann', writtenName: 'ann', externalId: 'first' },
-    ...{ createdAtMs: 1, changedAtMs: 1, attributes: '{}', removedAtMs: null },
+    ordinal: 0,
+    id: 'old',
+    name: 'ann',
+    writtenName: 'ann',
+    externalId: 'first',
+    createdAtMs: 1,
+    changedAtMs: 1,
+    attributes: '{}',
+    removedAtMs: null,
   };
   await one.store.commit({ streams: [SCIM_STREAM], position }, () => ({
     appends: [scimRecord({ type: 'person', data }, 1)],

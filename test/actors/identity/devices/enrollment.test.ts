@@ -140,12 +140,10 @@ t.test('invalid secrets are rejected from the view, without a lock or commit', a
   const [a, b] = replicas as [(typeof replicas)[0], (typeof replicas)[0]];
   const mint = async (user: string, ttlSeconds = 600) =>
     digestOf((await b.devices.mintToken({ user, ttlSeconds, by: adminParty('root') })).token);
-  const [expired, voided, good, keyed] = [
-    await mint('ann', 1),
-    await mint('bob'),
-    await mint('carl'),
-    await mint('carl'),
-  ];
+  const expired = await mint('ann', 1);
+  const voided = await mint('bob');
+  const good = await mint('carl');
+  const keyed = await mint('carl');
   await b.devices.voidTokens({ user: 'bob', by: adminParty('root') });
   clock.advance(1_000);
   const { id, credential } = await enrol(b);

@@ -24,7 +24,8 @@ t.test('a replayed mint returns a new secret, and only one of them works', async
     by: adminParty('root'),
     idempotency: key('mint 1'),
   };
-  const [first, second] = [await a.devices.mintToken(input), await b.devices.mintToken(input)];
+  const first = await a.devices.mintToken(input);
+  const second = await b.devices.mintToken(input);
   t.equal(second.expiresAtMs, first.expiresAtMs);
   t.not(second.token, first.token);
   const enrollWith = (token: string): Promise<string> =>

@@ -31,11 +31,9 @@ onEachBackend(
   WANTED,
   async (one, _two, t) => {
     const send = await openPage(t, one, ACTORS);
-    const [bob, again, ann] = [
-      await signIn(one, 'bob'),
-      await signIn(one, 'bob'),
-      await signIn(one, 'ann', 'ops'),
-    ];
+    const bob = await signIn(one, 'bob');
+    const again = await signIn(one, 'bob');
+    const ann = await signIn(one, 'ann', 'ops');
     const idsFor = async (secret: string, query = ''): Promise<unknown[]> => {
       const { json } = await send(secret, 'GET', `/api/v1/sessions${query}`);
       return json.items.map((item: any) => [item.id, item.current]);

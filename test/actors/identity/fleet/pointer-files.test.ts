@@ -34,7 +34,8 @@ function download({ allowPrivate = true, hosts = new HostLookup() } = {}) {
 
 t.test('keygen and sign-pointer produce a pointer that verifies', async (t) => {
   const directory = t.testdir();
-  const [keyFile, file] = [join(directory, 'release.pem'), join(directory, 'stable.jws')];
+  const keyFile = join(directory, 'release.pem');
+  const file = join(directory, 'stable.jws');
   const key = (await halo('keygen', keyFile)).out.trim();
   t.equal(statSync(keyFile).mode & 0o777, 0o600);
   t.match(await halo('keygen', keyFile), { out: `${key}\n`, err: /already exists/ });

@@ -50,7 +50,8 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   };
   const problems = async (): Promise<string[]> =>
     (await get(before, '/overview')).problems.map(({ code }: { code: string }) => code);
-  const [{ id, credential }, silent] = [await before.enroll(), await before.enroll('bob')];
+  const { id, credential } = await before.enroll();
+  const silent = await before.enroll('bob');
   const data = { releaseDigest: 'release-5', halodVersion: '0.9.1' };
   const body = { kind: 'device', at: new Date().toISOString(), data };
   await before.call('POST', '/api/v1/fleet/reports', { token: credential, body });
@@ -79,8 +80,13 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
 
   const database = await databases.database();
   const imported = await runInProcess(runHaloServer, [
-    ...['import', '--from-data-dir', dataDir, '--signing-key-file', installation.keyFile],
-    ...['--database-url-file', urlFileOf(database.ownerUrl)],
+    'import',
+    '--from-data-dir',
+    dataDir,
+    '--signing-key-file',
+    installation.keyFile,
+    '--database-url-file',
+    urlFileOf(database.ownerUrl),
   ]);
   t.equal(imported.exitCode, 0, imported.err);
   const bad = await badPointers();
@@ -91,7 +97,8 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
     t.teardown(() => server.stop('SIGKILL'));
     return server;
   };
-  const [one, two] = [await start(), await start()];
+  const one = await start();
+  const two = await start();
   const stepDown = async (): Promise<boolean> =>
     (await one.admin('POST', '/api/v1/leases/controller/step-down')).status === 200;
   await pointerIs(two, 'sequence_lower');

@@ -29,7 +29,8 @@ const DAY_MS = DAY_SECONDS * 1000;
 
 /** Makes the replica the leader. Its `fetch` returns the error code, or else the sequence. */
 async function lead(replica: BackendReplica, policy = WANTED.policy) {
-  const [clock, stop] = [fastClock(1), new AbortController()];
+  const clock = fastClock(1);
+  const stop = new AbortController();
   const fence = await replica.lead('controller');
   const { ask } = replica;
   const poller = new PointerPoller(
@@ -97,7 +98,8 @@ onEachBackend('bad pointers are rejected, also after a failover', WANTED, async 
 });
 
 onEachBackend('a pointer outlasts an outage until it expires', WANTED, async (one, two, t) => {
-  const [latest, older] = [await deviceWith(one, 'release-5'), await deviceWith(one, 'release-4')];
+  const latest = await deviceWith(one, 'release-5');
+  const older = await deviceWith(one, 'release-4');
   const both = async () => [await latest(two), await older(two)];
   const { fetch } = await lead(one);
   t.equal(await fetch(outage), 'unreachable');

@@ -99,7 +99,9 @@ onEachBackend(
   async (one, two, t) => {
     const annPosture = () => two.ask(fleet).userPosture('ann');
     t.match(await annPosture(), { posture: 'unknown', reasons: [{ code: 'no_devices' }] });
-    const [good, silent, bad] = [await enroll(one), await enroll(one), await enroll(one)];
+    const good = await enroll(one);
+    const silent = await enroll(one);
+    const bad = await enroll(one);
     await report(one, good, GOOD);
     await report(one, bad, BAD);
     t.match(await annPosture(), { posture: 'noncompliant', device: bad.id });
@@ -128,12 +130,10 @@ onEachBackend(
   'a release is current only under a valid pointer',
   { ...WANTED, policy: withRelease(KEY) },
   async (one, two, t) => {
-    const [current, previous, old, none] = [
-      await enroll(one),
-      await enroll(one),
-      await enroll(one),
-      await enroll(one),
-    ];
+    const current = await enroll(one);
+    const previous = await enroll(one);
+    const old = await enroll(one);
+    const none = await enroll(one);
     const { receivedAtMs } = await report(one, current, { releaseDigest: 'new' });
     await report(one, previous, { releaseDigest: 'previous' });
     await report(one, old, { releaseDigest: 'old' });
@@ -141,8 +141,13 @@ onEachBackend(
     t.equal(await postureAt(two, current), 'unknown release_unknown');
     const untilMs = receivedAtMs + 60 * MINUTE_MS;
     const pointer: StoredPointer = {
-      ...{ key: KEY, channel: 'stable', sequence: 1, version: '2.0', digest: 'new' },
-      ...{ acceptedAtMs: receivedAtMs, expiresAtMs: untilMs + 60 * MINUTE_MS },
+      key: KEY,
+      channel: 'stable',
+      sequence: 1,
+      version: '2.0',
+      digest: 'new',
+      acceptedAtMs: receivedAtMs,
+      expiresAtMs: untilMs + 60 * MINUTE_MS,
       previous: [{ digest: 'previous', untilMs }],
     };
     const position = await one.store.replay([FLEET_STREAM], () => undefined);
@@ -171,17 +176,17 @@ onEachBackend(
   'devices are counted and filtered, and replicas share the report kind limit',
   WANTED,
   async (one, two, t) => {
-    const [good, bad, silent, gone] = [
-      await enroll(one),
-      await enroll(one, 'bob', 'macOS'),
-      await enroll(one),
-      await enroll(one),
-    ];
+    const good = await enroll(one);
+    const bad = await enroll(one, 'bob', 'macOS');
+    const silent = await enroll(one);
+    const gone = await enroll(one);
     await report(one, good, { ...GOOD, halodVersion: '1.2.0' });
     await report(one, bad, BAD);
     await one.ask(devices).revoke({ id: gone.id, reason: 'lost', by });
     t.match(await two.ask(fleet).summary(), {
-      ...{ configured: true, devices: 3, silent: 1 },
+      configured: true,
+      devices: 3,
+      silent: 1,
       posture: { compliant: 1, noncompliant: 1, unknown: 1 },
       platforms: [
         { name: 'linux', devices: 2 },

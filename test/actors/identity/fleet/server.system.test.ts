@@ -148,7 +148,8 @@ t.test('gateways and agents report under their own names', async (t) => {
 });
 
 t.test('owners and devices see only their own posture', async (t) => {
-  const [own, other] = [await server.enroll('eve'), await server.enroll('bob')];
+  const own = await server.enroll('eve');
+  const other = await server.enroll('bob');
   await sendReport(server, own.credential, BAD);
   const eve = await signIn('eve');
   for (const caller of [eve, { token: own.credential }]) {
@@ -188,7 +189,8 @@ t.test(
       const { text } = await get(`/evidence/by-ref/${json.ref}`);
       return `${json.decision} ${text.match(/"posture":"(\w+)"/)?.[1]}`;
     };
-    const [good, bad] = [await server.enroll('dan'), await server.enroll('dan')];
+    const good = await server.enroll('dan');
+    const bad = await server.enroll('dan');
     await sendReport(server, good.credential, GOOD);
     await sendReport(server, bad.credential, BAD);
     compliantId = good.id;

@@ -75,10 +75,14 @@ async function grant({ ask }: BackendReplica, user: string): Promise<string> {
 onEachBackend('policies see a grant while it is active', WANTED, async (one, two, t) => {
   const { ask } = one;
   const { token } = await ask(devices).mintToken({
-    ...{ user: 'ann', ttlSeconds: 60, by: adminParty('boss') },
+    user: 'ann',
+    ttlSeconds: 60,
+    by: adminParty('boss'),
   });
   const enrolled = await ask(devices).enroll({
-    ...{ tokenDigest: digestOf(token), name: 'laptop', platform: 'linux' },
+    tokenDigest: digestOf(token),
+    name: 'laptop',
+    platform: 'linux',
   });
   const annsPrincipals = [
     ['User', 'Ann'],

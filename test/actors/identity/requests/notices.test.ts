@@ -43,7 +43,10 @@ t.test('a new webhook receives the last 30 days, and older events are dropped', 
   const stop = new AbortController();
   const webhook = `{url: "${receiver.url}", secretFile: "${secretFile}", allowPrivate: true}`;
   const delivery = notificationOutbox({
-    ...{ store, clock: systemClock, random: systemRandom, log: silentLog },
+    store,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLog,
     settings: settingsOf({ 'requests.yaml': `requests: []\nwebhook: ${webhook}` }),
     hosts: new HostLookup(),
     terms: {

@@ -87,7 +87,8 @@ onEachBackend(
   'a session gains and loses a granted role immediately',
   WANTED,
   async (one, two, t) => {
-    const [sendOne, sendTwo] = [await openPage(t, one, ACTORS), await openPage(t, two, ACTORS)];
+    const sendOne = await openPage(t, one, ACTORS);
+    const sendTwo = await openPage(t, two, ACTORS);
     const ann = (await signIn(one, 'ann')).secret;
     const bob = (await signIn(one, 'bob')).secret;
     const devicesFor = async (): Promise<number> =>
@@ -108,7 +109,8 @@ onEachBackend(
     const decision = { status: 'ended', by: 'bob' };
     t.match(late, { status: 409, json: { code: 'not_in_force', decision } });
     t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
-      ...{ status: 409, json: { code: 'already_decided', decision } },
+      status: 409,
+      json: { code: 'already_decided', decision },
     });
     await createRequest(one, { user: 'eve' });
     const listed = async (who: string, query = ''): Promise<unknown> =>

@@ -88,7 +88,8 @@ for (const how of ['is ended', 'loses its user'] as const) {
     const { id, decision } = await grant('boss', 'ann', 600);
     await grant('ann', 'bob', 600);
     await grant('bob', 'carl', 600);
-    const [used, unused] = [await useTool(one, 'dora'), await useTool(one, 'dora')];
+    const used = await useTool(one, 'dora');
+    const unused = await useTool(one, 'dora');
     await post('bob', `/decisions/${used.ref}/approve`);
     t.equal((await post('bob', `/decisions/${unused.ref}/approve`)).expiresAt, decision.endsAt);
     t.equal((await useTool(two, 'dora', used.ref)).decision, 'allow');
@@ -115,7 +116,9 @@ onEachBackend('a temporary administrator leaves no token behind', WANTED, async 
 onEachBackend('deprovisioning voids unused tokens, lists the rest', WANTED, async (one, two, t) => {
   const { post } = await open(t, one);
   const mint = async (by: string) => (await post(by, '/enrollment-tokens', { user: 'bob' })).token;
-  const [spent, unspent, others] = [await mint('chief'), await mint('chief'), await mint('boss')];
+  const spent = await mint('chief');
+  const unspent = await mint('chief');
+  const others = await mint('boss');
   const { device, credential } = await redeem(one, spent);
   const edge = await post('chief', '/gateways', { name: 'edge' });
   const spare = await post('chief', '/gateways', { name: 'spare' });

@@ -16,10 +16,22 @@ const BYTES_MAX = 8_000_000;
 
 function sessionOf(slot: number, groups: readonly string[]): Session {
   return {
-    ...{ slot, id: `ses_${slot}`, user: `user-${slot}`, groups, generation: 0, signedOut: 0 },
-    ...{ digest: `digest-${slot}`, neighbourDigest: undefined, endedAtMs: undefined },
-    ...{ signedInAtMs: 1, idleMs: 1, expiresAtMs: 2 },
-    ...{ issuer: '', subject: '', providerSession: '', issuedAtMs: 0 },
+    slot,
+    id: `ses_${slot}`,
+    user: `user-${slot}`,
+    groups,
+    generation: 0,
+    signedOut: 0,
+    digest: `digest-${slot}`,
+    neighbourDigest: undefined,
+    endedAtMs: undefined,
+    signedInAtMs: 1,
+    idleMs: 1,
+    expiresAtMs: 2,
+    issuer: '',
+    subject: '',
+    providerSession: '',
+    issuedAtMs: 0,
   };
 }
 

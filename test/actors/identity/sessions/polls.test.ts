@@ -19,7 +19,8 @@ onEachBackend(
       const input = { user, groups: [], attempt: user, withNeighbors: false, ...times };
       return digestOf((await client.signIn(input)).secret);
     };
-    const [polling, working] = [await signIn('ann'), await signIn('bob')];
+    const polling = await signIn('ann');
+    const working = await signIn('bob');
     await one.pass(0.6 * IDLE_MS);
     await client.authenticatePoll(polling);
     await client.authenticate(working);

@@ -118,11 +118,9 @@ onEachBackend('a deprovisioned user is signed out permanently', WANTED, async (o
 });
 
 onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (one, two, t) => {
-  const [first, second, third] = [
-    await one.ask(sessions).signIn(attempt(from())),
-    await two.ask(sessions).signIn(attempt()),
-    await one.ask(sessions).signIn(attempt()),
-  ];
+  const first = await one.ask(sessions).signIn(attempt(from()));
+  const second = await two.ask(sessions).signIn(attempt());
+  const third = await one.ask(sessions).signIn(attempt());
   const out = await two.ask(sessions).signOut({ digests: [digestOf(first.secret)] });
   t.same(out, { sealedIdToken: 'sealed' });
   t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'idempotent');

@@ -43,7 +43,8 @@ onEachBackend(
 onEachBackend('a hold reserves all of its items or none', WANTED, async (one, two, t) => {
   await one.ask(budgets).hold(holdOf('full', item('calls', 10)));
   const both = holdOf('both', item('spend', 5), item('calls', 1));
-  const [rejected, again] = [await one.ask(budgets).hold(both), await two.ask(budgets).hold(both)];
+  const rejected = await one.ask(budgets).hold(both);
+  const again = await two.ask(budgets).hold(both);
   t.match(rejected, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
   t.same(again, rejected);
   t.same(await useOf(two, 'spend'), [0, 0]);

@@ -42,7 +42,8 @@ onEachBackend(
     for (const round of ['first', 'second']) {
       change = change.getTimeZoneTransition('next') as Temporal.ZonedDateTime;
       const start = change.startOfDay();
-      const [startMs, endMs] = [start.epochMilliseconds, start.add({ days: 1 }).epochMilliseconds];
+      const startMs = start.epochMilliseconds;
+      const endMs = start.add({ days: 1 }).epochMilliseconds;
       t.not(endMs - startMs, DAY_MS);
       const passMs = endMs + DAY_MS + 3_600_000 - Date.now() - shiftMs;
       await one.pass(passMs);

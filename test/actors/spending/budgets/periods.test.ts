@@ -16,8 +16,15 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** Time zones whose clocks change at midnight, by half an hour, twice a year or never. */
 const ZONES = [
-  ...['UTC', 'Europe/Berlin', 'America/Santiago', 'Australia/Lord_Howe', 'Asia/Kathmandu'],
-  ...['America/Havana', 'Africa/Cairo', 'Pacific/Kiritimati', 'America/New_York'],
+  'UTC',
+  'Europe/Berlin',
+  'America/Santiago',
+  'Australia/Lord_Howe',
+  'Asia/Kathmandu',
+  'America/Havana',
+  'Africa/Cairo',
+  'Pacific/Kiritimati',
+  'America/New_York',
 ];
 const zone = fc.constantFrom(...ZONES);
 const weekStart = fc.constantFrom(...WEEKDAYS);
@@ -55,7 +62,8 @@ t.test('calendar slots are those of local dates, and end when the date does', (t
   fc.assert(
     fc.property(budget, atMs, (budget, nowMs) => {
       const slots = slotsAt(budget, nowMs);
-      const [fromMs, untilMs] = [slots.startsAtMs(slots.now), slots.endsAtMs(slots.now)];
+      const fromMs = slots.startsAtMs(slots.now);
+      const untilMs = slots.endsAtMs(slots.now);
       if (fromMs === null || untilMs === null) return false;
       const isOwn = (ms: number): boolean => firstDate(budget, ms) === slots.now;
       return (

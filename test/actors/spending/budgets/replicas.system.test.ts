@@ -118,7 +118,9 @@ t.test('rows are locked in a fixed order, regardless of item order', async (t) =
 });
 
 t.test('a limit lowered under load applies on every replica immediately', async (t) => {
-  let [sentCount, allowed, sentSince] = [0, 0, 0];
+  let sentCount = 0;
+  let allowed = 0;
+  let sentSince = 0;
   let isLowered = false;
   const load = Array.from({ length: 12 }, async () => {
     while (sentSince < 30) {

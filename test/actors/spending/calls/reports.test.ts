@@ -29,9 +29,13 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
   const pick = <T>(...all: T[]): T => all[Math.floor(random.fraction() * all.length)]!;
   const records = Array.from({ length: 300 }, () =>
     call({
-      ...{ user: pick('ann', 'bob', HOSTILE, undefined), team: pick('red', undefined) },
-      ...{ model: pick('mini', 'large'), atMs: NOW_MS - pick(0, 1, 40) * DAY_MS },
-      ...{ microusd: pick(1, 77, 3e9), estimated: pick(true, false), fallback: pick(true, false) },
+      user: pick('ann', 'bob', HOSTILE, undefined),
+      team: pick('red', undefined),
+      model: pick('mini', 'large'),
+      atMs: NOW_MS - pick(0, 1, 40) * DAY_MS,
+      microusd: pick(1, 77, 3e9),
+      estimated: pick(true, false),
+      fallback: pick(true, false),
     }),
   );
   await ask(calls).add({ batchId: 'a', records: records.slice(0, 100) });
@@ -42,8 +46,11 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
   for (const { user, model, ...found } of all.items) {
     const own = records.filter((one) => one.user === user && one.model === model);
     t.same(found, {
-      ...{ calls: own.length, inputTokens: 10 * own.length, cachedTokens: 4 * own.length },
-      ...{ outputTokens: 2 * own.length, microusd: sum(own) },
+      calls: own.length,
+      inputTokens: 10 * own.length,
+      cachedTokens: 4 * own.length,
+      outputTokens: 2 * own.length,
+      microusd: sum(own),
       estimatedMicrousd: sum(own.filter((one) => one.estimated)),
       fallbackMicrousd: sum(own.filter((one) => one.fallback)),
     });

@@ -14,12 +14,21 @@ const server = await HaloServer.start(installation, ['--data-dir', dataDir, '--d
 t.teardown(() => server.stop('SIGKILL'));
 const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'test' })).json;
 const record = (user: string, microusd: number) => ({
-  ...{ requestId: `req_${microusd}`, at: new Date().toISOString(), kind: 'model', outcome: 'ok' },
-  ...{ user, microusd, session: 'shared', reason: 'é "quoted" \\' },
+  requestId: `req_${microusd}`,
+  at: new Date().toISOString(),
+  kind: 'model',
+  outcome: 'ok',
+  user,
+  microusd,
+  session: 'shared',
+  reason: 'é "quoted" \\',
 });
 const WIDE = '😀'.repeat(256);
 const invalid = [
-  ...[{ ...record('ann', 1), prompt: 'x' }, record('a\0', 2), record('ann', -1), null],
+  { ...record('ann', 1), prompt: 'x' },
+  record('a\0', 2),
+  record('ann', -1),
+  null,
   { ...record(WIDE, 3), agent: WIDE, model: WIDE },
 ];
 const body = { batchId: 'first', records: [record('eve', 5), record('bob', 70), ...invalid] };

@@ -76,7 +76,10 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
 
   digest(req: HttpRequest): string {
     const query = req.getQuery() ?? '';
-    if (query !== this.query) [this.query, this.required] = [query, requiredBy(query)];
+    if (query !== this.query) {
+      this.query = query;
+      this.required = requiredBy(query);
+    }
     const { authorization, authorizations } = currentHeaders;
     if (this.required.audiences.length === 0 || authorizations !== 1) return '';
     const token = authorization.startsWith(PREFIX)

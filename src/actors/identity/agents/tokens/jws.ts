@@ -3,8 +3,17 @@ import { parseObject } from '../../../../runtime/json.js';
 
 /** For workload tokens and holder proofs. Never `none` or an HMAC. */
 export const EXTERNAL_ALGORITHMS = [
-  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
-  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
+  'RS256',
+  'RS384',
+  'RS512',
+  'PS256',
+  'PS384',
+  'PS512',
+  'ES256',
+  'ES384',
+  'ES512',
+  'EdDSA',
+  'Ed25519',
 ];
 
 export type Members = Readonly<Record<string, unknown>>;

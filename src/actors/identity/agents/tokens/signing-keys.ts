@@ -87,7 +87,9 @@ export class SigningKeys {
     const claims = this.old.get(digest) ?? (await this.verifySignature(token));
     if (claims === undefined) return undefined;
     if (this.youngLength >= GENERATION_LENGTH_MAX) {
-      [this.old, this.young, this.youngLength] = [this.young, new Map(), 0];
+      this.old = this.young;
+      this.young = new Map();
+      this.youngLength = 0;
     }
     this.young.set(digest, claims);
     this.youngLength += token.length;

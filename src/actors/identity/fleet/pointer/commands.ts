@@ -40,7 +40,8 @@ const SIGN_POINTER: CommandSpec = {
     },
   ],
   prepare: (call) => {
-    const [key, target] = [call.given.text('key'), call.given.text('output')];
+    const key = call.given.text('key');
+    const target = call.given.text('output');
     if (key === undefined) throw new UsageError('--key is required');
     const files = {
       key: parsePath('--key', key),

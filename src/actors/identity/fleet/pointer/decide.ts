@@ -77,7 +77,11 @@ export class PointerDraft {
       return;
     }
     const data = {
-      ...{ channel, sequence, version, digest, signer: key },
+      channel,
+      sequence,
+      version,
+      digest,
+      signer: key,
       previous: previous.map((one) => one.digest),
       expiresAt: timeText(expiresAtMs),
     };

@@ -38,7 +38,8 @@ export class PointerPoller {
     const { clock, settings } = this.environment;
     const { term } = this;
     while (term.isTrusted() && !term.signal.aborted) {
-      const [startMs, { digest }] = [clock.monotonicMs(), settings];
+      const startMs = clock.monotonicMs();
+      const { digest } = settings;
       const pauseMs = await this.poll().then(
         () => FETCH_EVERY_MS,
         (error: unknown) => this.storageFailed(error),

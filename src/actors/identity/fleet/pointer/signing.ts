@@ -16,7 +16,8 @@ export async function signPointerFile(
     output.err(`halo: ${files.key} is readable by other users: run chmod 600 on it\n`);
   }
   const jws = await signPointer(claims, key);
-  const [value, text] = [{ ...claims, jws }, `${jws}\n`];
+  const value = { ...claims, jws };
+  const text = `${jws}\n`;
   if (text.length > POINTER_BYTES_MAX) {
     throw new UsageError(`the pointer exceeds ${POINTER_BYTES_MAX} bytes: list fewer --previous`);
   }

@@ -217,7 +217,8 @@ function readSessionTimes(given: Given): Pick<SignInOptions, 'idleMs' | 'maxMs'>
   const maxMs = read('session-max', MAX_DEFAULT);
   const idleMs = read('session-idle', formatDuration(Math.min(IDLE_DEFAULT_MS, maxMs)));
   if (idleMs <= maxMs) return { idleMs, maxMs };
-  const [idle, max] = [given.origin('session-idle'), given.origin('session-max')];
+  const idle = given.origin('session-idle');
+  const max = given.origin('session-max');
   throw new UsageError(
     `${idle} is longer than ${max}: use ${max} ${formatDuration(idleMs)} or more`,
   );

@@ -6,7 +6,8 @@ import type { BudgetsDraft } from '../draft.js';
 export function purgeCounters(draft: BudgetsDraft, request: PurgeCounters): PurgedCounters {
   const { budget, subjects, idleDays, reason, by } = request;
   const purged = subjects.filter((subject) => draft.row(budget, subject).purge(idleDays));
-  const [first, last] = [purged[0], purged.at(-1)];
+  const first = purged[0];
+  const last = purged.at(-1);
   const kept = subjects.length - purged.length;
   const result = { purged: purged.length, kept, last: subjects.at(-1) ?? '' };
   if (first === undefined || last === undefined) return result;

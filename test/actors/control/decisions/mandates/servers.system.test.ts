@@ -176,7 +176,8 @@ t.test('SCIM groups give the role, and devices act only for their user', async (
   const [one, two] = replicas as [HaloServer, HaloServer];
   const scim = scimOf(one, SCIM_TOKEN);
   const user = (await scim('POST', '/Users', { userName: 'temp', externalId: 'temp' })).json.id;
-  const [own, other] = [await one.enroll('temp'), await one.enroll('ann')];
+  const own = await one.enroll('temp');
+  const other = await one.enroll('ann');
   const signer = await one.call('GET', `/api/v1/mandate-signers/${publicKeyOf(KEYS.temp)}`, {
     token: own.credential,
   });

@@ -46,7 +46,8 @@ function confirming(push: PushFront): () => void {
 
 t.test('a client that never reads is closed with 4408 and blocks no other', async (t) => {
   const push = await start();
-  const [slow, other] = [await push.open(), await push.open({ acks: true })];
+  const slow = await push.open();
+  const other = await push.open({ acks: true });
   await until(() => slow.frames.length > 0);
   slow.pause();
   let round = 0;
@@ -86,7 +87,8 @@ t.test('a client that reads no page of its snapshot is closed with 4408', async 
 t.test('a silent peer is dropped, and one that responds to pings stays', async (t) => {
   const push = await start(tickClock());
   confirming(push);
-  const [dead, alive] = [await push.open(), await push.open()];
+  const dead = await push.open();
+  const alive = await push.open();
   dead.respondsToPings = false;
   await until(() => push.front.server.snapshot().push?.closed['silent'] === 1, WITHIN_MS);
   await until(() => dead.closed !== undefined);

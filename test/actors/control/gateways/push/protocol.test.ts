@@ -200,7 +200,8 @@ t.test('a future ack or any other message closes the connection', async (t) => {
 t.test('a gateway’s lowest acknowledged version is reported once a second', async (t) => {
   const push = await start(t);
   push.kill('a');
-  const [one, other] = [await push.open(), await push.open()];
+  const one = await push.open();
+  const other = await push.open();
   await until(() => one.frames.length > 0 && other.frames.length > 0);
   one.ack(1);
   const reported = (ackVersion: number, connections: number) => () =>
@@ -223,7 +224,8 @@ t.test('an invalidated token closes only its own connections', async (t) => {
   const push = await start(t);
   const token = freshSecret('gateway');
   push.tokens.set(digestOf(token), 'gw_2');
-  const [kept, removed] = [await push.open(), await push.open({ token })];
+  const kept = await push.open();
+  const removed = await push.open({ token });
   push.front.server.onBroadcast('gateways', { type: 'ended', credentials: [digestOf(token)] });
   await until(() => removed.closed !== undefined);
   t.equal(removed.closed?.code, 4403);
@@ -375,7 +377,8 @@ t.test('only a request with all upgrade headers becomes a WebSocket connection',
     const { text } = await rawRequest(push.front.port, bytes);
     return /^HTTP\/1\.1 (\d+)/.exec(text)?.[1];
   };
-  const [version, websocket] = ['Sec-WebSocket-Version: 13', 'Upgrade: websocket'];
+  const version = 'Sec-WebSocket-Version: 13';
+  const websocket = 'Upgrade: websocket';
   for (const connection of [
     ['Connection: Upgrade'],
     ['Connection: keep-alive, Upgrade'],

@@ -36,7 +36,9 @@ async function signIn(ask: Ask, groups: readonly string[]): Promise<string> {
   attempts += 1;
   const times = { idleMs: HOUR_MS, maxMs: 12 * HOUR_MS, withNeighbors: false };
   const { secret } = await ask(sessions).signIn({
-    ...{ user: 'ann', groups, attempt: `attempt ${attempts}` },
+    user: 'ann',
+    groups,
+    attempt: `attempt ${attempts}`,
     ...times,
   });
   return secret;
@@ -61,7 +63,9 @@ onEachBackend(
     await assertOnBoth('staff > viewer', 'SCIM has the group under both names, with no members');
     const members = (op: 'add' | 'remove') =>
       service.changeGroup({
-        ...{ id: group.id, withMembers: false, by: BY },
+        id: group.id,
+        withMembers: false,
+        by: BY,
         change: { members: [{ op, ids: [ann.id] }] },
       });
     await members('add');
@@ -78,7 +82,9 @@ onEachBackend(
 
     await service.createGroup({ id: 'ops-2', ...made });
     await two.ask(directory).changeGroup({
-      ...{ id: 'ops-2', withMembers: false, by: BY },
+      id: 'ops-2',
+      withMembers: false,
+      by: BY,
       change: {
         displayName: 'operations',
         externalId: null,

@@ -120,7 +120,9 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
 
   const own = 'http://schemas.microsoft.com/2006/11/ResourceManagement/ADSCIM/2.0/Group';
   const created = await scim('POST', '/Groups', {
-    ...{ schemas: [GROUP, own], externalId: 'e-staff', displayName: 'Staff' },
+    schemas: [GROUP, own],
+    externalId: 'e-staff',
+    displayName: 'Staff',
     meta: { resourceType: 'Group' },
   });
   t.match(created, { status: 201, json: { displayName: 'Staff', members: [] } });
@@ -195,7 +197,9 @@ t.test('OneLogin: a single email instead of a list, and member filters', async (
   t.equal((await patch(`/Groups/${role.id}`, { op: 'remove', path })).status, 204);
   t.equal((await scim('GET', `/Groups/${role.id}`)).json.members.length, 0);
   const suspended = await patch(`/Users/${created.json.id}`, {
-    ...{ op: 'replace', path: 'active', value: false },
+    op: 'replace',
+    path: 'active',
+    value: false,
   });
   t.equal(suspended.json.active, false);
 });

@@ -119,7 +119,10 @@ t.test('attributes are stored as sent, and secrets are not stored', async (t) =>
   t.notOk('familyName' in json.name);
   t.same((await scim('GET', path)).json, json, 'GET returns the same resource');
   t.same((await scim('GET', `${path}?attributes=userName,name.givenName`)).json, {
-    ...{ schemas: json.schemas, id: json.id, userName: json.userName, name: json.name },
+    schemas: json.schemas,
+    id: json.id,
+    userName: json.userName,
+    name: json.name,
   });
 });
 
@@ -161,7 +164,9 @@ t.test('filters find resources and report correct totals', async (t) => {
 });
 
 t.test('members are added and removed independently of each other', async (t) => {
-  const [a, b, c] = [await person(), await person(), await person()];
+  const a = await person();
+  const b = await person();
+  const c = await person();
   const members = [{ value: a.id }, { value: b.id }];
   const created = await scim('POST', '/Groups', { displayName: 'Ops', externalId: 'g-1', members });
   t.equal(created.status, 201);
@@ -184,20 +189,25 @@ t.test('members are added and removed independently of each other', async (t) =>
   await change('Entra removes one', [b], { op: 'Remove', path: 'members', value });
   const out = { op: 'remove', path: `members[value eq "${b.id}"]` };
   await change('Okta changes two at once', [c], out, {
-    ...{ op: 'add', path: 'members', value: [{ value: c.id, display: 'C' }] },
+    op: 'add',
+    path: 'members',
+    value: [{ value: c.id, display: 'C' }],
   });
   const unknown = await patch(
     path,
     { op: 'add', path: 'members', value },
     {
-      ...{ op: 'add', path: 'members', value: [{ value: 'nobody' }] },
+      op: 'add',
+      path: 'members',
+      value: [{ value: 'nobody' }],
     },
   );
   t.match(unknown, { status: 400, json: { scimType: 'invalidValue' } });
   t.same(await namesOf(), [c.userName], 'the patch is atomic');
   await change('an empty list names nobody', [c], { op: 'remove', path: 'members', value: [] });
   await change('OneLogin adds by a filter', [c, a], {
-    ...{ op: 'add', path: `members[value eq "${a.id}"]` },
+    op: 'add',
+    path: `members[value eq "${a.id}"]`,
   });
   await change('and others without a path', [c, a, b], { op: 'add', value: { members } });
   await change('a replacement names all', [a], { op: 'replace', path: 'members', value });

@@ -174,7 +174,9 @@ t.test('a group PATCH that requests attributes returns them', async (t) => {
 });
 
 t.test('an entry that cannot be resolved does not keep a member in a group', async (t) => {
-  const [ann, bob, eve] = [await create('Users'), await create('Users'), await create('Users')];
+  const ann = await create('Users');
+  const bob = await create('Users');
+  const eve = await create('Users');
   const taken = (await create('Groups')).displayName;
   const list = (...ids: string[]): object[] => ids.map((value) => ({ value }));
   const remove = { op: 'remove', path: `members[value eq "${ann.id}"]` };

@@ -70,7 +70,10 @@ t.test('an extension is selected, excluded and removed by its name', async (t) =
     Object.keys((await scim('GET', `${path}?${query}`)).json).sort();
   for (const name of [ENTERPRISE, `${ENTERPRISE}:department`, `${ENTERPRISE}:manager.value`]) {
     t.same(await shown(`attributes=${CORE}:name.givenName,${name}`), [
-      ...['id', 'name', 'schemas', ENTERPRISE],
+      'id',
+      'name',
+      'schemas',
+      ENTERPRISE,
     ]);
   }
   t.notOk((await shown(`excludedAttributes=${ENTERPRISE}`)).includes(ENTERPRISE));

@@ -92,7 +92,8 @@ t.test('no spelling of a return URL leads to another origin', (t) => {
 });
 
 t.test('a sealed value opens only with its key and purpose', (t) => {
-  const [old, fresh] = [systemRandom.bytes(32), systemRandom.bytes(32)];
+  const old = systemRandom.bytes(32);
+  const fresh = systemRandom.bytes(32);
   const sealed = new Seal([old], systemRandom).seal('state', { a: ['é'] });
   t.same(new Seal([fresh, old], systemRandom).open('state', sealed), { a: ['é'] });
   t.equal(new Seal([fresh], systemRandom).open('state', sealed), undefined);

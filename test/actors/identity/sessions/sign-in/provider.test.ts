@@ -159,7 +159,8 @@ t.test('a sign-out at the provider ends the Halos session', async (t) => {
   const { browser, userOf } = found;
   const calls: SignIn[] = [];
   watched.signingIn = async (one) => void calls.push(one);
-  const [ann, other] = [browser(), browser()];
+  const ann = browser();
+  const other = browser();
   await ann.open(LOGIN);
   await other.open(LOGIN);
   const [first] = calls as [SignIn];

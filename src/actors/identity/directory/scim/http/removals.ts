@@ -111,7 +111,8 @@ function readable<Found>(
 /** Splits an operation without a path, so that one invalid attribute does not hide the others. */
 function perAttribute(operation: unknown): readonly unknown[] {
   if (!isRecord(operation) || memberOf(operation, 'path')) return [operation];
-  const [op, value] = [memberOf(operation, 'op'), memberOf(operation, 'value')];
+  const op = memberOf(operation, 'op');
+  const value = memberOf(operation, 'value');
   if (!isRecord(value)) return [operation];
   return Object.entries(value).map(([name, one]) => ({ op, value: { [name]: one } }));
 }
