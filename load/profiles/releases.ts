@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { ROWS_MAX } from '../../src/actors/control/reports/state.js';
-import { REPORTERS } from '../../src/client/assignment.js';
+import { REPORTERS } from '../../src/client/releases/assignment.js';
 import { DEVICE_AUTH_PATH, enrollDevices, postJson } from '../data/devices.js';
 import { HttpConnections, type HttpResponse } from '../generators/http-connections.js';
 import { nowMs } from '../generators/open-loop.js';

@@ -6,7 +6,7 @@
 
 import { openCallStore } from '../../src/actors/spending/calls/actor.js';
 import { DAY_MS, TOTALS_DAYS } from '../../src/actors/spending/calls/call-store.js';
-import type { Call } from '../../src/actors/spending/calls/contract.js';
+import type { RecordedCall } from '../../src/actors/spending/calls/contract.js';
 import { Days } from '../../src/actors/spending/calls/days.js';
 import { dailyTotals } from '../../src/actors/spending/calls/state.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
@@ -48,7 +48,7 @@ const SCREEN_REQUESTS = [
 ];
 const LARGEST = `spend?by=user&days=${TOTALS_DAYS}`;
 
-function callOf(index: number, users: number, atMs: number): Call {
+function callOf(index: number, users: number, atMs: number): RecordedCall {
   const user = index % users;
   const turn = Math.floor(index / users);
   return {

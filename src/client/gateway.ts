@@ -5,26 +5,25 @@
 import { systemRandom } from '../runtime/random.js';
 import { systemClock } from '../runtime/time/clock.js';
 import { keepProcessAlive } from '../runtime/time/keep-alive.js';
-import { Follower } from './follower.js';
-import type { KillEntry, KillTarget } from './frames.js';
-import type { KillListEvent } from './kill-list-events.js';
-import { currentMoment } from './moment.js';
+import { Follower } from './kill-list/follower.js';
+import type { KillEntry, KillTarget } from './kill-list/frames.js';
+import type { KillListEvent } from './kill-list/kill-list-events.js';
+import { currentMoment } from './kill-list/moment.js';
 import {
   type HttpAgent,
   parseServerUrls,
   type ServerAccess,
   tokenReader,
-} from './server-access.js';
+} from './transport/server-access.js';
 
-export { type Admissions, openAdmissions } from './admission-client.js';
+export { type Admissions, openAdmissions } from './admissions/admission-client.js';
 export type {
   Admission,
   AdmissionRequest,
   Admitted,
   Caller,
   NotAdmitted,
-} from './admission-types.js';
-export type { Variant } from './assignment.js';
+} from './admissions/admission-types.js';
 export {
   type Budgets,
   type BudgetsOptions,
@@ -32,12 +31,13 @@ export {
   type HoldOptions,
   openBudgets,
   type Usage,
-} from './budget-client.js';
-export type { FullBudget, HoldItem } from './hold-types.js';
-export { openReleases, type Releases, type ReleasesOptions } from './releases-client.js';
-export type { HttpAgent, ServerAccess } from './server-access.js';
-export type { BudgetAmount, UsageRecord } from './usage-batch.js';
-export type { UsageCounts, UsageEvent } from './usage-events.js';
+} from './budgets/budget-client.js';
+export type { FullBudget, HoldItem } from './budgets/hold-types.js';
+export type { Variant } from './releases/assignment.js';
+export { openReleases, type Releases, type ReleasesOptions } from './releases/releases-client.js';
+export type { HttpAgent, ServerAccess } from './transport/server-access.js';
+export type { BudgetAmount, UsageRecord } from './usage/usage-batch.js';
+export type { UsageCounts, UsageEvent } from './usage/usage-events.js';
 export type { KillEntry, KillListEvent, KillTarget };
 
 /** Options for following the kill list of the servers at `url`, with a gateway `token`. */
@@ -127,4 +127,4 @@ export function followKillList(options: KillListOptions): KillList {
     },
   };
 }
-export type { CallCounts, CallRecord } from './call-record.js';
+export type { CallCounts, CallRecord } from './calls/call-record.js';

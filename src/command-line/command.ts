@@ -11,7 +11,7 @@ export interface CommandOutput {
 }
 
 /** One invocation: its positional arguments and its own options. */
-export interface Call {
+export interface Invocation {
   readonly words: readonly string[];
   readonly given: GivenOptions<string>;
 }
@@ -38,7 +38,7 @@ export interface CommandSpec {
   /** Help text for --token-file, if the command does not take an admin token. */
   readonly tokenHelp?: string;
   /** Validates the arguments and options, and returns the action to run. */
-  readonly prepare: (call: Call) => ServerCommand | Offline;
+  readonly prepare: (call: Invocation) => ServerCommand | Offline;
 }
 
 export type ServerCommand = (api: Api, output: Output) => Promise<CommandOutput | undefined>;

@@ -1,8 +1,8 @@
 /** Publishes the gateway's URL, models and MCP servers, for `halod setup` and the console. */
 import { hash } from 'node:crypto';
 import { CATALOG_LIMITS } from '../client/catalog.js';
-import type { ServerAccess } from '../client/server-access.js';
-import { ServerCalls } from '../client/server-calls.js';
+import type { ServerAccess } from '../client/transport/server-access.js';
+import { ServerCalls } from '../client/transport/server-calls.js';
 import { reachableUrl } from '../command-line/local-server.js';
 import type { Log } from '../runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '../runtime/time/clock.js';

@@ -1,5 +1,5 @@
 /** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
-import { AdmissionClient } from '../client/admission-client.js';
+import { AdmissionClient } from '../client/admissions/admission-client.js';
 import {
   type Admissions,
   openReleases,

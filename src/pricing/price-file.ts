@@ -4,8 +4,8 @@
  */
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
 import { readText, whyUnreadable } from '../command-line/private-file.js';
-import { YamlReader } from '../policy/files/yaml-reader.js';
-import { name, wholeNumber } from '../policy/files/yaml-values.js';
+import { YamlReader } from '../config/yaml-reader.js';
+import { name, wholeNumber } from '../config/yaml-values.js';
 import type { PolicyIssue } from '../policy/validation/issue.js';
 
 const DOLLARS_MAX = 1_000;

@@ -8,10 +8,10 @@ import { weightOf } from '../http/request/accept.js';
 import { entityTag } from '../http/response/entity-tag.js';
 import {
   type Answer,
-  type Call,
   defineRoute,
   type Route,
   type RouteContext,
+  type RouteInput,
 } from '../http/routes/route.js';
 import { fields } from '../http/schema/schema.js';
 import { programFile } from '../runtime/program-file.js';
@@ -48,7 +48,7 @@ function consoleFiles(): Files {
   return files;
 }
 
-type AnyCall = Pick<Call<unknown, unknown, unknown>, 'header'>;
+type AnyCall = Pick<RouteInput<unknown, unknown, unknown>, 'header'>;
 
 function fileResponse(call: AnyCall, name: string, policy: string): Answer {
   const accepted = call.header('accept-encoding') ?? '';

@@ -66,12 +66,12 @@ export function isActorWrite(actor: string, kind: string): boolean {
 }
 
 /** Additional threads would host no actor. */
-export const ACTOR_THREADS_MAX = Math.max(...ACTORS.map(({ facts }) => facts.place)) + 1;
+export const ACTOR_THREADS_MAX = Math.max(...ACTORS.map(({ facts }) => facts.threadIndex)) + 1;
 
 export function placeActors(threads: number): readonly (readonly string[])[] {
   const count = Math.max(1, Math.min(threads, ACTOR_THREADS_MAX));
   const places = Array.from({ length: count }, (): string[] => []);
-  for (const { name, facts } of ACTORS) places[facts.place % count]?.push(name);
+  for (const { name, facts } of ACTORS) places[facts.threadIndex % count]?.push(name);
   return places;
 }
 

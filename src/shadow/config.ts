@@ -17,8 +17,8 @@ import {
 import { parseDollars } from '../actors/spending/budgets/dollars.js';
 import { parseDurationMs } from '../command-line/option-values.js';
 import { othersCanRead, readText, whyUnreadable } from '../command-line/private-file.js';
-import { YamlReader } from '../policy/files/yaml-reader.js';
-import { fraction, name, wholeNumber, word } from '../policy/files/yaml-values.js';
+import { YamlReader } from '../config/yaml-reader.js';
+import { fraction, name, wholeNumber, word } from '../config/yaml-values.js';
 import type { PolicyIssue } from '../policy/validation/issue.js';
 import { type PriceEntry, readPriceFile } from '../pricing/price-file.js';
 import { CodedError } from '../runtime/failure.js';

@@ -62,7 +62,7 @@ export interface WorkerOptions extends Pick<ShadowConfig, 'candidates' | 'produc
 }
 
 /** A candidate call whose cost is reserved. */
-export interface Call {
+export interface CandidateCall {
   readonly pair: string;
   /** As JSON outside the heap: parsed, it can take many times its size. */
   readonly job: Buffer;
@@ -74,7 +74,7 @@ export interface Call {
 
 export class Worker {
   readonly counts = new ShadowCounts();
-  private readonly calls = new Map<string, Call>();
+  private readonly calls = new Map<string, CandidateCall>();
   /** When each kind of failure may next be logged, per candidate. */
   private readonly quietUntilMs = new Map<string, number>();
   private readonly states: readonly CandidateState[];
@@ -177,7 +177,7 @@ export class Worker {
     };
   }
 
-  protected begin(call: Call): void {
+  protected begin(call: CandidateCall): void {
     this.calls.set(call.pair, call);
     this.queuedBytes += sizeOf(call);
     void this.finish(call)
@@ -195,7 +195,7 @@ export class Worker {
       });
   }
 
-  private async finish(call: Call): Promise<void> {
+  private async finish(call: CandidateCall): Promise<void> {
     const { pair: id, state, request, reserved, aborting } = call;
     await state.renewKey();
     const { candidate } = state;
@@ -273,7 +273,7 @@ export class Worker {
   }
 }
 
-function sizeOf({ job, request }: Pick<Call, 'job' | 'request'>): number {
+function sizeOf({ job, request }: Pick<CandidateCall, 'job' | 'request'>): number {
   return job.length + request.body.length;
 }
 

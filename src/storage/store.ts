@@ -281,7 +281,7 @@ export interface Store {
   count(counts: readonly Count[]): Promise<Map<string, Counted>>;
   /** Times are in milliseconds since the Unix epoch, and never move backward. */
   recordLastSeen(seenAtMs: ReadonlyMap<string, number>): Promise<void>;
-  sightings(ids: readonly string[]): Promise<Map<string, number>>;
+  lastSeenOf(ids: readonly string[]): Promise<Map<string, number>>;
   /** Deletes at most `limit` expired rows from each table, and returns the total. */
   sweep(limit: number): Promise<number>;
   /**

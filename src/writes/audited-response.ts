@@ -1,7 +1,7 @@
 /** A write whose payload has `wantsRef` returns its result together with its audit ref. */
 
 /** Returned only if the write recorded an audit event, or repeats one that did. */
-export interface AuditedAnswer {
+export interface AuditedResponse {
   readonly auditRef: string;
   readonly answer: unknown;
 }
@@ -13,10 +13,10 @@ export function withAuditRef(
 ): unknown {
   const isWanted = (payload as { readonly wantsRef?: true } | undefined)?.wantsRef === true;
   return isWanted && auditRef !== undefined
-    ? ({ auditRef, answer } satisfies AuditedAnswer)
+    ? ({ auditRef, answer } satisfies AuditedResponse)
     : answer;
 }
 
-export function isAudited(result: unknown): result is AuditedAnswer {
+export function isAudited(result: unknown): result is AuditedResponse {
   return typeof result === 'object' && result !== null && 'auditRef' in result;
 }

@@ -5,7 +5,7 @@ import {
   type IdempotencyRow,
   idempotencyChange,
   idempotencyKvKey,
-  storedAnswer,
+  storedResponse,
 } from './idempotency.js';
 
 /** Also stores and replays the responses of idempotent calls. */
@@ -36,11 +36,11 @@ export class BatchValues {
   /** The stored response of a repeated call, if any. Throws as `storedAnswer` does. */
   answered<Answer>(idempotency: Idempotency | undefined): Answer | undefined {
     if (!idempotency) return undefined;
-    return storedAnswer<Answer>(idempotency, this.get(idempotencyKvKey(idempotency)));
+    return storedResponse<Answer>(idempotency, this.get(idempotencyKvKey(idempotency)));
   }
 
   /** Stores the response for a repeat of the call. Does nothing without an `Idempotency-Key`. */
-  storeAnswer(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
+  storeResponse(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
     if (!idempotency) return;
     const key = idempotencyKvKey(idempotency);
     const row = { bodyHmac: idempotency.bodyHmac, answer, ...(ref === undefined ? {} : { ref }) };

@@ -78,7 +78,7 @@ function idempotencyIn(ask: WriteAsk): Idempotency | undefined {
  * The stored response, or undefined for a new call. Throws `idempotency_mismatch` if the body
  * differs, and `replay_superseded` if the response is no longer valid.
  */
-export function storedAnswer<Answer>(
+export function storedResponse<Answer>(
   idempotency: Idempotency,
   entry: KvEntry | undefined,
 ): Answer | undefined {

@@ -12,11 +12,11 @@ import type {
 } from '../runtime/actors/actor.js';
 import {
   type ActorContract,
-  type AnswerOf,
   type BroadcastOf,
   isWriteOf,
   type KindsOf,
   type PayloadOf,
+  type ResultOf,
 } from '../runtime/actors/contract.js';
 import { CodedError, type Failure } from '../runtime/failure.js';
 import type { Fence, UnderTerm } from '../runtime/leases/lease.js';
@@ -52,7 +52,7 @@ export type Reads<C extends ActorContract, State> = {
     state: State,
     payload: PayloadOf<C, Kind>,
     view: ReadView<StorageTypes>,
-  ) => AnswerOf<C, Kind> | Failure | Escalate | Promise<AnswerOf<C, Kind> | Failure>;
+  ) => ResultOf<C, Kind> | Failure | Escalate | Promise<ResultOf<C, Kind> | Failure>;
 };
 
 /**
@@ -72,8 +72,8 @@ export interface DocumentWrite<Draft, Payload, Answer, Settings> {
 
 export type Writes<C extends ActorContract, Draft, Settings = undefined> = {
   readonly [Kind in KindsOf<C, 'write'>]:
-    | Decide<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>>
-    | DocumentWrite<Draft, PayloadOf<C, Kind>, AnswerOf<C, Kind>, Settings>;
+    | Decide<Draft, PayloadOf<C, Kind>, ResultOf<C, Kind>>
+    | DocumentWrite<Draft, PayloadOf<C, Kind>, ResultOf<C, Kind>, Settings>;
 };
 
 /** An actor's own logic. `StreamBehavior` documents the inherited members. */

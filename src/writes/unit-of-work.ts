@@ -100,7 +100,7 @@ export class OpenUnitOfWork {
       return before;
     }
     const answer = decide();
-    this.values.storeAnswer(idempotency, answer, this.auditRef);
+    this.values.storeResponse(idempotency, answer, this.auditRef);
     return answer;
   }
 

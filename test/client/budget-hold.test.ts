@@ -1,7 +1,7 @@
 /** Budget holds in the SDK: batching, and a slow, failing or unreachable server. */
 import { createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
-import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';
+import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budget-client.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';

@@ -4,7 +4,7 @@ import { Agent } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';
+import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budget-client.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { fastClock } from '../fixtures/fast-clock.js';

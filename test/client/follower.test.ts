@@ -3,10 +3,14 @@ import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { Follower } from '../../src/client/follower.js';
 import { followKillList } from '../../src/client/gateway.js';
-import { currentMoment } from '../../src/client/moment.js';
-import { PAUSE_MAX_MS, PAUSE_MIN_MS, ReconnectPause } from '../../src/client/reconnect-pause.js';
+import { Follower } from '../../src/client/kill-list/follower.js';
+import { currentMoment } from '../../src/client/kill-list/moment.js';
+import {
+  PAUSE_MAX_MS,
+  PAUSE_MIN_MS,
+  ReconnectPause,
+} from '../../src/client/kill-list/reconnect-pause.js';
 import { unusedProxy } from '../../src/runtime/proxy-environment.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';

@@ -1,7 +1,7 @@
 /** Reported usage is counted once whatever happens to the requests, or its loss is reported. */
 import t, { type Test } from 'tap';
-import { BudgetClient, type BudgetsOptions } from '../../src/client/budget-client.js';
-import type { UsageEvent } from '../../src/client/usage-events.js';
+import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budget-client.js';
+import type { UsageEvent } from '../../src/client/usage/usage-events.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import type { FastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';

@@ -45,13 +45,15 @@ function importsOf(unit: SourceUnit): Import[] {
   return found;
 }
 
-const BELOW = ['runtime', 'audit-format', 'storage', 'policy'];
+const BELOW = ['runtime', 'audit-format', 'storage', 'policy', 'config'];
 
 /** The other folders that each folder of `src` may import. An unlisted folder may import none. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   'audit-format': ['runtime'],
-  policy: ['runtime', 'audit-format'],
+  config: ['runtime'],
+  policy: ['config', 'runtime', 'audit-format'],
+  hooks: ['policy', 'audit-format'],
   storage: ['runtime', 'audit-format'],
   effects: ['runtime'],
   verify: ['audit-format'],
@@ -60,9 +62,10 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   credentials: ['storage', 'runtime'],
   writes: ['effects', ...BELOW],
   'command-line': [...BELOW],
-  pricing: ['command-line', 'policy'],
+  pricing: ['command-line', 'config'],
   http: ['credentials', 'writes', ...BELOW],
   actors: [
+    'hooks',
     'http',
     'command-line',
     'credentials',
@@ -86,8 +89,19 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...BELOW,
   ],
   shadow: ['service', 'actors', 'http', 'command-line', 'client', 'pricing', ...BELOW],
-  gateway: ['service', 'http', 'command-line', 'client', 'pricing', 'policy', 'runtime'],
+  gateway: [
+    'service',
+    'http',
+    'command-line',
+    'client',
+    'pricing',
+    'hooks',
+    'policy',
+    'config',
+    'runtime',
+  ],
   cli: [
+    'hooks',
     'server',
     'gateway',
     'shadow',
@@ -177,8 +191,8 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       // File sinks that other programs read.
       'src/effects/json-lines-file.ts',
       // Usage that a gateway has not sent yet.
-      'src/client/spool-folder.ts',
-      'src/client/usage-spool.ts',
+      'src/client/usage/spool-folder.ts',
+      'src/client/usage/usage-spool.ts',
     ],
   ],
 ];
@@ -200,7 +214,7 @@ const libraryOwners: UnitRule = {
   },
 };
 
-const PURE_FOLDERS = ['src/audit-format/', 'src/policy/'];
+const PURE_FOLDERS = ['src/audit-format/', 'src/config/', 'src/policy/'];
 /** Builtins without side effects outside the process. */
 const PURE_BUILTINS = new Set(['node:crypto', 'node:buffer', 'node:util', 'node:zlib']);
 const BUILTIN = /^node:/;
@@ -291,8 +305,8 @@ const moduleCycles = cycleRule('stream-circles', (units) => {
 /** The standard files of an actor's folder, so that a newcomer knows where to look. */
 const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
 
-/** Code that runs inside several actors and has none of its own. */
-const SHARED_BY_ACTORS = /^src\/actors\/(delivery\/|identity\/bindings$)/;
+/** Code that runs inside other actors, or only calls them. */
+const SHARED_BY_ACTORS = /^src\/actors\/(delivery\/|identity\/bindings$|control\/hooks$)/;
 
 const actorFolders: TreeRule = {
   name: 'actor-folders',

@@ -2,10 +2,10 @@
 import t from 'tap';
 import { workloadsFile } from '../../src/actors/identity/agents/settings.js';
 import { budgetsFile } from '../../src/actors/spending/budgets/settings.js';
-import type { CallerBudget } from '../../src/client/admission-types.js';
-import { planHold } from '../../src/client/hold-plan.js';
+import type { CallerBudget } from '../../src/client/admissions/admission-types.js';
+import { planHold } from '../../src/client/admissions/hold-plan.js';
+import { YamlReader } from '../../src/config/yaml-reader.js';
 import { teamsFile, teamsWith } from '../../src/policy/files/teams-file.js';
-import { YamlReader } from '../../src/policy/files/yaml-reader.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import type { PolicyIssue } from '../../src/policy/validation/issue.js';
 

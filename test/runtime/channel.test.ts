@@ -4,9 +4,9 @@ import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '../../src/runtime/actors/ac
 import { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
 import type { ActorRef, AskOptions } from '../../src/runtime/actors/ask.js';
 import type {
-  AnswerMessage,
   AskMessage,
   FromActorThread,
+  ResponseMessage,
 } from '../../src/runtime/actors/protocol.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
@@ -19,7 +19,7 @@ function connect(t: Test, toy: Toy): { channel: ActorChannel; messages: AskMessa
   const { port1, port2 } = new MessageChannel();
   const messages: AskMessage[] = [];
   const channel = new ActorChannel(systemClock, (_, kind) => kind.startsWith('write'));
-  port1.on('message', (message: AnswerMessage) => channel.receive(message));
+  port1.on('message', (message: ResponseMessage) => channel.receive(message));
   port2.on('message', (message: AskMessage) => {
     messages.push(message);
     toy.host.receive(message, port2);

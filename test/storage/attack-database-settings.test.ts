@@ -110,7 +110,7 @@ for (const pooled of [false, true]) {
       });
       t.same(failed, [], 'every call succeeded');
       t.equal((await stores[0]!.counters(['attempts'])).get('attempts'), 120);
-      t.equal((await stores[0]!.sightings(['dev_1'])).get('dev_1'), 1_700_000_000_119);
+      t.equal((await stores[0]!.lastSeenOf(['dev_1'])).get('dev_1'), 1_700_000_000_119);
       t.equal((await stores[0]!.kv.get(['highest'])).get('highest')?.value, '119');
     },
   );
@@ -125,7 +125,7 @@ const READS: Record<string, (store: PostgresStore, view: View) => Promise<unknow
   documents: (store) => store.documents([{ kind: 'k', id: 'one' }]),
   list: (store) => store.listDocuments('k', '', 10),
   counters: (store) => store.counters(['c']),
-  sightings: (store) => store.sightings(['d']),
+  sightings: (store) => store.lastSeenOf(['d']),
   sql: (store) => listAcks(store.sql),
   leases: (store) => store.leases(),
   find: (store) => store.evidence.find('ev_1'),

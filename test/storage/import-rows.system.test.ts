@@ -65,7 +65,7 @@ async function contents(store: Store, source: StoppedStore): Promise<unknown> {
     cursors,
     kv: await store.kv.get([...names.kv]),
     counters: await store.counters([...names.counters]),
-    sightings: await store.sightings([...names.sightings]),
+    sightings: await store.lastSeenOf([...names.sightings]),
     documents: [
       await store.listDocuments('kind-0', '', 1_000),
       await store.listDocuments('kind-1', '', 1_000),

@@ -6,7 +6,7 @@ import { type StreamEnvironment, streamActor } from '../../src/writes/stream.js'
 t.test('a background period that would delay recovery from an outage is rejected', async (t) => {
   const define = (backgroundPeriodMs: number) =>
     streamActor(
-      actor('idle', { place: 0 }, {}),
+      actor('idle', { threadIndex: 0 }, {}),
       {} as StreamEnvironment,
       () => {
         throw new Error('The actor is never started.');

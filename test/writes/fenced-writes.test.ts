@@ -8,7 +8,7 @@ import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
 const notes = actor(
   'notes',
-  { place: 0 },
+  { threadIndex: 0 },
   {
     plain: write<{ id: string }, boolean>(),
     led: write<{ id: string } & UnderTerm, boolean>({ fenced: true }),

@@ -1,5 +1,5 @@
 /** Sample calls: a month of spend, and the sessions of the last two days call by call. */
-import { CALL_RECORDS_MAX, type CallRecord } from '../../client/call-record.js';
+import { CALL_RECORDS_MAX, type CallRecord } from '../../client/calls/call-record.js';
 import { systemClock } from '../../runtime/time/clock.js';
 import type { Demo } from './demo.js';
 

@@ -7,17 +7,18 @@ import type { CommandOutput } from '../../command-line/command.js';
 import { printable } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { readText, whyUnreadable } from '../../command-line/private-file.js';
-import { teamsFile } from '../../policy/files/teams-file.js';
-import { YamlReader } from '../../policy/files/yaml-reader.js';
-import { name, text, word } from '../../policy/files/yaml-values.js';
-import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../../policy/local/actions.js';
+import { YamlReader } from '../../config/yaml-reader.js';
+import { name, text, word } from '../../config/yaml-values.js';
+import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../../hooks/actions.js';
 import {
   type LocalResult,
   localRequest,
   RESULTS,
   resultOf,
   strictest,
-} from '../../policy/local/requests.js';
+} from '../../hooks/requests.js';
+import { localCall } from '../../hooks/tool-calls.js';
+import { teamsFile } from '../../policy/files/teams-file.js';
 import type { Policy } from '../../policy/policy.js';
 import { isAgentType } from '../../policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '../../policy/request/egress.js';
@@ -28,7 +29,6 @@ import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { CodedError } from '../../runtime/failure.js';
 import { isRecord } from '../../runtime/json.js';
 import { instantMs, isInstant } from '../../runtime/time/instant.js';
-import { localCall } from '../local-actions/tool-calls.js';
 
 const long = optional(text(COMMAND_BYTES_MAX));
 const json = optional(define<JsonObject>('map', (value) => isRecord(value) || 'must be a map'));

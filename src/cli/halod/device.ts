@@ -8,7 +8,7 @@
 import { printable } from '../../command-line/console.js';
 import { digestOf, mintSecret } from '../../credentials/secrets.js';
 import type { Host } from './host.js';
-import { type Call, CallError, isRejected, type ServerClient } from './server-client.js';
+import { CallError, type DeviceRequest, isRejected, type ServerClient } from './server-client.js';
 import type { Identity, StateDirectory } from './state.js';
 
 const ROTATION_MS = 7 * 24 * 3_600_000;
@@ -34,7 +34,7 @@ export class Device {
 
   /** Falls back to the next credential if the current one has expired. */
   async call<T extends object>(
-    call: Omit<Call, 'credential'>,
+    call: Omit<DeviceRequest, 'credential'>,
     timeoutMs?: number,
   ): Promise<Partial<T>> {
     const { credential, nextCredential } = this.identity;

@@ -48,6 +48,6 @@ export async function run(args: readonly string[]): Promise<number> {
  * did not use it.
  */
 export async function compileHook(): Promise<void> {
-  const { shellCall } = await import('../local-actions/shell.js');
+  const { shellCall } = await import('../../hooks/shell.js');
   shellCall(SAMPLE, { home: '/', directory: '/', realPath: (path) => path, exists: () => false });
 }

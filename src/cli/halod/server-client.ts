@@ -65,7 +65,7 @@ export function serverUrl(origin: string, text: string): string {
 }
 
 /** A `body` makes the call a POST. */
-export interface Call {
+export interface DeviceRequest {
   readonly path: string;
   readonly credential?: string;
   readonly body?: object;
@@ -101,7 +101,7 @@ export class ServerClient {
   }
 
   /** Returns `{}` for 204. Throws `CallError`, or `UsageError` for an invalid proxy setting. */
-  async call<T extends object>(call: Call, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
+  async call<T extends object>(call: DeviceRequest, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
     const { proxy } = this;
     const { stop } = this.access;
     const cancel = new AbortController();
@@ -125,7 +125,7 @@ export class ServerClient {
   }
 
   /** Calls a gateway's URL with this client's CA and proxy. Throws unless the call succeeds. */
-  async callGateway(url: string, call: Omit<Call, 'path'>): Promise<void> {
+  async callGateway(url: string, call: Omit<DeviceRequest, 'path'>): Promise<void> {
     const { origin, pathname: path } = new URL(serverUrl(`the gateway’s publicUrl (${url})`, url));
     const client = new ServerClient({ ...this.access, url: origin, isGateway: true }, this.host);
     await this.retrying(() => client.call({ ...call, path }));
@@ -145,11 +145,11 @@ export class ServerClient {
     return work();
   }
 
-  private urlOf({ path }: Call): string {
+  private urlOf({ path }: DeviceRequest): string {
     return `${this.url}${this.access.isGateway ? '' : '/api/v1'}${path}`;
   }
 
-  private async send(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
+  private async send(call: DeviceRequest, signal: AbortSignal): Promise<IncomingMessage> {
     const url = new URL(this.urlOf(call));
     const body = call.body && JSON.stringify(call.body);
     const headers = {
@@ -179,7 +179,11 @@ export class ServerClient {
     return { createConnection: () => connect({ socket, host, servername, ca }) };
   }
 
-  private interpret(call: Call, response: IncomingMessage, body: object | undefined): object {
+  private interpret(
+    call: DeviceRequest,
+    response: IncomingMessage,
+    body: object | undefined,
+  ): object {
     const { statusCode: status = 0, headers } = response;
     if (status === 204 || (status < 300 && this.access.isGateway)) return {};
     if (status < 300 && body !== undefined) return body;

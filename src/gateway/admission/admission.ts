@@ -3,21 +3,21 @@
  * has Halos decide on the call. An admitted call ends on a kill, a revocation, a timeout or
  * shutdown.
  */
-import type { Admissions } from '../../client/admission-client.js';
+import type { Admissions } from '../../client/admissions/admission-client.js';
 import type {
   AdmissionRequest,
   Admitted,
   Identified,
   NotAdmitted,
   Resource,
-} from '../../client/admission-types.js';
+} from '../../client/admissions/admission-types.js';
+import { planHold } from '../../client/admissions/hold-plan.js';
 import {
   followKillList,
   type HoldItem,
   type KillList,
   type KillListEvent,
 } from '../../client/gateway.js';
-import { planHold } from '../../client/hold-plan.js';
 import type { Log } from '../../runtime/log/log.js';
 import { type Clock, delay, repeat, type Timer } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';

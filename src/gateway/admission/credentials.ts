@@ -1,6 +1,6 @@
 /** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
 import { hash } from 'node:crypto';
-import type { Identified } from '../../client/admission-types.js';
+import type { Identified } from '../../client/admissions/admission-types.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { Rejection } from '../errors.js';
 

@@ -1,5 +1,5 @@
 /** Probes the servers after a failed request. While probes fail, calls skip the server. */
-import { ServerTransport } from '../../client/server-transport.js';
+import { ServerTransport } from '../../client/transport/server-transport.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
 

@@ -1,7 +1,7 @@
 /**
  * A pass tracks one admitted call or tunnel for kills and timeouts, until its owner releases it.
  */
-import type { Identified } from '../../client/admission-types.js';
+import type { Identified } from '../../client/admissions/admission-types.js';
 import type { Caller, KillList, KillTarget } from '../../client/gateway.js';
 import { Rejection } from '../errors.js';
 import type { Presented } from './credentials.js';

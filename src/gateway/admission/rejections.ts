@@ -1,7 +1,11 @@
 /** Translates Halos's reasons for not admitting a call into the gateway's errors. */
-import type { AdmissionRequest, Intent, NotAdmitted } from '../../client/admission-types.js';
-import { isBlockedByHolds } from '../../client/hold-plan.js';
-import type { HoldItem } from '../../client/hold-types.js';
+import type {
+  AdmissionRequest,
+  Intent,
+  NotAdmitted,
+} from '../../client/admissions/admission-types.js';
+import { isBlockedByHolds } from '../../client/admissions/hold-plan.js';
+import type { HoldItem } from '../../client/budgets/hold-types.js';
 import { type ErrorCode, Rejection } from '../errors.js';
 
 /** Carries the ref of an approval, in both directions. */

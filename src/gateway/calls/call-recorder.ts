@@ -1,7 +1,7 @@
 /** Turns each call of a known caller into a record for Halos and, if configured, a span. */
 import type { IncomingMessage } from 'node:http';
-import type { Identified } from '../../client/admission-types.js';
-import { type CallRecord, REASON_LENGTH_MAX, recordText } from '../../client/call-record.js';
+import type { Identified } from '../../client/admissions/admission-types.js';
+import { type CallRecord, REASON_LENGTH_MAX, recordText } from '../../client/calls/call-record.js';
 import type { Admissions, KillList } from '../../client/gateway.js';
 import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import type { Clock } from '../../runtime/time/clock.js';

@@ -22,7 +22,7 @@ import {
   type SpanExporter,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import type { CallRecord } from '../../client/call-record.js';
+import type { CallRecord } from '../../client/calls/call-record.js';
 import type { Log } from '../../runtime/log/log.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import type { CallContext, SpanSink } from './call-recorder.js';

@@ -1,6 +1,6 @@
 /** The three clouds: their settings, their endpoints and their names for models. */
 import { define, dynamic, type Infer, object, optional, type Struct } from 'superstruct';
-import { name, word } from '../../policy/files/yaml-values.js';
+import { name, word } from '../../config/yaml-values.js';
 import type { Dialect } from '../../pricing/usage.js';
 
 export const CLOUD_TYPES = ['bedrock', 'vertex', 'azure'] as const;

@@ -1,8 +1,8 @@
 /** The schema of `--config-file`. `docs/reference/model-gateway.md` describes each field. */
 
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
-import { SUBJECT_KINDS } from '../../client/admission-types.js';
-import { flag, fraction, name, wholeNumber, word } from '../../policy/files/yaml-values.js';
+import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
+import { flag, fraction, name, wholeNumber, word } from '../../config/yaml-values.js';
 import { durationMs } from '../../runtime/time/duration.js';
 import { parseNetwork } from '../egress/destination.js';
 import { mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
-import { YamlReader } from '../../policy/files/yaml-reader.js';
+import { YamlReader } from '../../config/yaml-reader.js';
 import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';

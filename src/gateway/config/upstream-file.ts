@@ -1,6 +1,6 @@
 /** The schema of `providers` and `mcp`: the servers that the gateway forwards to. */
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
-import { flag, name, text, word } from '../../policy/files/yaml-values.js';
+import { flag, name, text, word } from '../../config/yaml-values.js';
 import { priceFactor } from '../../pricing/price-file.js';
 import { cloudSettings } from '../clouds/cloud.js';
 import { isSettable } from '../http/headers.js';

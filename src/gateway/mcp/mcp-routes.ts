@@ -1,6 +1,6 @@
 /** `/mcp/{name}`: authorizes each message of MCP's streamable HTTP transport, and forwards it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Decision, Intent } from '../../client/admission-types.js';
+import type { Decision, Intent } from '../../client/admissions/admission-types.js';
 import type { Admissions } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock } from '../../runtime/time/clock.js';

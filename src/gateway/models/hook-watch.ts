@@ -6,10 +6,10 @@
  * have had a hook call since. This holds for resumed sessions, parallel sub-agents and several
  * gateways. Bounds: `MARKS_MAX` marks, and `REPORTS_MAX` reports in flight.
  */
-import type { Caller } from '../../client/admission-types.js';
-import type { ServerAccess } from '../../client/server-access.js';
-import { ServerCalls } from '../../client/server-calls.js';
-import { HOOK_CLIENTS } from '../../policy/local/actions.js';
+import type { Caller } from '../../client/admissions/admission-types.js';
+import type { ServerAccess } from '../../client/transport/server-access.js';
+import { ServerCalls } from '../../client/transport/server-calls.js';
+import { HOOK_CLIENTS } from '../../hooks/actions.js';
 import { isRecord } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { JsonObject } from '../http/json-object.js';

@@ -3,7 +3,7 @@
  * error only while its address is under the limit. A valid credential never waits for the limiter
  * and is accepted from any address.
  */
-import type { AnswerSink } from '../../runtime/actors/ask.js';
+import type { ResponseSink } from '../../runtime/actors/ask.js';
 import { isFailure } from '../../runtime/failure.js';
 import type { Problem } from '../../runtime/problem.js';
 import { HttpProblem, type ProblemExtras } from '../problems/problem-details.js';
@@ -13,7 +13,7 @@ import { FAILURE_CLASSES, type FailedAttempt, type FailureClass } from './failur
 
 /** Counts failed attempts, and responds with a failure once an address exceeds its limit. */
 export interface FailureCounter {
-  failed(attempt: FailedAttempt, sink: AnswerSink): void;
+  failed(attempt: FailedAttempt, sink: ResponseSink): void;
 }
 
 export interface ProblemResponse {

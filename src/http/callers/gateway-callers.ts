@@ -1,7 +1,7 @@
 /** Authenticates gateway tokens, and caches which gateway each token belongs to. */
 
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
-import type { AnswerSink } from '../../runtime/actors/ask.js';
+import type { ResponseSink } from '../../runtime/actors/ask.js';
 import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { CodedError, isFailure, toError } from '../../runtime/failure.js';
 import { httpProblems } from '../problems/problems.js';
@@ -10,7 +10,7 @@ import type { Authenticated, Authentication, BearerAuthenticator } from './authe
 import { TokenUnknown } from './failed-attempts.js';
 
 /** Replies with the ID of the gateway whose token has this digest, or `token_unknown`. */
-export type AuthenticateGateway = (tokenDigest: string, sink: AnswerSink) => void;
+export type AuthenticateGateway = (tokenDigest: string, sink: ResponseSink) => void;
 
 /** Far more than the number of gateways that call one replica. */
 const CACHED_MAX = 4_096;

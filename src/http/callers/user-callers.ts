@@ -1,7 +1,7 @@
 /** Session authentication: reads the cookie, rejects cross-site requests and checks roles. */
 
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
-import type { AnswerSink } from '../../runtime/actors/ask.js';
+import type { ResponseSink } from '../../runtime/actors/ask.js';
 import { isFailure, toError } from '../../runtime/failure.js';
 import type { Problem } from '../../runtime/problem.js';
 import { isStale } from '../../runtime/streams/freshness.js';
@@ -22,7 +22,7 @@ export const SESSION_COOKIE_ON_LOOPBACK = 'halo_session';
 
 export interface SessionAuthenticator {
   /** Responds with the packed session that `parseCaller` parses, or with a failure. */
-  ask(secretDigest: string, sink: AnswerSink, isBackground: boolean): void;
+  ask(secretDigest: string, sink: ResponseSink, isBackground: boolean): void;
   /** Undefined for a secret that identifies a user but does not authorize API calls. */
   parseCaller(answer: string): UserCaller | undefined;
   /** The error for a cookie that is not a valid session. */
@@ -76,7 +76,7 @@ export class UserCallers {
 
   private lookUp(secretDigest: string, isBackground: boolean): Promise<Authenticated<UserCaller>> {
     return new Promise((resolve, reject) => {
-      const sink: AnswerSink = {
+      const sink: ResponseSink = {
         answered: (answer, freshSinceMs) => {
           if (isFailure(answer)) return reject(toError(answer));
           const caller = this.authenticator.parseCaller(answer as string);

@@ -20,7 +20,7 @@ import {
   isCacheable,
   type StillAllowed,
 } from '../../credentials/auth-cache.js';
-import type { AnswerSink } from '../../runtime/actors/ask.js';
+import type { ResponseSink } from '../../runtime/actors/ask.js';
 import { isFailure } from '../../runtime/failure.js';
 import { isStale } from '../../runtime/streams/freshness.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -38,12 +38,12 @@ const GENERATION_LENGTH_MAX = 8_000_000;
 
 export interface AuthenticatingActor {
   /** Responds with the output of `packAuthentication`, or a failure. */
-  authenticate(digest: string, sink: AnswerSink): void;
+  authenticate(digest: string, sink: ResponseSink): void;
   /** Responds with `StillAllowed`. */
-  stillAllowed(nothing: undefined, sink: AnswerSink): void;
+  stillAllowed(nothing: undefined, sink: ResponseSink): void;
 }
 
-export interface PendingAuthentication extends AnswerSink {
+export interface PendingAuthentication extends ResponseSink {
   readonly digest: string;
   /** On the monotonic clock. */
   readonly startedMs: number;

@@ -12,7 +12,7 @@ export interface Allowed {
 const FIRST_HEADER = 'content-type';
 
 /** `identity` holds the headers that name the caller, in visible ASCII. `body` is JSON. */
-export function allowedAnswer(identity: Readonly<Record<string, string>>, body: string): Allowed {
+export function allowedResponse(identity: Readonly<Record<string, string>>, body: string): Allowed {
   const lines = Object.entries(identity).map(([name, value]) => `\r\n${name}: ${value}`);
   return {
     headers: `application/json${lines.join('')}\r\ncache-control: no-store\r\nx-request-id: `,

@@ -13,7 +13,7 @@ import { bodyOf } from '../schema/view.js';
 import { AUDIT_REF_HEADER } from './audit-ref.js';
 import { acceptsBackground, withoutBackground } from './background.js';
 import type { Exchange } from './exchange.js';
-import type { Answer, Call, Route, RouteCaller } from './route.js';
+import type { Answer, Route, RouteCaller, RouteInput } from './route.js';
 import { type Matched, parameterOf } from './router.js';
 
 const JSON_MEDIA_TYPE = /^ *application\/json *(?:; *charset="?utf-8"? *)?$/i;
@@ -22,7 +22,7 @@ const CONTROL = /\p{Cc}/u;
 const ANONYMOUS: RouteCaller = { kind: 'none' };
 
 /** One request to one route. The pipeline fills in the body and the caller. */
-export class RouteCall implements Call<unknown, unknown, unknown> {
+export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   readonly path: unknown;
   readonly query: unknown;
   body: unknown;

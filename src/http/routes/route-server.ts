@@ -27,7 +27,7 @@ import { announcesBody, bodyTooLarge } from '../request/incoming-body.js';
 import { askWithRefs, reportsAuditRef } from './audit-ref.js';
 import type { Dialect } from './dialect.js';
 import { Exchange, type ExchangeHost, problemOf } from './exchange.js';
-import { BODY_BYTES_MAX, type Call, type Route, type RouteContext } from './route.js';
+import { BODY_BYTES_MAX, type Route, type RouteContext, type RouteInput } from './route.js';
 import { RouteCall } from './route-call.js';
 import { Router } from './router.js';
 
@@ -175,7 +175,10 @@ export class RouteServer {
       if (typeof bearer === 'function') ({ caller: call.caller, freshSinceMs } = await bearer());
       else if (bearer !== undefined) call.caller = bearer;
       const context = this.contextOf(call);
-      const answer = await route.handle(call as unknown as Call<never, never, never>, context);
+      const answer = await route.handle(
+        call as unknown as RouteInput<never, never, never>,
+        context,
+      );
       if (exchange.hasEnded) return;
       if (freshSinceMs !== 0 && isStale(freshSinceMs, host.clock.monotonicMs())) {
         throw new HttpProblem(httpProblems.stale);

@@ -51,7 +51,7 @@ export interface UserCaller {
 }
 
 /** A request that has passed every check that needs no actor. */
-export interface Call<Path, Query, Body> {
+export interface RouteInput<Path, Query, Body> {
   readonly path: Path;
   readonly query: Query;
   readonly body: Body;
@@ -105,7 +105,7 @@ export interface RouteContext {
 }
 
 /** A success response of a route. Tests validate actual responses against `body`. */
-export interface AnswerShape {
+export interface ResponseShape {
   readonly status: number;
   readonly description: string;
   /** Default: JSON. */
@@ -159,7 +159,7 @@ export interface Route {
   readonly addressField?: string;
   /** For routes that browsers visit: errors are rendered as a page with this link. */
   readonly problemLink?: PageLink;
-  readonly answers: readonly AnswerShape[];
+  readonly answers: readonly ResponseShape[];
   /** In addition to those implied by the callers, parameters and body; see `problemsOf`. */
   readonly problems: readonly Problem[];
   /**
@@ -167,7 +167,7 @@ export interface Route {
    * as without this option, caches must not store the response.
    */
   readonly caching?: 'entity-tag' | 'private-entity-tag';
-  handle(call: Call<never, never, never>, context: RouteContext): Answer | Promise<Answer>;
+  handle(call: RouteInput<never, never, never>, context: RouteContext): Answer | Promise<Answer>;
 }
 
 /**
@@ -181,7 +181,7 @@ export interface AuthenticationRoute {
   /** The OpenAPI security scheme. */
   readonly credential: 'device' | 'session' | 'agent';
   readonly query?: Struct<unknown, unknown>;
-  readonly answer: AnswerShape & Required<Pick<AnswerShape, 'body'>>;
+  readonly answer: ResponseShape & Required<Pick<ResponseShape, 'body'>>;
   readonly headers: Readonly<Record<string, string>>;
   /** Describes the 302 response, if the route has one. */
   readonly redirect?: string;
@@ -202,12 +202,12 @@ interface TypedRoute<Path, Query, Body>
     readonly bytesMax?: number;
     readonly isForm?: boolean;
   };
-  readonly answers: readonly (Omit<AnswerShape, 'body'> & { readonly body?: object })[];
+  readonly answers: readonly (Omit<ResponseShape, 'body'> & { readonly body?: object })[];
   /** The kind of actor call. Default: `nothing` for `anyone`, `read` for GET, else `mutation`. */
   readonly asks?: ActorCallKind;
   /** The route's own errors. Those of any actor call are added automatically. */
   readonly problems?: readonly Problem[];
-  handle(call: Call<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
+  handle(call: RouteInput<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
 }
 
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
@@ -255,7 +255,7 @@ export function principalOf({ type, id }: Party): string {
 
 /** The caller and idempotency fields of an administrative write. */
 export function asAdmin(
-  call: Pick<Call<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
+  call: Pick<RouteInput<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
 ): ByAdmin {
   const by = administrator(call.caller);
   const idempotency = call.idempotency(principalOf(by));

@@ -6,13 +6,13 @@
 
 import { isMap, isScalar } from 'yaml';
 import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import { fillEmptyKeys, isEmptyNode } from '../../config/yaml-empty-keys.js';
+import { type KnownKeys, type YamlLocation, YamlReader } from '../../config/yaml-reader.js';
+import { isTimeZone } from '../../config/yaml-values.js';
 import { isRecord } from '../../runtime/json.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
-import { fillEmptyKeys, isEmptyNode } from '../yaml-empty-keys.js';
-import { type KnownKeys, type YamlLocation, YamlReader } from './yaml-reader.js';
-import { isTimeZone } from './yaml-values.js';
 
 export interface DeclaredEntity {
   readonly uid: EntityUid;
@@ -184,7 +184,7 @@ class Reader {
       this.yaml.at(node, `more than ${ENTITIES_MAX} entities`);
       return;
     }
-    const place = this.yaml.placeOf(node);
+    const place = this.yaml.locationOf(node);
     const entity = { uid, attrs, parents, place };
     this.entities.set(key, owner === undefined ? entity : { ...entity, owner });
   }

@@ -2,8 +2,9 @@
  * YAML files in the policy directory that each configure one module. They are accepted atomically
  * with the policies, so that a commit in the policy repository takes effect as one change.
  */
+
+import { YamlReader } from '../../config/yaml-reader.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
-import { YamlReader } from './yaml-reader.js';
 
 export interface SettingsFile<Settings> {
   /** Such as `budgets.yaml`. */

@@ -1,7 +1,7 @@
 import { array, defaulted, define, object } from 'superstruct';
+import { name } from '../../config/yaml-values.js';
 import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';
-import { name } from './yaml-values.js';
 
 const TEAMS_MAX = 1_000;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;

@@ -1,5 +1,7 @@
 /** A policy validation issue and its location, for a policy repository's CI and the status page. */
 
+import type { ConfigIssue } from '../../config/issue.js';
+
 export const POLICY_ISSUE_CODES = [
   /** A file is missing, empty, unreadable, too large, not UTF-8, or has a name that is not read. */
   'file_invalid',
@@ -51,16 +53,8 @@ export const POLICY_ISSUE_CODES = [
 ] as const;
 export type PolicyIssueCode = (typeof POLICY_ISSUE_CODES)[number];
 
-/** Lines and columns are 1-based. Both are 1 for an issue about the whole file. */
-export interface PolicyIssue {
-  /** Any error rejects the policy; a warning does not. */
-  readonly severity: 'error' | 'warning';
-  readonly code: PolicyIssueCode;
-  readonly file: string;
-  readonly line: number;
-  readonly column: number;
-  readonly message: string;
-}
+/** Any error rejects the whole policy. */
+export type PolicyIssue = ConfigIssue<PolicyIssueCode>;
 
 export function fileIssue(file: string, message: string, line = 1): PolicyIssue {
   return { severity: 'error', code: 'file_invalid', file, line, column: 1, message };

@@ -176,13 +176,13 @@ export class ActorCell {
         continue;
       }
       if (!(refreshed instanceof Promise)) {
-        this.answerReads(batch, startedMs);
+        this.respondToReads(batch, startedMs);
         continue;
       }
       this.reading = batch;
       void refreshed
         .then(
-          () => this.answerReads(batch, startedMs),
+          () => this.respondToReads(batch, startedMs),
           (error: unknown) => this.readsFailed(batch, error),
         )
         .finally(() => {
@@ -192,7 +192,7 @@ export class ActorCell {
     }
   }
 
-  private answerReads(batch: readonly Message[], startedMs: number): void {
+  private respondToReads(batch: readonly Message[], startedMs: number): void {
     const { handlers, metrics } = this;
     for (let position = 0; position < batch.length; position += 1) {
       const message = batch[position] as Message;
@@ -243,7 +243,7 @@ export class ActorCell {
 
   private batchFailed(batch: readonly Message[], error: unknown, code?: string): void {
     if (error instanceof MustReopen) this.reopen(error, batch);
-    else if (error instanceof CodedError) this.answerAll(batch, toFailure(error));
+    else if (error instanceof CodedError) this.respondToAll(batch, toFailure(error));
     else this.crashed(error, batch, code);
   }
 
@@ -296,7 +296,7 @@ export class ActorCell {
   private crashed(cause: unknown, batch: readonly Message[], code = 'actor_restarted'): void {
     const { clock, log, onExhausted } = this.environment;
     log.error({ actor: this.name, error: describe(cause) }, 'An actor crashed and is restarting.');
-    this.answerAll(batch, failure(code, 'The actor crashed while handling the request.', 1));
+    this.respondToAll(batch, failure(code, 'The actor crashed while handling the request.', 1));
     if (this.state !== 'running') return;
     this.metrics.restarts += 1;
     this.rejectCalls('restarting', failure('actor_restarted', 'The actor is restarting.', 1));
@@ -316,7 +316,7 @@ export class ActorCell {
       'The actor’s state no longer matches storage; replaying from the beginning.',
     );
     const unavailable = failure('store_unavailable', 'The actor is replaying its state.', 1);
-    this.answerAll(batch, { ...unavailable, failure: error.code });
+    this.respondToAll(batch, { ...unavailable, failure: error.code });
     if (this.state !== 'running') return;
     this.rejectCalls('opening', unavailable);
     void this.replaceHandlers(0);
@@ -358,8 +358,8 @@ export class ActorCell {
   private rejectCalls(state: CellState, reason: Failure): void {
     this.state = state;
     this.reason = reason;
-    this.answerAll(this.readLane.take(Number.MAX_SAFE_INTEGER), reason);
-    this.answerAll(this.writeLane.take(Number.MAX_SAFE_INTEGER), reason);
+    this.respondToAll(this.readLane.take(Number.MAX_SAFE_INTEGER), reason);
+    this.respondToAll(this.writeLane.take(Number.MAX_SAFE_INTEGER), reason);
   }
 
   private async settled(): Promise<void> {
@@ -387,7 +387,7 @@ export class ActorCell {
     return toFailure(error);
   }
 
-  private answerAll(batch: readonly Message[], answer: Failure): void {
+  private respondToAll(batch: readonly Message[], answer: Failure): void {
     for (const message of batch) this.answer(message, answer, 0);
   }
 

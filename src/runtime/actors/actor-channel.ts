@@ -7,9 +7,9 @@
 import { type Failure, failure } from '../failure.js';
 import { type Clock, repeat, type Timer } from '../time/clock.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from './actor.js';
-import { type ActorRef, type AnswerSink, type AskOptions, rejectAsync } from './ask.js';
+import { type ActorRef, type AskOptions, type ResponseSink, rejectAsync } from './ask.js';
 import { CoalescedQueries } from './coalesced-queries.js';
-import type { AnswerMessage, AskMessage, FromActorThread } from './protocol.js';
+import type { AskMessage, FromActorThread, ResponseMessage } from './protocol.js';
 
 export interface AskPort {
   postMessage(message: AskMessage): void;
@@ -19,7 +19,7 @@ export interface AskPort {
 interface Group {
   readonly message: AskMessage & { readonly payloads: unknown[] };
   /** A slot is cleared when its response arrives. */
-  readonly sinks: (AnswerSink | undefined)[];
+  readonly sinks: (ResponseSink | undefined)[];
   readonly write: boolean;
   /** One payload for all sinks: see `AskOptions.shared`. */
   readonly shared: boolean;
@@ -100,7 +100,7 @@ export class ActorChannel {
     else this.deliver(message);
   }
 
-  private deliver(message: AnswerMessage): void {
+  private deliver(message: ResponseMessage): void {
     const group = this.groups.get(message.group);
     if (!group) return;
     const { answers, indexes, freshSinceMs } = message;
@@ -125,7 +125,13 @@ export class ActorChannel {
     return this.pending;
   }
 
-  ask(actor: string, kind: string, payload: unknown, sink: AnswerSink, options?: AskOptions): void {
+  ask(
+    actor: string,
+    kind: string,
+    payload: unknown,
+    sink: ResponseSink,
+    options?: AskOptions,
+  ): void {
     if (!this.port) {
       const restarting = failure('actor_restarted', 'The actor is restarting.', 1);
       rejectAsync(this.clock, sink, restarting);

@@ -9,7 +9,7 @@ import type { ActorDefinition } from './actor.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from './actor.js';
 import { ActorCell } from './actor-cell.js';
 import type { ActorSnapshot } from './actor-metrics.js';
-import type { ActorRef, AnswerSink, AskOptions } from './ask.js';
+import type { ActorRef, AskOptions, ResponseSink } from './ask.js';
 import type { CellEnvironment } from './cell-environment.js';
 import type { Reply } from './lane.js';
 import type { AskMessage, FromActorThread } from './protocol.js';
@@ -21,7 +21,7 @@ import type { AskMessage, FromActorThread } from './protocol.js';
 const EXPIRY_PERIOD_MS = 100;
 
 /** The part of a MessagePort that the host uses, so that a simulated bus can stand in for it. */
-export interface AnswerPort {
+export interface ResponsePort {
   postMessage(message: FromActorThread): void;
 }
 
@@ -31,7 +31,7 @@ export interface AnswerPort {
  */
 export class ActorHost {
   private readonly cells = new Map<string, ActorCell>();
-  private readonly subscribers = new Set<AnswerPort>();
+  private readonly subscribers = new Set<ResponsePort>();
   private readonly unsent = new Set<GroupReply>();
   private expiryTimer: Timer | undefined;
 
@@ -50,11 +50,11 @@ export class ActorHost {
   }
 
   /** Sends the broadcasts of this thread's actors to the port. Idempotent. */
-  subscribe(port: AnswerPort): void {
+  subscribe(port: ResponsePort): void {
     this.subscribers.add(port);
   }
 
-  unsubscribe(port: AnswerPort): void {
+  unsubscribe(port: ResponsePort): void {
     this.subscribers.delete(port);
   }
 
@@ -67,7 +67,7 @@ export class ActorHost {
   }
 
   /** Queues every call of the message before running, so that they share a batch. */
-  receive(message: AskMessage, port: AnswerPort): void {
+  receive(message: AskMessage, port: ResponsePort): void {
     const group = new GroupReply(message, port, this.unsent);
     const cell = this.cells.get(message.actor);
     if (!cell) {
@@ -113,7 +113,7 @@ class GroupReply implements Reply {
 
   constructor(
     private readonly message: AskMessage,
-    private readonly port: AnswerPort,
+    private readonly port: ResponsePort,
     private readonly unsent: Set<GroupReply>,
   ) {}
 
@@ -153,7 +153,7 @@ class LocalRef implements ActorRef {
     private readonly environment: CellEnvironment,
   ) {}
 
-  ask(kind: string, payload: unknown, sink: AnswerSink, options: AskOptions = {}): void {
+  ask(kind: string, payload: unknown, sink: ResponseSink, options: AskOptions = {}): void {
     const { clock } = this.environment;
     const arrivedMs = clock.monotonicMs();
     let offering = true;

@@ -7,7 +7,7 @@ import { type Failure, isFailure, toError } from '../failure.js';
 import type { Clock } from '../time/clock.js';
 
 /** Called exactly once per call, in the calling thread, after `ask` has returned. */
-export interface AnswerSink {
+export interface ResponseSink {
   /**
    * `answer` is the actor's value or a `Failure`. `freshSinceMs` is the monotonic time at which a
    * read's catch-up, or a write's batch, began, or 0 if the response is exempt from the freshness
@@ -35,11 +35,11 @@ export interface ActorRef {
    * Calls made in one event-loop iteration are sent together at its end, in one message per kind.
    * `payload` must be structured-cloneable.
    */
-  ask(kind: string, payload: unknown, sink: AnswerSink, options?: AskOptions): void;
+  ask(kind: string, payload: unknown, sink: ResponseSink, options?: AskOptions): void;
 }
 
 /** Fails a call that cannot be sent. Deferred, because a sink must not run within `ask`. */
-export function rejectAsync(clock: Clock, sink: AnswerSink, reason: Failure): void {
+export function rejectAsync(clock: Clock, sink: ResponseSink, reason: Failure): void {
   clock.afterTurn(() => sink.answered(reason, 0));
 }
 
@@ -51,7 +51,7 @@ export function askForValue<Value>(
   options?: AskOptions,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const sink: AnswerSink = {
+    const sink: ResponseSink = {
       answered: (answer) => {
         if (isFailure(answer)) reject(toError(answer));
         else resolve(answer as Value);

@@ -3,7 +3,7 @@
  * and the broadcast type all derive from the contract. It imports no actor code, so callers do not
  * load the implementation.
  */
-import { type ActorRef, type AnswerSink, type AskOptions, askForValue } from './ask.js';
+import { type ActorRef, type AskOptions, askForValue, type ResponseSink } from './ask.js';
 
 /** A phantom key: it carries types and has no runtime value. */
 declare const TYPES: unique symbol;
@@ -23,7 +23,7 @@ export interface CallFacts extends AskOptions {
 }
 
 /** The payload and the response cross threads, so they must be structured-cloneable. */
-export interface Call<Lane extends 'read' | 'write', Payload, Answer> {
+export interface ActorCall<Lane extends 'read' | 'write', Payload, Answer> {
   readonly lane: Lane;
   readonly facts: CallFacts;
   readonly [TYPES]?: (payload: Payload) => Answer;
@@ -32,12 +32,12 @@ export interface Call<Lane extends 'read' | 'write', Payload, Answer> {
 /**
  * A call served from the actor's state, after a catch-up read that began after the call was made.
  */
-export function read<Payload, Answer>(facts: CallFacts = {}): Call<'read', Payload, Answer> {
+export function read<Payload, Answer>(facts: CallFacts = {}): ActorCall<'read', Payload, Answer> {
   return { lane: 'read', facts };
 }
 
 /** A call that is decided under the stream's lock, and returns after its commit. */
-export function write<Payload, Answer>(facts: CallFacts = {}): Call<'write', Payload, Answer> {
+export function write<Payload, Answer>(facts: CallFacts = {}): ActorCall<'write', Payload, Answer> {
   return { lane: 'write', facts };
 }
 
@@ -50,14 +50,14 @@ export interface Broadcast<Message> {
   readonly [TYPES]?: Message;
 }
 
-export type Calls = Readonly<Record<string, Call<'read' | 'write', never, unknown>>>;
+export type Calls = Readonly<Record<string, ActorCall<'read' | 'write', never, unknown>>>;
 
 export interface ActorFacts {
   /**
    * The actor runs on thread `place % threadCount`. Actors that are busy at the same time have
    * consecutive values, so that they run on different threads.
    */
-  readonly place: number;
+  readonly threadIndex: number;
   /** A stream whose commits notify other replicas immediately. Only for rare changes. */
   readonly hints?: string;
   readonly broadcast?: Broadcast<unknown>;
@@ -86,14 +86,16 @@ export function isWriteOf({ calls }: ActorContract): (kind: string) => boolean {
 }
 
 export type KindsOf<C extends ActorContract, Lane extends 'read' | 'write'> = {
-  [Kind in keyof C['calls']]: C['calls'][Kind] extends Call<Lane, never, unknown> ? Kind : never;
+  [Kind in keyof C['calls']]: C['calls'][Kind] extends ActorCall<Lane, never, unknown>
+    ? Kind
+    : never;
 }[keyof C['calls']];
 
 export type PayloadOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends Call<'read' | 'write', infer Payload, unknown> ? Payload : never;
+  C['calls'][Kind] extends ActorCall<'read' | 'write', infer Payload, unknown> ? Payload : never;
 
-export type AnswerOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends Call<'read' | 'write', never, infer Answer> ? Answer : never;
+export type ResultOf<C extends ActorContract, Kind extends keyof C['calls']> =
+  C['calls'][Kind] extends ActorCall<'read' | 'write', never, infer Answer> ? Answer : never;
 
 export type BroadcastOf<C extends ActorContract> =
   C['facts']['broadcast'] extends Broadcast<infer Message> ? Message : never;
@@ -104,11 +106,11 @@ export type BroadcastOf<C extends ActorContract> =
  */
 export interface Asks<Payload, Answer> {
   (payload: Payload): Promise<Answer>;
-  (payload: Payload, sink: AnswerSink): void;
+  (payload: Payload, sink: ResponseSink): void;
 }
 
 export type Client<C extends ActorContract> = {
-  readonly [Kind in keyof C['calls']]: Asks<PayloadOf<C, Kind>, AnswerOf<C, Kind>>;
+  readonly [Kind in keyof C['calls']]: Asks<PayloadOf<C, Kind>, ResultOf<C, Kind>>;
 };
 
 /** Returns the client of a contract, as in `ask(devices).revoke(…)`. */
@@ -116,7 +118,7 @@ export type Ask = <C extends ActorContract>(contract: C) => Client<C>;
 
 export function clientOf<C extends ActorContract>(contract: C, ref: ActorRef): Client<C> {
   const functions = Object.entries(contract.calls).map(([kind, { facts }]) => {
-    const asks = (payload: unknown, sink?: AnswerSink): unknown =>
+    const asks = (payload: unknown, sink?: ResponseSink): unknown =>
       sink === undefined
         ? askForValue(ref, kind, payload, facts)
         : ref.ask(kind, payload, sink, facts);

@@ -23,10 +23,10 @@ export interface PublishMessage {
   readonly message: unknown;
 }
 
-export type FromActorThread = AnswerMessage | PublishMessage;
+export type FromActorThread = ResponseMessage | PublishMessage;
 
 /** Responses to some or all calls of one group. */
-export interface AnswerMessage {
+export interface ResponseMessage {
   readonly type: 'answer';
   readonly group: number;
   /** The positions of these calls in the group. Absent if they are all of them, in order. */

@@ -20,9 +20,9 @@ import type {
   Decision,
   Intent,
   NotAdmitted,
-} from '../../client/admission-types.js';
-import { planHold } from '../../client/hold-plan.js';
-import type { HoldItem } from '../../client/hold-types.js';
+} from '../../client/admissions/admission-types.js';
+import { planHold } from '../../client/admissions/hold-plan.js';
+import type { HoldItem } from '../../client/budgets/hold-types.js';
 import { parseJsonBody } from '../../http/request/json-body.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import { timeText } from '../../http/schema/schema.js';

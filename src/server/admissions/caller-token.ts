@@ -1,5 +1,5 @@
 /** A signed statement of who is calling, which a gateway passes to one upstream server. */
-import type { Caller } from '../../client/admission-types.js';
+import type { Caller } from '../../client/admissions/admission-types.js';
 import type { RouteContext } from '../../http/routes/route.js';
 
 /** Not the type of an access token, so Halos itself accepts it nowhere. */

@@ -14,7 +14,7 @@ import type {
   Caller,
   CallerBudget,
   Identified,
-} from '../../client/admission-types.js';
+} from '../../client/admissions/admission-types.js';
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
 import { httpProblems } from '../../http/problems/problems.js';
 import type { RouteContext } from '../../http/routes/route.js';

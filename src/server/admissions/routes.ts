@@ -1,7 +1,7 @@
 /** `POST /api/v1/admissions`: everything that a gateway must know before it forwards a call. */
 import { array } from 'superstruct';
 import { apiKeyProblems } from '../../actors/identity/api-keys/problems.js';
-import { ADMISSIONS_MAX } from '../../client/admission-requests.js';
+import { ADMISSIONS_MAX } from '../../client/admissions/admission-requests.js';
 import { defineRoute, type Route } from '../../http/routes/route.js';
 import { fields, listOf } from '../../http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';

@@ -1,10 +1,10 @@
-/** The wire format of admissions. `src/client/admission-types.ts` mirrors it as types. */
+/** The wire format of admissions. `src/client/admissions/admission-types.ts` mirrors it as types. */
 import { array, optional, string } from 'superstruct';
 import { mandateId } from '../../actors/control/decisions/mandates/schemas.js';
 import { caller, madeDecision, round } from '../../actors/control/decisions/schemas.js';
 import { reason } from '../../actors/identity/fleet/schemas.js';
 import { AMOUNT_MAX, holdItem, madeHold, UNITS } from '../../actors/spending/budgets/schemas.js';
-import { SUBJECT_KINDS } from '../../client/admission-types.js';
+import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
 import {
   fields,
   integerBetween,

@@ -2,8 +2,8 @@
 import { type Catalog, catalogs } from '../../actors/control/catalog/contract.js';
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
+import { matches } from '../../client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '../../client/catalog.js';
-import { matches } from '../../client/hold-plan.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';

@@ -114,7 +114,7 @@ export interface Calls {
     request: { readonly seenAtMs: readonly (readonly [string, number])[] };
     answer: undefined;
   };
-  sightings: { request: { readonly ids: readonly string[] }; answer: Map<string, number> };
+  lastSeenOf: { request: { readonly ids: readonly string[] }; answer: Map<string, number> };
   claimLeases: {
     request: { readonly claims: readonly LeaseClaim[]; readonly ttlMs: number };
     answer: ClaimedLease[];

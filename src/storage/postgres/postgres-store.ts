@@ -165,7 +165,7 @@ export class PostgresStore implements Store {
     return recordLastSeen(this.connections, seenAtMs);
   }
 
-  sightings(ids: readonly string[]): Promise<Map<string, number>> {
+  lastSeenOf(ids: readonly string[]): Promise<Map<string, number>> {
     return getLastSeen(this.connections, ids);
   }
 

@@ -132,7 +132,7 @@ export class ModelStore implements Store {
     });
   }
 
-  async sightings(ids: readonly string[]): Promise<Map<string, number>> {
+  async lastSeenOf(ids: readonly string[]): Promise<Map<string, number>> {
     return this.run('sightings', () => {
       const found = new Map<string, number>();
       for (const id of ids) {

@@ -173,14 +173,14 @@ function registerSightings(backend: ContractBackend): void {
     );
     await other.recordLastSeen(new Map());
     t.same(
-      new Map(await opened.store.sightings(['d1', 'd2', 'd3', 'd4'])),
+      new Map(await opened.store.lastSeenOf(['d1', 'd2', 'd3', 'd4'])),
       new Map([
         ['d1', 2_000],
         ['d2', 3_000],
         ['d3', 1_790_000_000_000],
       ]),
     );
-    t.equal((await opened.store.sightings([])).size, 0);
+    t.equal((await opened.store.lastSeenOf([])).size, 0);
   });
 
   t.test(`${name}: concurrent last-seen updates neither fail nor get lost`, async (t) => {
@@ -192,7 +192,7 @@ function registerSightings(backend: ContractBackend): void {
       const order = round % 2 === 0 ? ids : ids.toReversed();
       return stores[round % 2]!.recordLastSeen(new Map(order.map((id) => [id, 1_000 + round])));
     });
-    const seen = await opened.store.sightings(ids);
+    const seen = await opened.store.lastSeenOf(ids);
     t.ok(ids.every((id) => seen.get(id) === 1_009));
   });
 }

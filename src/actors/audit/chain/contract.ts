@@ -66,7 +66,7 @@ export interface AuditFacts {
 /** `checkpoint`, `rotateKey` and `acceptRestore` return the record that they appended. */
 export const auditChainer = actor(
   'audit-chainer',
-  { place: 4 },
+  { threadIndex: 4 },
   {
     /** A chained record or a pending event; null if there is neither. */
     find: read<EvidenceName, FoundEvidence | null>(),

@@ -23,7 +23,7 @@ export interface AuditExportFacts {
 /** There are no write calls: each sink's lease holder writes its cursor directly to storage. */
 export const auditExport = actor(
   'audit-export',
-  { place: 7 },
+  { threadIndex: 7 },
   {
     /** The sinks in this process's `--audit-sinks-file`, in file order. */
     sinks: read<void, readonly SinkStatus[]>(),

@@ -7,6 +7,7 @@ import { array, define, dynamic, type Failure, optional, type Struct, validate }
 import { type Document, isNode, LineCounter, parseDocument, visit } from 'yaml';
 import { othersCanRead, readText, whyUnreadable } from '../../../command-line/private-file.js';
 import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
+import { withEmptyKeys } from '../../../config/yaml-empty-keys.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import {
   fields,
@@ -15,7 +16,6 @@ import {
   textLike,
   UNKNOWN_FIELD,
 } from '../../../http/schema/schema.js';
-import { withEmptyKeys } from '../../../policy/yaml-empty-keys.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { Log } from '../../../runtime/log/log.js';
 import {

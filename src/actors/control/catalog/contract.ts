@@ -11,7 +11,7 @@ export interface Publish {
 
 export const catalogs = actor(
   'catalog',
-  { place: 3 },
+  { threadIndex: 3 },
   {
     /** Omits removed gateways. Sorted by gateway ID, which is creation order. */
     list: read<void, readonly Catalog[]>(),

@@ -110,14 +110,14 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
     waiting: (_, input) => waitingApprovals(this.environment.store, input),
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
-    namedModels: () => this.holder.inForce?.models ?? [],
+    namedModels: () => this.holder.active?.models ?? [],
     mandate: (state, id, { storeTimeMs }) =>
       readMandate(this.environment.store, id, this.standing(state, storeTimeMs)),
     mandates: (state, input, { storeTimeMs }) =>
       listMandates(this.environment.store, input, this.standing(state, storeTimeMs)),
     findMandates: (state, input, { storeTimeMs }) =>
       findMandates(this.environment.store, input, this.standing(state, storeTimeMs)),
-    hookSettings: () => hookSettingsOf(this.holder.inForce),
+    hookSettings: () => hookSettingsOf(this.holder.active),
     missingHooks: () => missingHooks(this.environment.store),
     mandateSigner: async (_, key) => {
       const user = this.signers.get(key);
@@ -128,7 +128,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   };
 
   private get signers(): Signers {
-    return this.holder.inForce?.settings(mandatesFile) ?? mandatesFile.absent;
+    return this.holder.active?.settings(mandatesFile) ?? mandatesFile.absent;
   }
 
   private audience(): Promise<string> {
@@ -136,7 +136,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 
   private standing(state: DecisionsState, nowMs: number): Standing {
-    return { state, policy: this.holder.inForce, nowMs };
+    return { state, policy: this.holder.active, nowMs };
   }
 
   emptyState(views: Views): DecisionsState {

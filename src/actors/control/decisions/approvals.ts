@@ -11,8 +11,8 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { backingGrants, cappedBy } from '../../identity/requests/grants.js';
 import type { AccessRequest } from '../../identity/requests/record.js';
 import type {
-  AnswerApproval,
   Decide,
+  DecideApproval,
   ExactRequest,
   NormalizedDecide,
   Settle,
@@ -116,7 +116,7 @@ export class ApprovalsDraft {
     this.put(keyOf(input, ref), { ...approval, status: 'redeemed', redeemedBy });
   }
 
-  settle(input: AnswerApproval, status: 'approved' | 'denied'): Settled {
+  settle(input: DecideApproval, status: 'approved' | 'denied'): Settled {
     const { key, approval } = this.find(input.ref);
     const owners = [...approval.askers, ...input.users];
     const names = this.state.links.namesOf(canonicalUser(input.by.id));

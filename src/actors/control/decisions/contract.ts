@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
-import type { Caller } from '../../../client/admission-types.js';
+import type { Caller } from '../../../client/admissions/admission-types.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { CanonicalRequest, PolicyRequest } from '../../../policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '../../../policy/validation/issue.js';
@@ -111,7 +111,7 @@ export interface Settle extends ByAdmin {
   readonly temporary?: TemporaryRoles;
 }
 
-export interface AnswerApproval extends Settle {
+export interface DecideApproval extends Settle {
   /** Users of the devices that `devicesOf` returns. They count as requesters. */
   readonly users: readonly string[];
 }
@@ -191,7 +191,7 @@ export interface PolicyFacts {
 
 export const decisions = actor(
   'decisions',
-  { place: 1 },
+  { threadIndex: 1 },
   {
     /** Null if the ref is not a decision, or belongs to another caller. */
     get: read<GetDecision, DecisionView | null>(),
@@ -211,8 +211,8 @@ export const decisions = actor(
     continueCall: write<ContinueCall, boolean>(),
     /** Takes no `Idempotency-Key`, which would store the response. */
     reveal: write<{ readonly ref: string; readonly by: Party }, ExactRequest>(),
-    approve: write<AnswerApproval, Settled>(),
-    deny: write<AnswerApproval, Settled>(),
+    approve: write<DecideApproval, Settled>(),
+    deny: write<DecideApproval, Settled>(),
     /** Withdraws an unredeemed approval or a pending approval request. */
     withdraw: write<Settle, Settled>(),
     /** Internal: audits a change of the policy directory, and then activates it. */

@@ -1,5 +1,5 @@
 /** Verifies the agent token in a decision request. The actor gets the identity, not the token. */
-import type { Caller } from '../../../client/admission-types.js';
+import type { Caller } from '../../../client/admissions/admission-types.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { EntityUid } from '../../../policy/entity-uid.js';

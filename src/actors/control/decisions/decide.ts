@@ -68,7 +68,7 @@ export class DecisionsDraft {
     readonly unit: OpenUnitOfWork,
     private readonly process: DecidingProcess,
   ) {
-    const policy = process.holder.inForce;
+    const policy = process.holder.active;
     this.approvals = new ApprovalsDraft(state, unit, process.recorder);
     this.evaluation = policy && new Evaluation(state, policy, unit.nowMs);
     this.rounds = new CallRounds(unit, process.recorder);
@@ -107,12 +107,12 @@ export class DecisionsDraft {
 
   /** Null unless the policy decides local actions. */
   get hookSettings(): Policy['hooks'] | null {
-    return hookSettingsOf(this.process.holder.inForce);
+    return hookSettingsOf(this.process.holder.active);
   }
 
   private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
     const { evaluation } = this;
-    const policy = this.process.holder.inForce;
+    const policy = this.process.holder.active;
     this.requireOwn(input);
     if (input.hook) noteHook(this.unit, input.hook);
     if (!evaluation || !policy) return { input, verdict: denied('no_policy') };
@@ -125,7 +125,7 @@ export class DecisionsDraft {
 
   private normalize(asked: Decide): NormalizedDecide {
     const { request: sent, arguments: all } = asked;
-    const request = this.process.holder.inForce?.normalize(sent, agentOf(asked), all) ?? sent;
+    const request = this.process.holder.active?.normalize(sent, agentOf(asked), all) ?? sent;
     return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
@@ -152,14 +152,14 @@ export class DecisionsDraft {
     // A rejected credential is denied, and a valid one proves whom the agent acts for.
     if (credential && 'rejected' in credential) return;
     if (caller.type === 'device' && agentOf(input)?.user === caller.user) return;
-    const policy = this.process.holder.inForce;
+    const policy = this.process.holder.active;
     if (caller.type !== 'device' || policy?.isOwn(request.principal, caller) !== false) return;
     throw problemError(decisionProblems.principal_not_own);
   }
 
   private record(input: NormalizedDecide, outcome: Outcome): Decided {
     const { request, caller } = input;
-    const policy = this.process.holder.inForce;
+    const policy = this.process.holder.active;
     const { decision, reasons, redeems, use, follows } = outcome;
     const opens = decision === 'needs_approval' && outcome.approval === undefined;
     const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
@@ -324,7 +324,7 @@ export class DecisionsDraft {
     const outcome = this.process.holder.unaudited;
     if (outcome === undefined || this.noted !== undefined) return true;
     const { holder, replica } = this.process;
-    recordPolicy(this.unit, outcome, replica, holder.inForce?.digest ?? null);
+    recordPolicy(this.unit, outcome, replica, holder.active?.digest ?? null);
     this.noted = outcome;
     return true;
   }

@@ -1,6 +1,6 @@
 /** Applies kills and policies to a request. Changes nothing. */
 import type { Party } from '../../../audit-format/event.js';
-import type { Caller } from '../../../client/admission-types.js';
+import type { Caller } from '../../../client/admissions/admission-types.js';
 import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { Owners, Policy } from '../../../policy/policy.js';
 import { isAgentType } from '../../../policy/request/agent-context.js';

@@ -142,7 +142,7 @@ export class PolicyHolder {
   /** `configured`: whether there is a policy directory. */
   constructor(
     private readonly configured: boolean,
-    public inForce?: Policy,
+    public active?: Policy,
   ) {}
 
   found(outcome: PolicyOutcome): void {
@@ -162,14 +162,14 @@ export class PolicyHolder {
       return;
     }
     this.accepted += 1;
-    this.inForce = outcome.policy;
+    this.active = outcome.policy;
   }
 
   facts(): PolicyFacts {
-    const { inForce, configured, accepted, refused, issues } = this;
+    const { active, configured, accepted, refused, issues } = this;
     return {
-      digest: inForce?.digest ?? null,
-      policies: inForce?.policies ?? 0,
+      digest: active?.digest ?? null,
+      policies: active?.policies ?? 0,
       configured,
       accepted,
       refused,

@@ -107,7 +107,7 @@ export type GatewaysBroadcast =
 
 export const gateways = actor(
   'gateways',
-  { place: 3, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
+  { threadIndex: 3, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
   {
     /**
      * Maps a token digest to a gateway ID, or fails with `token_unknown`. The caller must index its

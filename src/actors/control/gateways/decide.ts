@@ -108,7 +108,7 @@ function create(draft: GatewaysDraft, input: CreateGateway): CreatedGateway {
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
   draft.put({ ...created, digest, creator: draft.state.creatorOf(input) });
-  values.storeAnswer(input.idempotency, { id: created.id, digest } satisfies IssuedToken);
+  values.storeResponse(input.idempotency, { id: created.id, digest } satisfies IssuedToken);
   return { id: created.id, name: created.name, token };
 }
 
@@ -158,7 +158,7 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   if (before) recordReissue(draft, gateway, by);
   else recordRotation(draft, rotated, by);
   draft.put(rotated);
-  values.storeAnswer(idempotency, { id: gateway.id, digest } satisfies IssuedToken);
+  values.storeResponse(idempotency, { id: gateway.id, digest } satisfies IssuedToken);
   return { token };
 }
 

@@ -73,7 +73,7 @@ export type KillListChange =
 /** Kills and lifts may use the queue capacity that is reserved for operators. */
 export const killList = actor(
   'kill-list',
-  { place: 2, hints: 'kill-list', broadcast: broadcast<KillListBroadcast>() },
+  { threadIndex: 2, hints: 'kill-list', broadcast: broadcast<KillListBroadcast>() },
   {
     /** Reflects every change committed before the call. */
     version: read<void, KillListVersion>(),

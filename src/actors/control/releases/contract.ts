@@ -1,4 +1,4 @@
-import type { ReleaseConfig, Variant } from '../../../client/assignment.js';
+import type { ReleaseConfig, Variant } from '../../../client/releases/assignment.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { UnderTerm } from '../../../runtime/leases/lease.js';
@@ -113,7 +113,7 @@ export interface Snapshot {
  */
 export const releases = actor(
   'releases',
-  { place: 5 },
+  { threadIndex: 5 },
   {
     configs: read<void, readonly ReleaseConfig[]>(),
     evaluate: read<Evaluate, readonly Variant[]>(),

@@ -1,5 +1,9 @@
 /** The merged observations of a run, and the rule that stops an obvious failure. Pure. */
-import { GAPS_MAX, type Gap, type Observations } from '../../../client/run-observations.js';
+import {
+  GAPS_MAX,
+  type Gap,
+  type Observations,
+} from '../../../client/releases/run-observations.js';
 
 /** Fewer failing users could be explained by their own bad requests. */
 const USERS_MIN = 3;

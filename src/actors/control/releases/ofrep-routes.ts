@@ -1,6 +1,6 @@
 /** Releases as string flags of the OpenFeature Remote Evaluation Protocol (OFREP). */
 import { array, enums, optional } from 'superstruct';
-import type { Variant } from '../../../client/assignment.js';
+import type { Variant } from '../../../client/releases/assignment.js';
 import { HttpProblem } from '../../../http/problems/problem-details.js';
 import type { Dialect } from '../../../http/routes/dialect.js';
 import { defineRoute, type Route, type RouteCaller } from '../../../http/routes/route.js';

@@ -1,4 +1,4 @@
-import { assign, type Variant } from '../../../client/assignment.js';
+import { assign, type Variant } from '../../../client/releases/assignment.js';
 import { problemError } from '../../../runtime/problem.js';
 import { documentName, type Store } from '../../../storage/store.js';
 import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';

@@ -2,7 +2,7 @@
  * The documents that hold a run's reports. The reports actor keeps each reporter's totals up to
  * date, so a tick reads 64 totals per run however many gateways report.
  */
-import { REPORTERS } from '../../../client/assignment.js';
+import { REPORTERS } from '../../../client/releases/assignment.js';
 import type { Fence } from '../../../runtime/leases/lease.js';
 import type { DocumentKey, Store } from '../../../storage/store.js';
 import { NOTHING_OBSERVED, type Observed } from './observed.js';

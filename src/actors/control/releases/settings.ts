@@ -11,9 +11,9 @@ import {
   type Struct,
   string,
 } from 'superstruct';
+import type { YamlReader } from '../../../config/yaml-reader.js';
+import { name, word } from '../../../config/yaml-values.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
-import type { YamlReader } from '../../../policy/files/yaml-reader.js';
-import { name, word } from '../../../policy/files/yaml-values.js';
 import { durationMs } from '../../../runtime/time/duration.js';
 import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outbox/webhook.js';
 

@@ -1,5 +1,5 @@
 /** The `releases` stream: one record for each release, with its full state. */
-import type { ReleaseConfig } from '../../../client/assignment.js';
+import type { ReleaseConfig } from '../../../client/releases/assignment.js';
 import {
   decodedFields,
   decodeEnvelope,

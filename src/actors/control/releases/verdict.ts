@@ -5,7 +5,7 @@
  * Requests of one unit are correlated, so the variance is estimated between reporters, which are
  * independent groups of units, instead of between requests.
  */
-import { REPORTERS } from '../../../client/assignment.js';
+import { REPORTERS } from '../../../client/releases/assignment.js';
 import type { Interval, Verdict } from './contract.js';
 import { explanationOf } from './explanation.js';
 import { gapTexts, NOTHING_OBSERVED, type Observed, obviousFailure } from './observed.js';

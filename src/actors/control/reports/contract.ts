@@ -1,4 +1,4 @@
-import type { Observations } from '../../../client/run-observations.js';
+import type { Observations } from '../../../client/releases/run-observations.js';
 import { actor, write } from '../../../runtime/actors/contract.js';
 import type { AsGateway } from '../releases/contract.js';
 
@@ -26,7 +26,7 @@ export interface Observe extends AsGateway, Observations {
 
 export const reports = actor(
   'reports',
-  { place: 3 },
+  { threadIndex: 3 },
   {
     /** False if a report with the same or a higher sequence is already stored. */
     put: write<Report, boolean>(),

@@ -1,5 +1,5 @@
-import { REPORTERS } from '../../../client/assignment.js';
-import { GAP_KINDS, GAPS_MAX, USER_GROUPS } from '../../../client/run-observations.js';
+import { REPORTERS } from '../../../client/releases/assignment.js';
+import { GAP_KINDS, GAPS_MAX, USER_GROUPS } from '../../../client/releases/run-observations.js';
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import {
   count,

@@ -2,12 +2,12 @@
 import { isAbsolute } from 'node:path';
 import { defaulted, type Infer, object, optional } from 'superstruct';
 import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
+import type { YamlReader } from '../../../config/yaml-reader.js';
+import { flag, text } from '../../../config/yaml-values.js';
 import { type Effect, EffectRegistry } from '../../../effects/effect.js';
 import type { HostLookup } from '../../../effects/host-lookup.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import { webhookEffect } from '../../../effects/webhook-effect.js';
-import type { YamlReader } from '../../../policy/files/yaml-reader.js';
-import { flag, text } from '../../../policy/files/yaml-values.js';
 import { withTermTimeout } from '../../../runtime/leases/term-waiting.js';
 import { type Intent, performFenced } from '../../../writes/intents.js';
 import type { Destination, Job, OutboxEnvironment } from './outbox.js';

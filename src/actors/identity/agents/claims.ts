@@ -1,6 +1,6 @@
 /** The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies. */
-import type { Caller } from '../../../client/admission-types.js';
-import type { KillTarget } from '../../../client/frames.js';
+import type { Caller } from '../../../client/admissions/admission-types.js';
+import type { KillTarget } from '../../../client/kill-list/frames.js';
 import type { AgentContext } from '../../../policy/request/agent-context.js';
 
 /** The audience of a token that only proves an agent's identity in a delegation. */

@@ -1,6 +1,6 @@
 /** The calls of the agents actor. HTTP threads verify all signatures before they call it. */
 
-import type { Caller, Identified } from '../../../client/admission-types.js';
+import type { Caller, Identified } from '../../../client/admissions/admission-types.js';
 import type { ForgetCredentials, StillAllowed } from '../../../credentials/auth-cache.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
@@ -84,7 +84,7 @@ export type CallerStanding = Pick<Caller, 'teams'> & Pick<Identified, 'watch'>;
 /** On the thread of the devices and sessions actors, whose views it shares. */
 export const agents = actor(
   'agents',
-  { place: 0, broadcast: broadcast<ForgetCredentials>() },
+  { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /**
      * For a valid token, returns `packAuthentication` with no payload; else fails with the reason.

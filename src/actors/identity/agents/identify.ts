@@ -1,5 +1,5 @@
 /** Returns the caller's teams, and every target whose kill would block the caller. */
-import type { Caller } from '../../../client/admission-types.js';
+import type { Caller } from '../../../client/admissions/admission-types.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
 import { teamsFile } from '../../../policy/files/teams-file.js';

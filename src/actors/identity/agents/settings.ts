@@ -1,8 +1,8 @@
 /** `workloads.yaml`: which workloads and users can obtain agent tokens, and with what limits. */
 
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
+import { flag, name, text } from '../../../config/yaml-values.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
-import { flag, name, text } from '../../../policy/files/yaml-values.js';
 import { durationMs } from '../../../runtime/time/duration.js';
 import { ACTOR_AUDIENCE, TTL_DEFAULT_MS, TTL_MAX_MS, words } from './claims.js';
 import type { Grant } from './contract.js';

@@ -101,7 +101,7 @@ function create(draft: Draft, input: CreateKey) {
   const key = mintSecret('key', random);
   const name = unit.evidence.mask('name', input.name);
   put(draft, { ...created, name, digest: digestOf(key) });
-  unit.values.storeAnswer(input.idempotency, { id });
+  unit.values.storeResponse(input.idempotency, { id });
   return { ...created, name, key };
 }
 

@@ -25,7 +25,7 @@ export type KnownKey = ApiKey & { readonly generation: number };
 /** On the thread of the devices actor, whose view of the user directory it shares. */
 export const apiKeys = actor(
   'api-keys',
-  { place: 0 },
+  { threadIndex: 0 },
   {
     /**
      * Checks only the key itself; the agents actor checks its user and teams. `allowsExpired` is

@@ -5,7 +5,7 @@ import { bearerCredential } from '../../../http/callers/authorization.js';
 import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials } from '../../../http/forward-auth/credentials.js';
 import { currentHeaders } from '../../../http/forward-auth/request.js';
-import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
+import { type Allowed, allowedResponse } from '../../../http/forward-auth/response.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
 import { DEVICE_AUTHENTICATION_PATHS } from './authentication-route.js';
@@ -62,7 +62,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
     const user = allowedUser(packed);
     const plain = PLAIN.test(packed);
     if (!plain && !VISIBLE_ASCII.test(id)) throw new Error('a device ID is not visible ASCII');
-    return allowedAnswer(
+    return allowedResponse(
       { 'x-halo-device': id, 'x-halo-user': plain ? user : headerEncoded(user) },
       plain
         ? `{"device":{"id":"${id}","user":"${user}"}}`

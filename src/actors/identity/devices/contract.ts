@@ -173,7 +173,7 @@ export function allowedUser(packed: string): string {
  */
 export const devices = actor(
   'devices',
-  { place: 0, broadcast: broadcast<ForgetCredentials>() },
+  { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /**
      * The hot path. Maps a credential digest to the device ID and user (see `packAllowed`). Codes:

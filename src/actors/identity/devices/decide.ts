@@ -94,7 +94,7 @@ function mintToken(draft: DevicesDraft, input: MintToken): MintedToken {
   const row = before ? reissuedRow(draft, input, before.row) : newTokenRow(draft, input);
   if (before) draft.values.change({ op: 'delete', key: enrollmentTokenKvKey(before.tokenDigest) });
   putToken(draft, tokenDigest, row);
-  draft.values.storeAnswer(input.idempotency, { tokenDigest, row } satisfies MintedBefore);
+  draft.values.storeResponse(input.idempotency, { tokenDigest, row } satisfies MintedBefore);
   return { token, expiresAtMs: row.expiresAtMs };
 }
 
@@ -369,7 +369,7 @@ function rememberCredential(
   idempotency: Idempotency | undefined,
   device: Device,
 ): void {
-  draft.values.storeAnswer(idempotency, {
+  draft.values.storeResponse(idempotency, {
     deviceId: device.id,
     digest: device.digest,
   } satisfies CredentialBefore);

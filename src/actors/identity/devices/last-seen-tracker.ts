@@ -38,7 +38,7 @@ export class LastSeenTracker {
 
   /** The stored times, merged with newer ones that this replica has not written yet. */
   async lastSeenMs(ids: readonly string[]): Promise<ReadonlyMap<string, number>> {
-    const seen = ids.length === 0 ? new Map<string, number>() : await this.store.sightings(ids);
+    const seen = ids.length === 0 ? new Map<string, number>() : await this.store.lastSeenOf(ids);
     for (const id of ids) {
       const notedMs = this.noted.get(id);
       if (notedMs !== undefined && notedMs > (seen.get(id) ?? 0)) seen.set(id, notedMs);

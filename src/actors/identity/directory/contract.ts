@@ -111,7 +111,7 @@ export interface RequiredDirectory {
 /** Deprovisioning and sign-out may use the queue capacity that is reserved for operators. */
 export const directory = actor(
   'directory',
-  { place: 2 },
+  { threadIndex: 2 },
   {
     get: read<string, DirectoryUser>(),
     userNames: read<PrefixPage, readonly string[]>(),

@@ -69,7 +69,7 @@ export function reportKey({ reporter, kind }: Pick<Report, 'reporter' | 'kind'>)
 /** On the thread of the devices actor, whose views it shares. */
 export const fleet = actor(
   'fleet',
-  { place: 0, broadcast: broadcast<ForgetCredentials>() },
+  { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /** Like the devices actor's call, but also fails unless the device is compliant. */
     authenticate: read<string, string>(),

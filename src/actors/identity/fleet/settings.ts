@@ -1,10 +1,10 @@
 /** `posture.yaml`: what a compliant device must report. */
 
 import { array, defaulted, define, type Infer, object, optional } from 'superstruct';
+import type { YamlReader } from '../../../config/yaml-reader.js';
+import { flag, name, text, word } from '../../../config/yaml-values.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
-import type { YamlReader } from '../../../policy/files/yaml-reader.js';
-import { flag, name, text, word } from '../../../policy/files/yaml-values.js';
 import { POSTURE_FILE } from '../../../policy/request/posture.js';
 import { durationMs } from '../../../runtime/time/duration.js';
 import { isPublicKey } from '../../../verify/public-key.js';

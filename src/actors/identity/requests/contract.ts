@@ -75,7 +75,7 @@ export interface GetRequest {
 /** `end` may use the queue capacity that is reserved for operators. */
 export const requests = actor(
   'requests',
-  { place: 2 },
+  { threadIndex: 2 },
   {
     /** Code: `request_unknown`. */
     get: read<GetRequest, RequestView>(),

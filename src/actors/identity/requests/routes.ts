@@ -4,11 +4,11 @@ import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { BY_KEY, paging } from '../../../http/routes/paging.js';
 import {
-  type Call,
   defineRoute,
   principalOf,
   type Route,
   type RouteCaller,
+  type RouteInput,
   temporaryRoles,
 } from '../../../http/routes/route.js';
 import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '../../../http/routes/stale.js';
@@ -235,7 +235,7 @@ interface Requester {
 }
 
 async function resolveRequester(
-  call: Pick<Call<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
+  call: Pick<RouteInput<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
   ask: Ask,
 ): Promise<Requester> {
   const party = await requesterOf(call.caller, ask);

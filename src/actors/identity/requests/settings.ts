@@ -1,8 +1,8 @@
 /** `requests.yaml`: what users can request, for how long, and the webhook to notify. */
 import { array, defaulted, type Infer, object, optional } from 'superstruct';
+import { flag, name, wholeNumber } from '../../../config/yaml-values.js';
 import { ROLES } from '../../../credentials/roles.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
-import { flag, name, wholeNumber } from '../../../policy/files/yaml-values.js';
 import { checkWebhook, type WebhookSettings, webhook } from '../../delivery/outbox/webhook.js';
 import { ROLE_KIND } from './record.js';
 

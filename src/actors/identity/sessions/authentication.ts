@@ -6,7 +6,7 @@ import { digestOf } from '../../../credentials/secrets.js';
 import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials, KnownCredentials } from '../../../http/forward-auth/credentials.js';
 import { currentHeaders } from '../../../http/forward-auth/request.js';
-import { type Allowed, allowedAnswer } from '../../../http/forward-auth/response.js';
+import { type Allowed, allowedResponse } from '../../../http/forward-auth/response.js';
 import type { HttpRequest } from '../../../http/front/front-library.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
 import type { Problem } from '../../../runtime/problem.js';
@@ -98,7 +98,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
       'x-halo-roles': headerList(roles),
     };
     const body = JSON.stringify({ session: { id, user, groups, roles } });
-    return { ...allowedAnswer(named, body), groups };
+    return { ...allowedResponse(named, body), groups };
   }
 
   /** Any valid cookie is enough, so returns the next digest to try. Other errors are final. */

@@ -137,7 +137,7 @@ export interface UserAccess {
 /** Calls that end sessions may use the queue capacity that is reserved for operators. */
 export const sessions = actor(
   'sessions',
-  { place: 0, broadcast: broadcast<ForgetCredentials>() },
+  { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
   {
     /**
      * The hot path. Maps a secret's digest to a packed `SignedInPerson`. Codes: `session_over`,

@@ -1,8 +1,8 @@
 /** `roles.yaml`: assigns roles to identity provider groups and to individual users. */
 import { array, type Infer, object, optional } from 'superstruct';
+import { name } from '../../../config/yaml-values.js';
 import { ROLES, type Role } from '../../../credentials/roles.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
-import { name } from '../../../policy/files/yaml-values.js';
 import { canonicalUser } from '../../../policy/request/user-name.js';
 
 const holders = optional(object({ groups: optional(array(name)), users: optional(array(name)) }));

@@ -21,7 +21,7 @@ export interface PublishStatus {
 
 export const leader = actor(
   'leader',
-  { place: 6 },
+  { threadIndex: 6 },
   {
     /** Sorted by name. */
     leases: read<void, readonly LeaseFacts[]>(),

@@ -22,7 +22,7 @@ export interface LimiterFacts {
 /** The limiter is called only after an attempt has failed. */
 export const limiter = actor(
   'limiter',
-  { place: 5 },
+  { threadIndex: 5 },
   {
     /** Counts a failure. Returns `WITHIN_BUDGET`, or `too_many_failures` with the retry delay. */
     failed: read<FailedAttempt, typeof WITHIN_BUDGET>(),

@@ -1,4 +1,4 @@
-import type { Metering } from '../../../client/hold-types.js';
+import type { Metering } from '../../../client/budgets/hold-types.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -240,7 +240,7 @@ export type BudgetDay = View<typeof budgetDay>;
 /** Most calls throw `budget_unknown` for a budget that the policy does not define. */
 export const budgets = actor(
   'budgets',
-  { place: 3 },
+  { threadIndex: 3 },
   {
     /** Reserves nothing. */
     check: read<CheckBudget, CheckedBudget>(),

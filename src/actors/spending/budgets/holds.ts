@@ -3,7 +3,7 @@
  * references the hold corrects that slot. Expiration writes nothing: a crashed gateway's holds stay
  * charged, because its calls may have been billed.
  */
-import { isBlockedByHolds } from '../../../client/hold-plan.js';
+import { isBlockedByHolds } from '../../../client/admissions/hold-plan.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
 import { hasRoom, requireRoom } from './capacity.js';

@@ -1,6 +1,6 @@
 /** Read-only budget queries. Concurrent lookups of single subjects share one read. */
 
-import type { AnswerOf } from '../../../runtime/actors/contract.js';
+import type { ResultOf } from '../../../runtime/actors/contract.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import { type DocumentKey, documentName, type Store } from '../../../storage/store.js';
 import type { StorageTypes } from '../../../writes/storage-types.js';
@@ -107,7 +107,7 @@ export class BudgetReader {
       .map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
   }
 
-  async ranked(request: RankSubjects, view: View): Promise<AnswerOf<typeof budgets, 'ranked'>> {
+  async ranked(request: RankSubjects, view: View): Promise<ResultOf<typeof budgets, 'ranked'>> {
     const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
     const page = await this.rankings.page(budget, request, view.storeTimeMs);
     return Promise.all(
@@ -128,7 +128,7 @@ export class BudgetReader {
     return all;
   }
 
-  async history(request: ReadHistory, nowMs: number): Promise<AnswerOf<typeof budgets, 'history'>> {
+  async history(request: ReadHistory, nowMs: number): Promise<ResultOf<typeof budgets, 'history'>> {
     const { budget, subject } = resolveSubject(this.known(), {
       ...request,
       subject: request.subject ?? '',

@@ -1,7 +1,7 @@
 /** Budget schemas for HTTP and for messages between threads. Amounts are in the budget's unit. */
 
 import { array, boolean, enums, nullable, optional } from 'superstruct';
-import { SUBJECT_KINDS } from '../../../client/admission-types.js';
+import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
 import {
   count,
   fields,

@@ -1,10 +1,10 @@
 /** `budgets.yaml`: each budget's unit, limit and period. */
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
-import { SUBJECT_KINDS } from '../../../client/admission-types.js';
+import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
+import type { YamlReader } from '../../../config/yaml-reader.js';
+import { fraction, name, timeZone, word } from '../../../config/yaml-values.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import { type Teams, teamsFile } from '../../../policy/files/teams-file.js';
-import type { YamlReader } from '../../../policy/files/yaml-reader.js';
-import { fraction, name, timeZone, word } from '../../../policy/files/yaml-values.js';
 import { parseDollars, unitWarning } from './dollars.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';

@@ -2,7 +2,7 @@
  * One document per budget and subject holds the usage of all slots, so a lookup reads one row for
  * any period. No total is stored, because which slots count depends on the current time.
  */
-import type { Metering } from '../../../client/hold-types.js';
+import type { Metering } from '../../../client/budgets/hold-types.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { BudgetStatus, LimitOverride, SubjectView } from './contract.js';
 import {

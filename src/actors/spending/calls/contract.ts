@@ -3,13 +3,13 @@ import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { CallFilter, CallPosition, SessionRow, SpendQuery } from './call-store.js';
 import type { call, spendReport } from './schemas.js';
 
-export type Call = View<typeof call>;
+export type RecordedCall = View<typeof call>;
 export type SpendReport = View<typeof spendReport>;
 
 export interface AddCalls {
   /** Deduplicates retries. Records sent without it must not be sent again. */
   readonly batchId?: string;
-  readonly records: readonly Call[];
+  readonly records: readonly RecordedCall[];
 }
 
 /** Codes: `range_invalid`, `report_too_large`. */
@@ -34,13 +34,13 @@ export const calls = actor(
   'calls',
   // With many threads, each has one pooled database connection. Admissions do not use this
   // thread's, so a slow report cannot delay them.
-  { place: 4 },
+  { threadIndex: 4 },
   {
     /** False if the batch was added before. Code: `store_full`. */
     add: write<AddCalls, boolean>(),
     spend: read<ReportRequest, SpendReport>(),
     /** Newest first. */
-    list: read<ListCalls, readonly Call[]>(),
+    list: read<ListCalls, readonly RecordedCall[]>(),
     sessions: read<ListCalls, readonly SessionRow[]>(),
   },
 );

@@ -1,7 +1,7 @@
 /** Lets a route add a call that it decided itself, such as a hook's, to the activity log. */
-import { REASON_LENGTH_MAX, recordText } from '../../../client/call-record.js';
+import { REASON_LENGTH_MAX, recordText } from '../../../client/calls/call-record.js';
 import type { RouteContext } from '../../../http/routes/route.js';
-import { type Call, calls } from './contract.js';
+import { calls, type RecordedCall } from './contract.js';
 
 /**
  * Returns immediately, so the response does not wait for storage. The record is lost if storage is
@@ -9,7 +9,7 @@ import { type Call, calls } from './contract.js';
  */
 export function recordCall(
   { ask, clock, log }: Pick<RouteContext, 'ask' | 'clock' | 'log'>,
-  call: Omit<Call, 'atMs'>,
+  call: Omit<RecordedCall, 'atMs'>,
 ): void {
   const record = {
     ...call,
@@ -20,6 +20,6 @@ export function recordCall(
     reason: recordText(call.reason, REASON_LENGTH_MAX),
   };
   ask(calls)
-    .add({ records: [record as Call] })
+    .add({ records: [record as RecordedCall] })
     .catch(({ code }) => log.debug({ code }, 'A call record was not stored.'));
 }

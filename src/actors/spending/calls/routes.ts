@@ -1,6 +1,6 @@
 /** Routes for call records and spend reports. Each query also exists below `/me`. */
 import { array, boolean, type Infer, optional, type Struct } from 'superstruct';
-import { CALL_RECORDS_MAX } from '../../../client/call-record.js';
+import { CALL_RECORDS_MAX } from '../../../client/calls/call-record.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { type CursorFormat, paging } from '../../../http/routes/paging.js';
 import { defineRoute, type Route, type RouteCaller } from '../../../http/routes/route.js';
@@ -19,7 +19,7 @@ import {
 } from '../../../http/schema/schema.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
-import { type Call, calls } from './contract.js';
+import { calls, type RecordedCall } from './contract.js';
 import { callProblems } from './problems.js';
 import { call, callSession, date, dimensions, sentCall, spendReport } from './schemas.js';
 
@@ -37,7 +37,7 @@ const INDEXED_BYTES_MAX = 2_400;
 
 const isSentCall = quickCheck(sentCall as unknown as Struct<unknown, unknown>);
 
-function parseCall(sent: unknown, gateway: string | undefined): Call | undefined {
+function parseCall(sent: unknown, gateway: string | undefined): RecordedCall | undefined {
   if (!isSentCall(sent)) return undefined;
   const { at, ...fields } = sent as Infer<typeof sentCall>;
   const atMs = Date.parse(at);
@@ -45,7 +45,7 @@ function parseCall(sent: unknown, gateway: string | undefined): Call | undefined
   const { user = '', team = '', agent = '', model = '', outcome } = fields;
   if (Buffer.byteLength(user + team + agent + model + outcome) > INDEXED_BYTES_MAX)
     return undefined;
-  return Object.assign(fields, { atMs, gateway }) as Call;
+  return Object.assign(fields, { atMs, gateway }) as RecordedCall;
 }
 
 const addCalls = defineRoute({

@@ -1,6 +1,6 @@
 /** Schemas of call records and spend reports, for HTTP and for messages between threads. */
 import { array, optional, type Struct } from 'superstruct';
-import { CALL_KINDS, REASON_LENGTH_MAX } from '../../../client/call-record.js';
+import { CALL_KINDS, REASON_LENGTH_MAX } from '../../../client/calls/call-record.js';
 import {
   count,
   fields,

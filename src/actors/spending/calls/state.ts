@@ -1,6 +1,6 @@
 /** Sums calls into daily totals, and daily totals into reports. */
 import { hash } from 'node:crypto';
-import { isBilled } from '../../../client/call-record.js';
+import { isBilled } from '../../../client/calls/call-record.js';
 import { problemError } from '../../../runtime/problem.js';
 import {
   addMeasures,
@@ -11,7 +11,7 @@ import {
   type SpendRow,
   TOTALS_DAYS,
 } from './call-store.js';
-import type { Call, ReportRequest, SpendReport } from './contract.js';
+import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
 import { addDays, type Days, isDay } from './days.js';
 import { callProblems } from './problems.js';
 
@@ -27,7 +27,7 @@ export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);
 }
 
-export function dailyTotals(records: readonly Call[], days: Days): DailyTotal[] {
+export function dailyTotals(records: readonly RecordedCall[], days: Days): DailyTotal[] {
   const totals = new Map<string, DailyTotal>();
   for (const call of records) {
     if (!isBilled(call)) continue;

@@ -66,7 +66,7 @@ export interface ListedPair {
 
 export const shadowBudget = actor(
   'shadow-budget',
-  { place: 0 },
+  { threadIndex: 0 },
   {
     /** Only the worker that generated a returned pair ID may make that pair's call. */
     reserve: write<Reserve, readonly JobPair[]>(),

@@ -1,7 +1,7 @@
 /** The command line of `halod hook`. */
 import type { Console } from '../../../command-line/console.js';
 import { parseChoice, parseDurationMs } from '../../../command-line/option-values.js';
-import { HOOK_CLIENTS } from '../../../policy/local/actions.js';
+import { HOOK_CLIENTS } from '../../../hooks/actions.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 

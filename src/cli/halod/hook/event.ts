@@ -3,10 +3,10 @@
 import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
-import { type HookClient, type LocalCall, UnusableCall } from '../../../policy/local/actions.js';
+import { type HookClient, type LocalCall, UnusableCall } from '../../../hooks/actions.js';
+import { localCall, toolId } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
-import { localCall, toolId } from '../../local-actions/tool-calls.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
 const EVENT_BYTES_MAX = 16 * 1024 * 1024;

@@ -5,7 +5,7 @@
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '../../../command-line/console.js';
-import { type HookClient, UnusableCall } from '../../../policy/local/actions.js';
+import { type HookClient, UnusableCall } from '../../../hooks/actions.js';
 import { delay } from '../../../runtime/time/clock.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';

@@ -1,6 +1,6 @@
 /** Formats the hook's standard output. Claude Code and Codex read the same format. */
 import { printable } from '../../../command-line/console.js';
-import type { LocalResult } from '../../../policy/local/requests.js';
+import type { LocalResult } from '../../../hooks/requests.js';
 
 /** The server's response to a hook call. */
 export interface HookResult {

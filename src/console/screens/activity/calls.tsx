@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { path, type Query, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Call, CallSession } from '../../api/types.js';
+import type { ActivityCall, CallSession } from '../../api/types.js';
 import { Badge, Card, Empty, Named, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
@@ -32,7 +32,7 @@ export function ActivityLink({ filter }: { readonly filter: Query }): VNode | nu
   );
 }
 
-export function Outcome({ outcome }: Pick<Call, 'outcome'>): VNode {
+export function Outcome({ outcome }: Pick<ActivityCall, 'outcome'>): VNode {
   const tone: Tone = outcome === 'ok' ? 'ok' : NEUTRAL.test(outcome) ? 'warning' : 'danger';
   return <Badge tone={tone}>{outcome === 'ok' ? 'OK' : sentenceCase(outcome)}</Badge>;
 }
@@ -48,7 +48,7 @@ export function CallerName({ user, agent }: Pick<CallSession, 'user' | 'agent'>)
   );
 }
 
-type SessionName = Pick<Call, 'session' | 'user' | 'agent'>;
+type SessionName = Pick<ActivityCall, 'session' | 'user' | 'agent'>;
 
 /** Clients choose session IDs, so the link also names the caller. */
 export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean }): VNode | null {
@@ -67,7 +67,7 @@ export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean })
 }
 
 /** Links to the call's decision, budget or kill, if the signed-in user may open them. */
-export function CauseLinks({ call }: { readonly call: Call }): VNode {
+export function CauseLinks({ call }: { readonly call: ActivityCall }): VNode {
   const { may } = useSession();
   const { decision, budget, subject = '', kill } = call;
   const [kind, id] = kill === undefined ? [] : splitId(kill.replace(':', '/'));

@@ -4,7 +4,7 @@ import { useLocation } from 'preact-iso/router';
 import { path, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Call, CallSession } from '../../api/types.js';
+import type { ActivityCall, CallSession } from '../../api/types.js';
 import { type Choices, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
@@ -38,39 +38,40 @@ const KINDS: Readonly<Record<string, string>> = { tool: 'MCP', hook: 'Local tool
 const CLOCK = new Intl.DateTimeFormat('en-US', { timeStyle: 'medium', hourCycle: 'h23' });
 const DAY = new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric' });
 
-const calledBy = ({ model, tool, host }: Call): string => visible(model ?? tool ?? host ?? '—');
+const calledBy = ({ model, tool, host }: ActivityCall): string =>
+  visible(model ?? tool ?? host ?? '—');
 const seconds = (ms: number): string => (ms < 1_000 ? `${ms} ms` : `${(ms / 1_000).toFixed(1)} s`);
 
-function costOf({ microusd, estimated, fallback }: Call): string | undefined {
+function costOf({ microusd, estimated, fallback }: ActivityCall): string | undefined {
   const note = estimated ? ' (estimated)' : fallback ? ' (fallback price)' : '';
   return microusd ? dollars(microusd) + note : undefined;
 }
 
-function columnsOf(isOwn: boolean, isTimeline: boolean): Column<Call>[] {
-  const time = ({ at, requestId }: Call): VNode => (
+function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] {
+  const time = ({ at, requestId }: ActivityCall): VNode => (
     <Named sub={DAY.format(new Date(at))}>
       <a href={activityHref({ requestId }, isOwn)} title={at}>
         {CLOCK.format(new Date(at))}
       </a>
     </Named>
   );
-  const called = (call: Call): VNode => (
+  const called = (call: ActivityCall): VNode => (
     <Named sub={call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind)}>
       {calledBy(call)}
     </Named>
   );
-  const outcome = (call: Call): VNode => (
+  const outcome = (call: ActivityCall): VNode => (
     <Named sub={call.reason && <span class="clamped">{visible(call.reason)}</span>}>
       <Outcome {...call} />
     </Named>
   );
-  const cost = (call: Call): VNode | null => {
+  const cost = (call: ActivityCall): VNode | null => {
     const { inputTokens = 0, outputTokens = 0, estimated, microusd = 0 } = call;
     if (inputTokens + outputTokens === 0) return null;
     const tokens = `${shortCount(inputTokens)} in, ${shortCount(outputTokens)} out`;
     return <Named sub={tokens}>{(estimated ? '≈ ' : '') + dollars(microusd)}</Named>;
   };
-  const caller: Column<Call>[] = [
+  const caller: Column<ActivityCall>[] = [
     ['Caller', (call) => <CallerName {...call} />],
     ['Session', (call) => <SessionLink of={call} isOwn={isOwn} />],
   ];
@@ -84,7 +85,7 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<Call>[] {
   ];
 }
 
-function OneCall({ call, isOwn }: { readonly call: Call; readonly isOwn: boolean }): VNode {
+function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn: boolean }): VNode {
   const { may } = useSession();
   const { device, gateway, inputTokens, cachedTokens = 0, outputTokens, firstByteMs } = call;
   const linked = (list: string, id: string | undefined) =>
@@ -153,7 +154,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const names = [...texts.map(([name]) => name), 'outcome'];
   const filter = Object.fromEntries(names.map((name) => [name, query[name]]));
   const url = isOwn ? '/me/calls' : '/calls';
-  const page = usePage<Call>(url, filter);
+  const page = usePage<ActivityCall>(url, filter);
   const isTimeline = !!query.session;
   const inOrder = mapped(page, (data) => ({ ...data, items: data.items.toReversed() }));
   const found = query.requestId ? page.data?.items[0] : undefined;

@@ -158,8 +158,8 @@ export class FileStore implements Store {
     if (seenAtMs.size > 0) await this.calls.call('see', { seenAtMs: [...seenAtMs] });
   }
 
-  sightings(ids: readonly string[]): Promise<Map<string, number>> {
-    return this.calls.call('sightings', { ids });
+  lastSeenOf(ids: readonly string[]): Promise<Map<string, number>> {
+    return this.calls.call('lastSeenOf', { ids });
   }
 
   leases(): Promise<LeaseRow[]> {

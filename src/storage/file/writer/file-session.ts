@@ -106,8 +106,8 @@ export class FileSession {
       }
       case 'counters':
         return this.counters(request.keys);
-      case 'sightings':
-        return this.sightings(request.ids);
+      case 'lastSeenOf':
+        return this.lastSeenOf(request.ids);
       case 'claimLeases':
         return request.claims.map((claim) => this.claimLease(claim, request.ttlMs));
       case 'releaseLeases':
@@ -287,7 +287,7 @@ export class FileSession {
     return present(keys, (key) => tables.counter(key, nowMs)?.value);
   }
 
-  private sightings(ids: readonly string[]): Map<string, number> {
+  private lastSeenOf(ids: readonly string[]): Map<string, number> {
     return present(ids, (id) => this.database.tables.seenAtMs.get(id));
   }
 

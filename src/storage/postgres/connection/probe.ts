@@ -21,7 +21,7 @@ export const PING_MAX_MS = 2_000;
 /** With two pings a second, a server that rejects new connections is detected within 2.5 s. */
 const KEPT_FOR_MS = 1_500;
 /** Half of the ping timeout. The rest is for retrying on a new connection. */
-const KEPT_ANSWER_MAX_MS = 1_000;
+const KEPT_RESPONSE_MAX_MS = 1_000;
 /** A replica that has not pinged for this long is considered stopped. */
 const REPLICA_TTL_SECONDS = 15;
 
@@ -173,7 +173,7 @@ export class PostgresProbe {
     values: readonly unknown[],
   ): Promise<Row[] | undefined> {
     this.active = kept;
-    const timer = this.options.clock.schedule(() => kept.destroy(), KEPT_ANSWER_MAX_MS);
+    const timer = this.options.clock.schedule(() => kept.destroy(), KEPT_RESPONSE_MAX_MS);
     const rows = await kept.query(text, values).catch(() => undefined);
     timer.cancel();
     if (rows === undefined) kept.destroy();

@@ -5,8 +5,8 @@
 import { newRelease, Transition } from '../../../../src/actors/control/releases/lifecycle.js';
 import { merged, NOTHING_OBSERVED } from '../../../../src/actors/control/releases/observed.js';
 import { verdictOf } from '../../../../src/actors/control/releases/verdict.js';
-import { assign, REPORTERS } from '../../../../src/client/assignment.js';
-import { RunObserver } from '../../../../src/client/run-observations.js';
+import { assign, REPORTERS } from '../../../../src/client/releases/assignment.js';
+import { RunObserver } from '../../../../src/client/releases/run-observations.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
 
 const METRICS = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];

@@ -7,7 +7,7 @@ import {
   obviousFailure,
 } from '../../../../src/actors/control/releases/observed.js';
 import { verdictOf } from '../../../../src/actors/control/releases/verdict.js';
-import { RunObserver } from '../../../../src/client/run-observations.js';
+import { RunObserver } from '../../../../src/client/releases/run-observations.js';
 
 const METRICS = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];
 const EMPTY = { worked: [], failed: [], gaps: [] };

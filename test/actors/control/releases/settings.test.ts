@@ -1,7 +1,7 @@
 /** The validation of `releases.yaml`. */
 import t from 'tap';
 import { releasesFile } from '../../../../src/actors/control/releases/settings.js';
-import { YamlReader } from '../../../../src/policy/files/yaml-reader.js';
+import { YamlReader } from '../../../../src/config/yaml-reader.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 
 function read(...releases: readonly string[]) {

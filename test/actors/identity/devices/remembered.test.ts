@@ -10,7 +10,7 @@ import {
   CredentialCache,
   type PendingAuthentication,
 } from '../../../../src/http/forward-auth/credential-cache.js';
-import type { ActorRef, AnswerSink } from '../../../../src/runtime/actors/ask.js';
+import type { ActorRef, ResponseSink } from '../../../../src/runtime/actors/ask.js';
 import { clientOf } from '../../../../src/runtime/actors/contract.js';
 import { isFailure } from '../../../../src/runtime/failure.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
@@ -157,7 +157,7 @@ t.test('no actor is called while the shared revision is unchanged', async (t) =>
 });
 
 t.test('during a read lease, the actor is called only to renew it', (t) => {
-  const calls: { kind: string; sink: AnswerSink }[] = [];
+  const calls: { kind: string; sink: ResponseSink }[] = [];
   const ref: ActorRef = {
     ask: (kind, _, sink) => calls.push({ kind, sink }),
   };

@@ -115,6 +115,6 @@ t.test('last-seen times are written in batches and accurate to a minute', async 
   t.ok(clock.wallMs() - seenAtMs < 60_000, 'accurate to a minute');
   await close();
   const store = new ModelStore(database);
-  t.equal((await store.sightings([device.id])).get(device.id), seenAtMs, 'flushed on shutdown');
+  t.equal((await store.lastSeenOf([device.id])).get(device.id), seenAtMs, 'flushed on shutdown');
   void b;
 });

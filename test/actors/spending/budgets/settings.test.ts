@@ -2,7 +2,7 @@
 import t from 'tap';
 import { dollarsText, parseDollars } from '../../../../src/actors/spending/budgets/dollars.js';
 import { budgetsFile } from '../../../../src/actors/spending/budgets/settings.js';
-import { YamlReader } from '../../../../src/policy/files/yaml-reader.js';
+import { YamlReader } from '../../../../src/config/yaml-reader.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 
 function read(fields: string) {

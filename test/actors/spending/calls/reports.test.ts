@@ -2,7 +2,7 @@
 
 import { openCallStore } from '../../../../src/actors/spending/calls/actor.js';
 import { DAY_MS } from '../../../../src/actors/spending/calls/call-store.js';
-import { type Call, calls } from '../../../../src/actors/spending/calls/contract.js';
+import { calls, type RecordedCall } from '../../../../src/actors/spending/calls/contract.js';
 import { addDays, Days } from '../../../../src/actors/spending/calls/days.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '../../../../src/runtime/random.js';
@@ -16,7 +16,7 @@ const RANGE = { from: addDays(TODAY, -500), to: TODAY };
 const HOSTILE = `o'); DROP TABLE halo_spend; --"\\{,}é`;
 
 let made = 0;
-function call(more: object = {}): Call {
+function call(more: object = {}): RecordedCall {
   made += 1;
   const usage = { model: 'mini', inputTokens: 10, cachedTokens: 4, outputTokens: 2, microusd: 100 };
   const requestId = `req_${String(made).padStart(6, '0')}`;
@@ -40,7 +40,7 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
   );
   await ask(calls).add({ batchId: 'a', records: records.slice(0, 100) });
   await ask(calls).add({ batchId: 'b', records: records.slice(100) });
-  const sum = (some: Call[]) => some.reduce((total, one) => total + one.microusd!, 0);
+  const sum = (some: RecordedCall[]) => some.reduce((total, one) => total + one.microusd!, 0);
   const all = await ask(calls).spend({ ...RANGE, by: ['user', 'model'], filter: {} });
   t.equal(all.items.length, 8);
   for (const { user, model, ...found } of all.items) {

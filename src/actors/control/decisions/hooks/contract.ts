@@ -1,7 +1,7 @@
 /** The decisions actor's calls and types for the hooks of coding agents. */
 import type { Party } from '../../../../audit-format/event.js';
+import type { LocalResult } from '../../../../hooks/requests.js';
 import type { HookSettings } from '../../../../policy/files/halos-file.js';
-import type { LocalResult } from '../../../../policy/local/requests.js';
 import type { CanonicalRequest } from '../../../../policy/request/request.js';
 import { read, write } from '../../../../runtime/actors/contract.js';
 

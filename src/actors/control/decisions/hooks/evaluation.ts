@@ -1,6 +1,6 @@
 /** Reduces the requests of a hook call to the one that is recorded and, if need be, approved. */
 import type { JsonObject } from '../../../../audit-format/canonical-json.js';
-import { resultOf, strictest } from '../../../../policy/local/requests.js';
+import { resultOf, strictest } from '../../../../hooks/requests.js';
 import type { Policy } from '../../../../policy/policy.js';
 import type { MissingInputs, NormalizedDecide } from '../contract.js';
 import { denied, type Evaluation, type Final, type Held } from '../evaluation.js';

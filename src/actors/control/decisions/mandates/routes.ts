@@ -1,7 +1,12 @@
 import { array, optional } from 'superstruct';
 import { mayActAs } from '../../../../credentials/roles.js';
 import { BY_KEY, paging } from '../../../../http/routes/paging.js';
-import { type Call, defineRoute, principalOf, type Route } from '../../../../http/routes/route.js';
+import {
+  defineRoute,
+  principalOf,
+  type Route,
+  type RouteInput,
+} from '../../../../http/routes/route.js';
 import { fields, name, opaque, word } from '../../../../http/schema/schema.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { deviceProblems } from '../../../identity/devices/problems.js';
@@ -27,7 +32,10 @@ const byId = fields({ id: mandateId });
 const pages = paging('Mandates', BY_KEY, { standard: 50, most: 100 });
 
 /** The route has already checked an admin token's role. */
-async function callerOf(call: Call<unknown, unknown, unknown>, ask: Ask): Promise<MandateCaller> {
+async function callerOf(
+  call: RouteInput<unknown, unknown, unknown>,
+  ask: Ask,
+): Promise<MandateCaller> {
   const { caller } = call;
   const requester = await requesterOf(caller, ask);
   const by = { type: requester.type, id: requester.id };

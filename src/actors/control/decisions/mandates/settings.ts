@@ -1,8 +1,8 @@
 /** `mandates.yaml`: the public keys with which users sign mandates. */
 import { array, object } from 'superstruct';
+import { name } from '../../../../config/yaml-values.js';
 import { base64urlBytes } from '../../../../http/schema/schema.js';
 import type { SettingsFile } from '../../../../policy/files/settings-file.js';
-import { name } from '../../../../policy/files/yaml-values.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { isPublicKey } from '../../../../verify/public-key.js';
 

@@ -9,7 +9,7 @@ import type { ProblemResponse } from '../../../../http/callers/failed-attempts.j
 import type { AuthenticatingActor } from '../../../../http/forward-auth/credential-cache.js';
 import type { Credentials } from '../../../../http/forward-auth/credentials.js';
 import { currentHeaders } from '../../../../http/forward-auth/request.js';
-import { type Allowed, allowedAnswer } from '../../../../http/forward-auth/response.js';
+import { type Allowed, allowedResponse } from '../../../../http/forward-auth/response.js';
 import type { HttpRequest } from '../../../../http/front/front-library.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { headerEncoded } from '../../../../http/response/header-encoding.js';
@@ -110,7 +110,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
       'x-halo-root': root,
     };
     const body = JSON.stringify({ agent: { name, user, root, scope } });
-    return { ...allowedAnswer(headers, body), aud, scope };
+    return { ...allowedResponse(headers, body), aud, scope };
   }
 
   afterDenial(_required: Required, denial: ProblemResponse): ProblemResponse {

@@ -1,6 +1,6 @@
 /** `halo fleet keygen | sign-pointer`. Neither contacts a server. */
 import { resolve } from 'node:path';
-import { type Call, type CommandSpec, Offline } from '../../../../command-line/command.js';
+import { type CommandSpec, type Invocation, Offline } from '../../../../command-line/command.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import {
   parseDurationMs,
@@ -57,7 +57,10 @@ const SIGN_POINTER: CommandSpec = {
   },
 };
 
-function claimsOf({ words: [version = '', digest = ''], given }: Call, now: number): PointerClaims {
+function claimsOf(
+  { words: [version = '', digest = ''], given }: Invocation,
+  now: number,
+): PointerClaims {
   const after = (origin: string, text: string): number =>
     now + Math.floor(parseDurationMs(origin, text, DURATION) / 1000);
   const previous = (given.text('previous')?.split('\n') ?? []).map((text) => {

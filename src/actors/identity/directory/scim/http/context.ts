@@ -1,5 +1,5 @@
 import type { Party } from '../../../../../audit-format/event.js';
-import type { Call, RouteCaller } from '../../../../../http/routes/route.js';
+import type { RouteCaller, RouteInput } from '../../../../../http/routes/route.js';
 import type { Base } from '../serialize.js';
 
 declare module '../../../../../http/routes/route.js' {
@@ -20,7 +20,7 @@ export const PERSON_BYTES_MAX = 256 * 1024;
 const HOST = /^[\w.:[\]-]+$/;
 
 export function baseOf(
-  call: Pick<Call<unknown, unknown, unknown>, 'header'>,
+  call: Pick<RouteInput<unknown, unknown, unknown>, 'header'>,
   { publicUrl }: { readonly publicUrl: string | undefined },
 ): Base {
   const host = call.header('host') ?? '';

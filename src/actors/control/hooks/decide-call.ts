@@ -1,0 +1,99 @@
+/**
+ * Decides one tool call that a coding agent's hook reports. The agent is the principal, and acts
+ * for the device's user.
+ */
+import type { Infer } from 'superstruct';
+import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import { localRequest } from '../../../hooks/requests.js';
+import { httpProblems } from '../../../http/problems/problems.js';
+import type { RouteContext } from '../../../http/routes/route.js';
+import { checkedArguments } from '../../../policy/request/arguments.js';
+import { problemError } from '../../../runtime/problem.js';
+import { agents } from '../../identity/agents/contract.js';
+import type { Requester } from '../../identity/devices/requester.js';
+import type { RecordedCall } from '../../spending/calls/contract.js';
+import { recordCall } from '../../spending/calls/record-call.js';
+import { decisions } from '../decisions/contract.js';
+import { decide } from '../decisions/decision-flow.js';
+import type { hookCall, hookResult } from './schemas.js';
+
+type Result = Infer<typeof hookResult>;
+
+const OUTCOMES = {
+  allow: 'ok',
+  confirm: 'confirmation_required',
+  needs_approval: 'approval_pending',
+  deny: 'policy_denied',
+} as const;
+const OBSERVED_OUTCOMES = {
+  allow: 'ok',
+  confirm: 'would_confirm',
+  needs_approval: 'would_need_approval',
+  deny: 'would_deny',
+} as const;
+
+export async function decideHookCall(
+  call: Infer<typeof hookCall>,
+  caller: Extract<Requester, { type: 'device' }>,
+  context: RouteContext,
+): Promise<Result> {
+  const { agent, session, tool, directory, canConfirm = false } = call;
+  const { id: device, user } = caller;
+  const principal = { type: 'Agent', id: agent };
+  const requests = call.actions.map((action) => localRequest(principal, action, directory));
+  const [request] = requests;
+  const shown = { kind: 'hook', user, agent, device, session } as const;
+  if (request === undefined) {
+    await context.ask(decisions).noteHook({ device, user, agent, session });
+    const requestId = `req_${Buffer.from(context.random.bytes(12)).toString('hex')}`;
+    recordCall(context, { ...shown, requestId, tool, outcome: 'ok' });
+    return { decision: 'allow', reasons: [] };
+  }
+  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
+  const scope = await context.ask(agents).personalScope({ agent, user, device });
+  const decided = await decide(context.ask, {
+    request,
+    caller,
+    credential: {
+      caller: { user, device, agent, chain: [agent] },
+      agent: { user, actor: agent, actors: [agent], depth: 0, scope: scope?.toSorted() ?? [] },
+    },
+    arguments: checkedArguments(call.arguments as JsonObject),
+    hook: { device, user, agent, session, tool, canConfirm, requests, isPersonal: scope !== null },
+  });
+  const { ref, approval, mandate, message, hook } = decided;
+  const result: Result = {
+    decision: decided.decision === 'allow' && hook?.confirm ? 'confirm' : decided.decision,
+    reasons: [...decided.reasons],
+    ref,
+    approval,
+    mandate,
+    message,
+    action: hook?.action,
+    resource: hook?.resource,
+    observed: hook?.observed ?? undefined,
+    onOutage: hook?.onOutage,
+  };
+  const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
+  recordCall(context, { ...facts, ...activityOf(call, result) });
+  return result;
+}
+
+/**
+ * The call record's tool and outcome. It names programs and hosts; full commands and paths are only
+ * in the audit record.
+ */
+function activityOf(
+  { tool, actions }: Infer<typeof hookCall>,
+  { decision, observed, reasons, message, action }: Result,
+): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill'> {
+  const named = actions.filter((one) => one.action === 'shell:run' || one.action === 'egress');
+  const names = [...new Set(named.map(({ resource }) => resource))].join(', ');
+  const label = names === '' ? tool : `${tool}: ${names}`;
+  const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
+  if (outcome === 'ok') return { tool: label, outcome };
+  const [, kind, id] = /^killed:([^/]+)\/(.+)$/s.exec(reasons[0] ?? '') ?? [];
+  if (kind !== undefined) return { tool: label, outcome: 'killed', kill: `${kind}:${id}` };
+  const reason = `${action ?? tool}: ${reasons.join(', ')}. ${message ?? ''}`.trim();
+  return { tool: label, outcome, reason };
+}

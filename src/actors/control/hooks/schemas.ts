@@ -1,0 +1,65 @@
+import { array, optional, string } from 'superstruct';
+import {
+  ACTIONS_MAX,
+  ARGS_MAX,
+  COMMAND_BYTES_MAX,
+  HOOK_CLIENTS,
+  type LocalAction,
+  PATH_LENGTH_MAX,
+  RESOURCE_TYPES,
+} from '../../../hooks/actions.js';
+import { RESULTS } from '../../../hooks/requests.js';
+import {
+  fields,
+  jsonObject,
+  listOf,
+  name,
+  opaque,
+  textLike,
+  word,
+  yesOrNo,
+} from '../../../http/schema/schema.js';
+import { madeDecision } from '../decisions/schemas.js';
+
+export const client = word(HOOK_CLIENTS, 'The client, which is also the name of its agent.');
+export const session = textLike(
+  /^[!-~]{1,128}$/,
+  '1 to 128 visible ASCII characters',
+  'The client’s session ID.',
+);
+export const onOutage = word(['deny', 'allow'], 'What to do while no server responds.');
+
+const action = fields({
+  action: word(Object.keys(RESOURCE_TYPES) as LocalAction['action'][], 'The action ID.'),
+  resource: opaque(COMMAND_BYTES_MAX, 'The program, absolute path, host or tool.'),
+  command: optional(opaque(COMMAND_BYTES_MAX, 'One simple command, without quotes.')),
+  args: optional(listOf(string(), 0, ARGS_MAX)),
+  inside: optional(yesOrNo('Whether the file is in the working directory.')),
+  computed: optional(yesOrNo('Whether part of it is known only at run time.')),
+});
+
+export const hookCall = fields({
+  agent: client,
+  session,
+  tool: name('The client’s name for the tool.'),
+  directory: opaque(PATH_LENGTH_MAX, 'The working directory.'),
+  arguments: jsonObject('What an approval is bound to, such as the whole command.'),
+  /** Empty for a tool whose calls a gateway authorizes instead. */
+  actions: listOf(action, 0, ACTIONS_MAX),
+  canConfirm: optional(yesOrNo('Whether the client can ask its user.')),
+});
+
+const { ref, approval, mandate, message } = madeDecision.schema;
+
+export const hookResult = fields({
+  decision: word(RESULTS, 'With `confirm`, the client must ask its user.'),
+  reasons: array(string()),
+  ref: optional(ref),
+  approval,
+  mandate,
+  message,
+  action: optional(name('The action that determined the result.')),
+  resource: optional(fields({ type: name('The entity type.'), id: name('The entity ID.') })),
+  observed: optional(word(RESULTS, 'In observe mode: the result that would have applied.')),
+  onOutage: optional(onOutage),
+});

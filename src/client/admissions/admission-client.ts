@@ -1,0 +1,110 @@
+/** Admits a call with one request: credential, kills, posture, decision and budgets. */
+import { systemRandom } from '../../runtime/random.js';
+import { backoffMs } from '../../runtime/time/backoff.js';
+import { delay, systemClock } from '../../runtime/time/clock.js';
+import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { BudgetClient, type Budgets, type BudgetsOptions } from '../budgets/budget-client.js';
+import type { CallCounts, CallRecord } from '../calls/call-record.js';
+import { AdmissionRequests, type Attempt, notAdmitted } from './admission-requests.js';
+import type { Admission, AdmissionRequest, Identified } from './admission-types.js';
+import { planHold } from './hold-plan.js';
+
+/** Allows for a briefly overloaded server. */
+const ATTEMPT_TIMEOUT_MS = 3_000;
+/**
+ * Attempts in addition to one per server, which may have closed an idle connection or just
+ * restarted.
+ */
+const EXTRA_ATTEMPTS = 2;
+const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
+
+export interface Admissions extends Budgets {
+  /**
+   * Never rejects. Pass the credential's `last` result, so that the client can release a hold that
+   * a server may have created without responding. Otherwise such a hold stays charged.
+   */
+  admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission>;
+  /**
+   * Reports that the tool call that `ref` allowed asked for more input, so that its approval covers
+   * the follow-up with this `round`. Resolves with whether it does.
+   */
+  continueCall(ref: string, round: string): Promise<boolean>;
+  /**
+   * Adds a call to the activity log and the spend reports. Settle its hold inside `settle`: both
+   * are then saved in one write, so that reports and budgets agree after a crash.
+   */
+  record(call: CallRecord, settle?: () => void): void;
+  readonly callCounts: CallCounts;
+}
+
+/** Like `openBudgets`, whose methods settle the holds of admissions. */
+export function openAdmissions(options: BudgetsOptions): Admissions {
+  return new AdmissionClient(options, systemClock, systemRandom);
+}
+
+export class AdmissionClient extends BudgetClient implements Admissions {
+  private readonly requests = new AdmissionRequests(this.calls, this.clock);
+
+  admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission> {
+    return this.tracked(this.requestAdmission(request, last));
+  }
+
+  record(call: CallRecord, settle?: () => void): void {
+    this.queue.addCall(JSON.stringify(call), settle);
+  }
+
+  get callCounts(): CallCounts {
+    return this.callQueue.counts;
+  }
+
+  async continueCall(ref: string, round: string): Promise<boolean> {
+    const outcome = await this.calls.post(`/api/v1/decisions/${encodeURIComponent(ref)}/continue`, {
+      body: JSON.stringify({ round }),
+      withinMs: ATTEMPT_TIMEOUT_MS,
+      isValidBody: ({ covered }) => typeof covered === 'boolean',
+    });
+    return !outcome.isAway && outcome.body['covered'] === true;
+  }
+
+  private async requestAdmission(
+    request: AdmissionRequest,
+    last: Pick<Identified, 'budgets'> | undefined,
+  ): Promise<Admission> {
+    if (this.isClosing) return notAdmitted('unavailable', 'The client is closed.', true);
+    const id = this.ids.next(this.clock.wallMs());
+    const text = JSON.stringify({ ...request, id });
+    const buffered = request.hold === undefined ? [] : this.queue.waiting;
+    let { result, isInDoubt } = await this.attempts(text);
+    const refusedBy = result.admitted ? undefined : result.refusedBy;
+    if (refusedBy && (await this.deliverSettlements(buffered, refusedBy, ATTEMPT_TIMEOUT_MS / 2))) {
+      const second = await this.attempts(text);
+      isInDoubt ||= second.isInDoubt;
+      // Without a second response the denial stands, so that it is not taken for an outage.
+      if (second.result.admitted || !second.result.retryable) result = second.result;
+    }
+    const budgets = result.budgets ?? last?.budgets;
+    if (!result.admitted && isInDoubt && request.hold && budgets) {
+      this.release({ id, items: planHold(budgets, request.hold).items });
+    }
+    return result;
+  }
+
+  /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
+  private async attempts(text: string): Promise<Attempt> {
+    const { clock } = this;
+    const { addresses } = this.calls;
+    const endMs = clock.monotonicMs() + addresses * ATTEMPT_TIMEOUT_MS;
+    let isInDoubt = false;
+    for (let count = 1; ; count += 1) {
+      const withinMs = Math.min(ATTEMPT_TIMEOUT_MS, endMs - clock.monotonicMs());
+      const { result, ...attempt } = await this.requests.send(text, withinMs);
+      isInDoubt ||= attempt.isInDoubt;
+      const pauseMs = count < addresses ? 0 : backoffMs(count - addresses + 1, BACKOFF);
+      const isLast = count >= addresses + EXTRA_ATTEMPTS || clock.monotonicMs() + pauseMs >= endMs;
+      if (result.admitted || !result.retryable || isLast) return { result, isInDoubt };
+      const allowExit = keepProcessAlive();
+      await delay(clock, pauseMs);
+      allowExit();
+    }
+  }
+}

@@ -1,0 +1,97 @@
+/** Sends the admissions of one event-loop iteration in one request. */
+import type { Clock } from '../../runtime/time/clock.js';
+import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
+import type { Admission, NotAdmitted } from './admission-types.js';
+
+const PATH = '/api/v1/admissions';
+export const ADMISSIONS_MAX = 100;
+/** Keeps a batch below the server's limit. A larger admission is sent alone. */
+const BATCH_LENGTH_MAX = 512 * 1024;
+/** One invalid admission can fail its whole batch with these statuses. */
+const BATCH_ERRORS = new Set([400, 413, 422]);
+
+/** `isInDoubt`: the server may have created the hold although the result does not say so. */
+export interface Attempt {
+  readonly result: Admission;
+  readonly isInDoubt: boolean;
+}
+
+interface Waiting {
+  /** JSON. */
+  readonly text: string;
+  readonly withinMs: number;
+  readonly resolve: (attempt: Attempt) => void;
+}
+
+export function notAdmitted(code: string, detail: string, retryable: boolean): NotAdmitted {
+  return { admitted: false, code, detail, retryable };
+}
+
+export class AdmissionRequests {
+  private waiting: Waiting[] = [];
+
+  constructor(
+    private readonly calls: ServerCalls,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Makes one attempt, and never rejects. */
+  send(text: string, withinMs: number): Promise<Attempt> {
+    return new Promise((resolve) => {
+      if (this.waiting.push({ text, withinMs, resolve }) > 1) return;
+      this.clock.afterTurn(() => this.sendWaiting());
+    });
+  }
+
+  private sendWaiting(): void {
+    let batch: Waiting[] = [];
+    let length: number = 0;
+    for (const one of this.waiting.splice(0)) {
+      length += one.text.length;
+      if (batch.length === ADMISSIONS_MAX || (length > BATCH_LENGTH_MAX && batch.length > 0)) {
+        void this.post(batch);
+        batch = [];
+        length = one.text.length;
+      }
+      batch.push(one);
+    }
+    void this.post(batch);
+  }
+
+  private async post(batch: readonly Waiting[]): Promise<void> {
+    const outcome = await this.calls.post(PATH, {
+      body: `{"admissions":[${batch.map(({ text }) => text).join()}]}`,
+      withinMs: Math.min(...batch.map(({ withinMs }) => withinMs)),
+      isValidBody: ({ admissions }) =>
+        Array.isArray(admissions) && admissions.length === batch.length,
+      needsRoute: true,
+    });
+    if (!outcome.isAway && outcome.status === 200) {
+      for (const [at, result] of (outcome.body['admissions'] as Admission[]).entries()) {
+        batch[at]?.resolve({ result, isInDoubt: !result.admitted && result.retryable });
+      }
+    } else if (!outcome.isAway && BATCH_ERRORS.has(outcome.status) && batch.length > 1) {
+      for (const one of batch) void this.post([one]);
+    } else {
+      for (const { resolve } of batch) resolve(failed(outcome));
+    }
+  }
+}
+
+function failed(outcome: ServerResult | Unavailable): Attempt {
+  if (outcome.isAway) {
+    const result =
+      outcome.status === 404
+        ? notAdmitted('server_outdated', `The server lacks ${PATH}. Upgrade it first.`, true)
+        : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
+    return { result, isInDoubt: outcome.isInDoubt };
+  }
+  const { code, detail, title, errors } = outcome.body;
+  const [field] = Array.isArray(errors) ? errors : [];
+  const why = field ? `${field.pointer} ${field.detail}` : String(detail ?? title);
+  // The code of a request-level 401 concerns the gateway's token, not the caller's credential.
+  const result = BATCH_ERRORS.has(outcome.status)
+    ? notAdmitted(String(code), why, false)
+    : notAdmitted('gateway_rejected', `Halos rejected the gateway (${code}).`, false);
+  return { result, isInDoubt: false };
+}

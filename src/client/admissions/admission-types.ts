@@ -1,0 +1,143 @@
+/** The request and the result of `POST /api/v1/admissions`. */
+
+import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
+import type { KillTarget } from '../kill-list/frames.js';
+
+/**
+ * The caller's identity, as used by decisions, approvals, audit records, budgets, kills and logs.
+ */
+export type Caller = {
+  /** The device's user, or the user whom the agent acts for. */
+  readonly user?: string;
+  /** In the order of `teams.yaml`. Team budgets are charged to the first. */
+  readonly teams: readonly string[];
+  /** For an agent: the device that obtained the first token of its chain. */
+  readonly device?: string;
+  readonly agent?: string;
+  /** The first agent, then each one that was delegated to. */
+  readonly chain?: readonly string[];
+  readonly workload?: string;
+  /** The ID of the chain's first token. */
+  readonly root?: string;
+  /** The ID of the API key. */
+  readonly key?: string;
+};
+
+export const SUBJECT_KINDS = ['user', 'team', 'agent', 'device', 'root', 'all'] as const;
+export type BudgetUnit = NonNullable<HoldItem['unit']>;
+
+/** A budget, and which part of a caller it is charged to. */
+export interface BudgetRule {
+  readonly name: string;
+  readonly unit: BudgetUnit;
+  readonly per: (typeof SUBJECT_KINDS)[number];
+}
+
+/** A budget that can apply to a caller. */
+export interface CallerBudget extends BudgetRule {
+  /** Absent if the caller has none, as a workload has no user. */
+  readonly subject?: string;
+  /** Patterns of the models that it covers. Absent: all. */
+  readonly models?: readonly string[];
+  /** The request listed it, so the caller must have its subject. */
+  readonly listed?: boolean;
+}
+
+/** The most that a model call can use. Omit `microusd` for a free model. */
+export interface CallCost {
+  readonly model: string;
+  readonly amounts: { readonly [Unit in BudgetUnit]?: number };
+}
+
+export interface Resource {
+  readonly type: string;
+  readonly id: string;
+}
+
+/** A decision request. Its principal is the caller's agent, or else its user. */
+export interface Intent {
+  readonly action: string;
+  readonly resource: Resource;
+  /** A tool call's arguments as JSON text, exactly as the tool will receive them. */
+  readonly arguments?: string | undefined;
+  readonly approval?: string | undefined;
+  readonly mandate?: string | undefined;
+  /** For a tool call that may ask for more input: empty at first, then as in `continueCall`. */
+  readonly round?: string | undefined;
+}
+
+export interface AdmissionRequest {
+  /** A device credential, an agent token or an API key. */
+  readonly credential: string;
+  /** The audience that an agent token must have. */
+  readonly audience: string;
+  /** The client's address, after any `X-Forwarded-For` hops. Failed attempts count against it. */
+  readonly clientAddress: string;
+  readonly requirePosture?: boolean | undefined;
+  /** Checks a running call, so an expired token is accepted. Not with `decision` or `hold`. */
+  readonly recheck?: boolean | undefined;
+  /** Budgets to charge in addition to those with `per` in `budgets.yaml`. */
+  readonly budgets?: readonly BudgetRule[] | undefined;
+  readonly decision?: Intent | undefined;
+  /** With `metered`, the call is admitted while usage is below each limit. */
+  readonly hold?:
+    | (CallCost & { readonly ttlSeconds?: number; readonly metered?: true | undefined })
+    | undefined;
+  /** Asks which of these resources the policy always denies to the caller. */
+  readonly list?: { readonly action: string; readonly resources: readonly Resource[] } | undefined;
+  /** With `decision`: the audience of a `callerToken` to issue. */
+  readonly callerTokenFor?: string | undefined;
+}
+
+export interface Decision {
+  readonly decision: 'allow' | 'deny' | 'needs_approval';
+  readonly reasons: readonly string[];
+  readonly ref: string;
+  readonly approval?: string;
+  readonly mandate?: string;
+  /** The `@message` of a policy that did not allow the call. */
+  readonly message?: string;
+}
+
+/** The identity and budgets of a caller with a valid credential. */
+export interface Identified {
+  readonly caller: Caller;
+  /** Equal for a renewed or narrowed token, but not for another replica of the same workload. */
+  readonly identity: string;
+  /** Of an agent token or an API key, in RFC 3339 format. */
+  readonly expiresAt?: string;
+  /** A kill of any of these must end the call. */
+  readonly watch: readonly KillTarget[];
+  readonly budgets: readonly CallerBudget[];
+}
+
+export interface Admitted extends Identified {
+  readonly admitted: true;
+  readonly decision?: Decision;
+  /** Absent if no budget applies. Settle or release it exactly once. */
+  readonly hold?: { readonly id: string; readonly items: readonly HoldItem[] };
+  /** Indexes into `list.resources`. */
+  readonly denied?: readonly number[];
+  /** A short-lived JWT that names the caller to an upstream server. */
+  readonly callerToken?: string;
+}
+
+/** Unless `retryable`, nothing is held and no approval or mandate is used. */
+export interface NotAdmitted extends Partial<Identified> {
+  readonly admitted: false;
+  /** Why the call was not admitted. docs/reference/gateway-sdk.md lists the codes. */
+  readonly code: string;
+  readonly detail: string;
+  /** Halos is unavailable, so the same request may succeed later. */
+  readonly retryable: boolean;
+  readonly decision?: Decision;
+  /**
+   * With `budget_exhausted`: the amounts that the call needs, and the budgets that lack capacity.
+   */
+  readonly items?: readonly HoldItem[];
+  readonly refusedBy?: readonly FullBudget[];
+  /** With `posture_noncompliant` and `posture_unknown`. */
+  readonly reasons?: readonly { readonly detail: string; readonly hint?: string }[];
+}
+
+export type Admission = Admitted | NotAdmitted;

@@ -1,0 +1,121 @@
+/** Batches the holds that a gateway requests in one event-loop iteration into one request. */
+import type { Clock } from '../../runtime/time/clock.js';
+import type {
+  CallOptions,
+  ServerCalls,
+  ServerResult,
+  Unavailable,
+} from '../transport/server-calls.js';
+
+/** The server's limit per batch. */
+const HOLDS_MAX = 100;
+/** Errors about the batch's body or route. The same hold may succeed when sent alone. */
+const BATCH_ERRORS = new Set([400, 404, 413, 422]);
+/** How long to stop batching after a 404 from an older server. */
+const UNBATCHED_MS = 60_000;
+
+type PostOptions = CallOptions & { readonly body: string };
+
+interface Waiting {
+  /** Already serialized, so that an unserializable hold cannot fail the batch. */
+  readonly hold: string;
+  readonly withinMs: number;
+  readonly answered: (outcome: ServerResult | Unavailable) => void;
+}
+
+/** Like `ServerCalls`, never rejects. */
+export class HoldRequests {
+  private waiting: Waiting[] = [];
+  private unbatchedUntilMs = 0;
+
+  constructor(
+    private readonly calls: ServerCalls,
+    private readonly clock: Clock,
+  ) {}
+
+  get addresses(): number {
+    return this.calls.addresses;
+  }
+
+  sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
+    return new Promise((answered) => {
+      this.waiting.push({ hold, withinMs, answered });
+      if (this.waiting.length === 1) this.clock.afterTurn(() => this.send());
+    });
+  }
+
+  sendSingle(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
+    return this.post('/api/v1/holds', { body: hold, withinMs, isValidBody: isHoldResult });
+  }
+
+  /** An older replica rejects `unit` or `metered`, so it gets the request again without them. */
+  private async post(path: string, options: PostOptions): Promise<ServerResult | Unavailable> {
+    const endMs = this.clock.monotonicMs() + options.withinMs;
+    const outcome = await this.calls.post(path, options);
+    if (outcome.isAway || !isFieldUnknown(outcome)) return outcome;
+    const body = JSON.stringify(JSON.parse(options.body), (key, value: unknown) =>
+      key === 'unit' || key === 'metered' ? undefined : value,
+    );
+    return this.calls.post(path, { ...options, body, withinMs: endMs - this.clock.monotonicMs() });
+  }
+
+  private send(): void {
+    const waiting = this.waiting.splice(0);
+    for (let first = 0; first < waiting.length; first += HOLDS_MAX) {
+      void this.sendEach(waiting.slice(first, first + HOLDS_MAX));
+    }
+  }
+
+  private async sendEach(waiting: readonly Waiting[]): Promise<void> {
+    const startMs = this.clock.monotonicMs();
+    if (waiting.length > 1 && startMs >= this.unbatchedUntilMs) {
+      const body = `{"holds":[${waiting.map(({ hold }) => hold).join()}]}`;
+      const withinMs = Math.min(...waiting.map((one) => one.withinMs));
+      const isBatchResult = ({ holds }: ServerResult['body']): boolean =>
+        Array.isArray(holds) && holds.length === waiting.length && holds.every(isHoldResult);
+      const outcome = await this.post('/api/v1/hold-batches', {
+        body,
+        withinMs,
+        isValidBody: isBatchResult,
+      });
+      if (appliesToEveryHold(outcome)) {
+        const result = outcome.isAway ? undefined : splitBatchResponse(outcome);
+        for (const [index, { answered }] of waiting.entries()) answered(result?.[index] ?? outcome);
+        return;
+      }
+      if (outcome.status === 404) this.unbatchedUntilMs = startMs + UNBATCHED_MS;
+    }
+    const spentMs = this.clock.monotonicMs() - startMs;
+    for (const { hold, withinMs, answered } of waiting) {
+      void this.sendSingle(hold, withinMs - spentMs).then(answered);
+    }
+  }
+}
+
+/** False if one hold may have failed the whole batch. The holds are then retried individually. */
+function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
+  return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
+}
+
+/** Matches version 0.1's message for an unknown field, but not an invalid value. */
+function isFieldUnknown({ status, body: { errors } }: ServerResult): boolean {
+  if (status !== 422 || !Array.isArray(errors)) return false;
+  return errors.some(
+    (error) => /\/(unit|metered)$/.test(error?.pointer) && /no such field/.test(error?.detail),
+  );
+}
+
+function isHoldResult(result: ServerResult['body'] | null): boolean {
+  return typeof result?.['allowed'] === 'boolean';
+}
+
+/** Splits a batch response into single-hold responses. Undefined for an error response. */
+function splitBatchResponse({ status, body }: ServerResult): ServerResult[] | undefined {
+  const { holds } = body;
+  if (status !== 200 || !Array.isArray(holds)) return undefined;
+  return holds.map((result: ServerResult['body']) => {
+    const { problem } = result;
+    if (problem === undefined) return { isAway: false, status, body: result };
+    return { isAway: false, status: 422, body: { code: problem } };
+  });
+}

@@ -1,0 +1,33 @@
+/** Chooses the HTTP agent, so that every part of the library reaches a server in the same way. */
+import { Agent, type AgentOptions } from 'node:http';
+import { Agent as TlsAgent } from 'node:https';
+import { unusedProxy } from '../../runtime/proxy-environment.js';
+import type { HttpAgent } from './server-access.js';
+
+/** Close idle connections early, or a server or proxy could close one just as it is reused. */
+const IDLE_MAX_MS = 4_000;
+
+const defaults: { plain?: Agent; tls?: Agent } = {};
+
+/** The given agent, or else a shared keep-alive agent for the URL's scheme. */
+export function agentFor(url: string, given: HttpAgent | undefined): Agent {
+  if (given !== undefined) return given as Agent;
+  if (url.startsWith('https:')) {
+    defaults.tls ??= new TlsAgent(defaultOptions());
+    return defaults.tls;
+  }
+  defaults.plain ??= new Agent(defaultOptions());
+  return defaults.plain;
+}
+
+/** Appends a hint to a connection error if a proxy environment variable is set but unused. */
+export function withProxyHint(reason: string, given: HttpAgent | undefined): string {
+  const hint = given === undefined ? unusedProxy(process.env) : '';
+  return hint === '' ? reason : `${reason}; ${hint}`;
+}
+
+/** Node versions without built-in proxy support ignore `proxyEnv`. */
+function defaultOptions(): AgentOptions {
+  const proxy = process.env['NODE_USE_ENV_PROXY'] === '1' ? { proxyEnv: process.env } : {};
+  return { keepAlive: true, timeout: IDLE_MAX_MS, ...proxy };
+}

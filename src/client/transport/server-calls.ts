@@ -1,0 +1,132 @@
+/** JSON API calls with the gateway token, and what is known about a call after it failed. */
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { parseObject } from '../../runtime/json.js';
+import type { Clock } from '../../runtime/time/clock.js';
+import { retryAfterMs } from '../../runtime/time/retry-after.js';
+import { GatewayToken } from './gateway-token.js';
+import { type ServerAccess, tokenReader } from './server-access.js';
+import { type ServerResponse, ServerTransport, type Unavailable } from './server-transport.js';
+
+export type { Unavailable };
+
+/** The server's result: a JSON body, which has a `code` if the status is 4xx. */
+export interface ServerResult {
+  readonly isAway: false;
+  readonly status: number;
+  readonly body: Readonly<Record<string, unknown>>;
+  readonly headers?: IncomingHttpHeaders;
+}
+
+export interface CallOptions {
+  /** JSON text. */
+  readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Includes reading the token. */
+  readonly withinMs: number;
+  /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
+  readonly isValidBody: (body: ServerResult['body']) => boolean;
+  /** A 404 counts as no response, so that the next call goes to another, maybe newer, server. */
+  readonly needsRoute?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** These errors guarantee that nothing was done, unlike `outcome_unknown` or a proxy's error. */
+const NO_EFFECT_CODES = new Set([
+  'overloaded',
+  'deadline_exceeded',
+  'store_unavailable',
+  'budgets_awaited',
+  'store_full',
+]);
+
+/** 429 is included because repeated attempts with an invalid token are rate limited. */
+export function mayBlameToken(status: number): boolean {
+  return status === 401 || status === 403 || status === 429;
+}
+
+/** Calls never reject. */
+export class ServerCalls {
+  /** For requests that carry another credential, such as forward authentication. */
+  readonly transport: ServerTransport;
+  readonly token: GatewayToken;
+
+  constructor(
+    access: ServerAccess,
+    private readonly clock: Clock,
+  ) {
+    this.transport = new ServerTransport(access, clock);
+    this.token = new GatewayToken(tokenReader(access), clock);
+  }
+
+  get addresses(): number {
+    return this.transport.addresses;
+  }
+
+  post(path: string, options: CallOptions): Promise<ServerResult | Unavailable> {
+    return this.call('POST', path, options);
+  }
+
+  /** A rejected token is read again, and the call is repeated once if it has changed. */
+  async call(
+    method: string,
+    path: string,
+    options: CallOptions,
+  ): Promise<ServerResult | Unavailable> {
+    const { clock } = this;
+    const { body, signal } = options;
+    const endMs = clock.monotonicMs() + options.withinMs;
+    const send = (token: string): Promise<ServerResult | Unavailable> => {
+      const headers: Record<string, string> = { authorization: `Bearer ${token}` };
+      if (body !== undefined) headers['content-type'] = 'application/json';
+      Object.assign(headers, options.headers);
+      const withinMs = endMs - clock.monotonicMs();
+      return this.transport.send({ method, path, headers, body, withinMs, signal }, (response) =>
+        parseOutcome(response, options, clock),
+      );
+    };
+    const tried = this.token.last ?? (await this.readToken(endMs));
+    if (tried === undefined) {
+      return { isAway: true, status: 0, reason: 'the token cannot be read', isInDoubt: false };
+    }
+    const outcome = await send(tried);
+    if (!mayBlameToken(outcome.status)) return outcome;
+    const token = await this.readToken(endMs);
+    return token === undefined || token === tried ? outcome : send(token);
+  }
+
+  private readToken(endMs: number): Promise<string | undefined> {
+    const { clock } = this;
+    return new Promise((resolve) => {
+      const timer = clock.schedule(() => resolve(undefined), endMs - clock.monotonicMs());
+      void this.token
+        .read()
+        .then(resolve, () => resolve(undefined))
+        .finally(() => timer.cancel());
+    });
+  }
+}
+
+function parseOutcome(
+  { status, headers, text }: ServerResponse,
+  { isValidBody, needsRoute }: CallOptions,
+  clock: Clock,
+): ServerResult | Unavailable {
+  const body = parseObject(text);
+  const code = body?.['code'];
+  const isRejection = status >= 400 && status < 500 && typeof code === 'string';
+  const lacksRoute = needsRoute === true && status === 404;
+  if (body !== undefined && !lacksRoute && (status < 300 ? isValidBody(body) : isRejection)) {
+    return { isAway: false, status, body, headers };
+  }
+  const isStoreFull = code === 'store_full';
+  const retryInMs = retryAfterMs(headers['retry-after'], clock.wallMs());
+  return {
+    isAway: true,
+    status,
+    reason: `the server returned ${status}${isStoreFull ? ': its storage is full' : ''}`,
+    isStoreFull,
+    isInDoubt: status < 300 || (status >= 500 && !NO_EFFECT_CODES.has(String(code))),
+    ...(retryInMs === undefined ? {} : { retryAfterMs: retryInMs }),
+  };
+}

@@ -1,0 +1,152 @@
+/**
+ * A spool directory shared by several processes. Each keeps its batches in its own subdirectory,
+ * which outlives it; later processes adopt the files of dead ones.
+ *
+ * The owner of a subdirectory listens on a Unix socket in it. The kernel closes the socket however
+ * the process exits, so process IDs, namespaces and clocks are irrelevant. A subdirectory gets its
+ * name only once its owner listens, so one without a listener is permanently dead. Files are
+ * adopted one by one with a rename, which succeeds for only one process.
+ *
+ * The directory cannot be shared between hosts, because a socket is local to its kernel.
+ */
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { connect, createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import type { Random } from '../../runtime/random.js';
+
+const PART = /^part-[0-9a-f]{16}$/;
+const SOCKET = 'alive.sock';
+/** Size of `sun_path` (104 bytes on macOS, 108 on Linux), minus the final NUL. */
+const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
+
+export class SpoolFolder {
+  /** This process's subdirectory. */
+  readonly own: string;
+  private readonly name: string;
+  private readonly descriptor: number | undefined;
+  private readonly server: Server;
+
+  /** Creates the directory if it is missing. Throws file system errors. */
+  constructor(
+    private readonly folder: string,
+    random: Random,
+  ) {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    this.name = `part-${Buffer.from(random.bytes(8)).toString('hex')}`;
+    this.own = join(folder, this.name);
+    // A path through /proc/self/fd keeps the socket address short, however long the folder's is.
+    this.descriptor = existsSync('/proc/self/fd') ? openSync(folder, 'r') : undefined;
+    const stagingName = `${this.name}.new`;
+    this.server = createServer((socket) => socket.destroy());
+    try {
+      mkdirSync(join(folder, stagingName), { mode: 0o700 });
+      this.listen(stagingName);
+      renameSync(join(folder, stagingName), this.own);
+    } catch (error) {
+      rmSync(join(folder, stagingName), { recursive: true, force: true });
+      this.free();
+      throw error;
+    }
+  }
+
+  /** False once the socket file is deleted, because other processes then treat this one as dead. */
+  get isIntact(): boolean {
+    return existsSync(process.platform === 'win32' ? this.own : join(this.own, SOCKET));
+  }
+
+  /** Adopts the files of dead processes while there is capacity, and yields their names. */
+  async *takeOver(hasRoom: () => boolean): AsyncGenerator<string> {
+    for (const part of readdirSync(this.folder).filter((name) => PART.test(name))) {
+      if (!hasRoom()) return;
+      if (part === this.name || (await this.isAlive(part))) continue;
+      const path = join(this.folder, part);
+      for (const file of filesIn(path)) {
+        if (!hasRoom()) return;
+        if (tryRename(join(path, file), join(this.own, file))) yield file;
+      }
+      removeEmpty(path);
+    }
+  }
+
+  /** Remaining files are left for the next process to adopt. */
+  close(): void {
+    this.free();
+    removeEmpty(this.own);
+  }
+
+  private free(): void {
+    this.server.close();
+    if (this.descriptor !== undefined) closeSync(this.descriptor);
+  }
+
+  /** With `exclusive`, even a cluster worker binds the socket itself, and does so synchronously. */
+  private listen(part: string): void {
+    // The error event is asynchronous, so the failure is detected through `listening` instead.
+    this.server.on('error', () => undefined);
+    this.server.listen({ path: this.address(part), exclusive: true });
+    this.server.unref();
+    if (this.server.listening) return;
+    // If the cause is a full disk, this throws the more useful error.
+    writeFileSync(join(this.folder, part, 'file'), '');
+    const reason =
+      'does not support Unix sockets, which are needed to detect the processes that use it';
+    throw new Error(`The folder ${this.folder} ${reason}.`);
+  }
+
+  /** False only if the kernel reports that there is no listener. */
+  private isAlive(part: string): Promise<boolean> {
+    return new Promise((resolve) => {
+      const socket = connect({ path: this.address(part) });
+      const done = (isAlive: boolean): void => {
+        socket.destroy();
+        resolve(isAlive);
+      };
+      socket.once('connect', () => done(true));
+      socket.once('error', ({ code }: NodeJS.ErrnoException) => {
+        done(code !== 'ECONNREFUSED' && code !== 'ENOENT');
+      });
+    });
+  }
+
+  private address(part: string): string {
+    if (process.platform === 'win32') return `\\\\.\\pipe\\halos-${part.replace('.new', '')}`;
+    const { descriptor, folder } = this;
+    const start = descriptor === undefined ? folder : `/proc/self/fd/${descriptor}`;
+    const path = `${start}/${part}/${SOCKET}`;
+    // A longer path would be silently truncated, and the socket created elsewhere.
+    if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return path;
+    throw new Error(`The path of the folder ${folder} is too long for a Unix socket.`);
+  }
+}
+
+/** Empty if another process has already adopted the files and removed the directory. */
+function filesIn(part: string): string[] {
+  try {
+    return readdirSync(part).filter((name) => name !== SOCKET);
+  } catch {
+    return [];
+  }
+}
+
+/** False if another process adopted the file first. */
+function tryRename(from: string, to: string): boolean {
+  try {
+    renameSync(from, to);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function removeEmpty(part: string): void {
+  if (filesIn(part).length === 0) rmSync(part, { recursive: true, force: true });
+}

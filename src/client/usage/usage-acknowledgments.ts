@@ -1,0 +1,39 @@
+/**
+ * Reports which batches will never be sent again, so that the server can store them as one bit
+ * each. This is best effort: an unacknowledged batch only takes more storage.
+ */
+import type { ServerCalls } from '../transport/server-calls.js';
+
+const PER_REQUEST = 32;
+/** The server's limit per request. */
+const WAITING_MAX = 100;
+const TIMEOUT_MS = 8_000;
+
+export class UsageAcknowledgments {
+  private waiting: string[] = [];
+  private readonly closing = new AbortController();
+  private isSending = false;
+
+  constructor(private readonly calls: ServerCalls) {}
+
+  /** Call this only after the batch has left the spool. */
+  add(batchId: string): void {
+    if (this.waiting.length < WAITING_MAX) this.waiting.push(batchId);
+    if (this.waiting.length >= PER_REQUEST && !this.isSending) void this.send();
+  }
+
+  close(): void {
+    this.closing.abort();
+  }
+
+  private async send(): Promise<void> {
+    this.isSending = true;
+    await this.calls.post('/api/v1/usage/acknowledgments', {
+      body: JSON.stringify({ batchIds: this.waiting.splice(0) }),
+      withinMs: TIMEOUT_MS,
+      isValidBody: () => true,
+      signal: this.closing.signal,
+    });
+    this.isSending = false;
+  }
+}

@@ -1,0 +1,46 @@
+import type { ServerResult } from '../transport/server-calls.js';
+import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
+
+/** Undefined for a record that would make the server reject its whole batch. */
+export function serializeRecord(record: UsageRecord): string | undefined {
+  try {
+    const text = JSON.stringify(record);
+    // A nested object may have keys for which the server rejects the whole body.
+    if (hasObject(record) && hasObject(JSON.parse(text))) return undefined;
+    return Buffer.byteLength(text) <= RECORD_BYTES_MAX ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function hasObject(record: object): boolean {
+  return Object.values(record).some((value) => typeof value === 'object' && value !== null);
+}
+
+interface RecordError {
+  readonly index: number;
+  readonly code: string;
+}
+
+/** Whether a 200 response is the result of a usage request. */
+export function isReceipt(body: ServerResult['body']): boolean {
+  const isRecordError = (one: RecordError | null): boolean => Number.isInteger(one?.index);
+  return typeof body['applied'] === 'boolean' && recordErrorsIn(body).every(isRecordError);
+}
+
+/** The records that the server did not count. */
+export function recordErrorsIn({ refused }: ServerResult['body']): readonly RecordError[] {
+  return Array.isArray(refused) ? (refused as RecordError[]) : [];
+}
+
+/**
+ * Marks every record as rejected, except for `usage_mismatch`: then the batch was already counted,
+ * and this copy was truncated by a full disk or a power failure.
+ */
+export function rejectAllRecords(
+  { records }: UsageBatch,
+  { code }: ServerResult['body'],
+): readonly RecordError[] {
+  if (code === 'usage_mismatch') return [];
+  return records.map((_, index) => ({ index, code: String(code) }));
+}

@@ -1,0 +1,98 @@
+/** Which arguments of a command are files, and whether it reads or writes them. */
+import { basename } from 'node:path';
+import { PATH_LENGTH_MAX } from './actions.js';
+import type { Files, Text } from './files.js';
+
+const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
+
+const NO_FILES = names('echo printf export declare local readonly unset alias cd pushd which type');
+const READERS = names('cat tac head tail less more nl od xxd strings base64 wc source .');
+const WRITERS = names(
+  'rm rmdir unlink shred trash touch mkdir tee sponge truncate chmod chown chgrp mv',
+);
+/** Programs that write to their last operand, which is a file or a directory. */
+const COPIERS = names('cp mv ln install rsync scp');
+/** Programs whose first operand is a pattern or a script, unless an option supplies it. */
+const FILTERS = names('grep egrep fgrep rg ag sed gsed awk gawk jq yq');
+/** By program, the options whose value is a file that it writes. */
+const OUTPUTS = new Map([
+  ['curl', names('-o --output')],
+  ['wget', names('-O --output-document')],
+  ['sort', names('-o --output')],
+  ['dd', names('of')],
+  ...['cp', 'mv', 'ln', 'install'].map((one) => [one, names('-t --target-directory')] as const),
+]);
+/** By program, the options whose value is text, or a credential that it uses but never prints. */
+const NOT_READ = new Map([
+  ...['ssh', 'scp', 'sftp'].map((one) => [one, names('-i -F')] as const),
+  ...['kubectl', 'helm'].map((one) => [one, names('--kubeconfig')] as const),
+  ...['grep', 'rg'].map((one) => [one, names('-e -g --glob --exclude --exclude-dir')] as const),
+  ['git', names('-m -am -qm -sm --message --grep')],
+  ['gh', names('-t -b --title --body --notes')],
+  ['find', names('-name -iname -path')],
+]);
+const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
+/**
+ * Longer arguments, such as base64, are treated as data. Otherwise one that exceeds
+ * `PATH_LENGTH_MAX` would block the call.
+ */
+const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
+
+export function addFilesOf(program: string, args: readonly Text[], files: Files): void {
+  if (NO_FILES.has(program)) return;
+  const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
+  const operands = operandsOf(program, args, files);
+  if (FILTERS.has(program) && !has(/^-[ef]|^--(?:regexp|expression|files?)(?:=|$)/)) {
+    operands.shift();
+  }
+  const edits =
+    ['sed', 'gsed', 'perl', 'yq'].includes(program) && has(/^(?:-[a-zE0]*i|--in-?place)/);
+  const deletes = program === 'find' && has(/^-delete$/);
+  const isCopy = COPIERS.has(program) && operands.length > 1 && !has(/^(?:-t$|--target-dir)/);
+  const target = isCopy ? operands.pop() : undefined;
+  const isFile = READERS.has(program) || WRITERS.has(program) || COPIERS.has(program);
+  for (const operand of operands) {
+    if (!isFile && !isPath(operand, files)) continue;
+    const isWritten = WRITERS.has(program) || edits || deletes;
+    if (isWritten) files.add('file:write', operand);
+    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand);
+    if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
+    const value = `${target.value}/${basename(operand.value)}`;
+    files.add('file:write', { value, computed: target.computed || operand.computed });
+  }
+  if (target !== undefined) files.add('file:write', target);
+}
+
+/** Adds the files that options name, and returns the other arguments that may be files. */
+function operandsOf(program: string, args: readonly Text[], files: Files): Text[] {
+  const operands: Text[] = [];
+  const outputs = OUTPUTS.get(program);
+  const skipped = NOT_READ.get(program);
+  let previous = '';
+  let hasOptions = true;
+  for (const { value: whole, computed } of args) {
+    const [, name, assigned] = (hasOptions && !WRITERS.has(program) && ASSIGNED.exec(whole)) || [];
+    const option = name ?? previous.replace(/^-[A-Za-z]+([oO])$/, '-$1');
+    // `curl` reads the file after an `@`.
+    const text = { value: (assigned ?? whole).replace(/^@(?=[~./])/, ''), computed };
+    const isSkipped = skipped?.has(option) || skipped?.has(previous);
+    previous = whole.startsWith('-') && name === undefined ? whole : '';
+    if (isSkipped || text.value === '' || text.value === '-' || /^[<>]\(/.test(whole)) continue;
+    if (outputs?.has(option)) files.add('file:write', text);
+    else if (name?.startsWith('-')) addIfPath(text, files);
+    else if (hasOptions && whole === '--') hasOptions = false;
+    else if (!hasOptions || !whole.startsWith('-')) operands.push(text);
+  }
+  return operands;
+}
+
+export function addIfPath(text: Text, files: Files): void {
+  if (isPath(text, files)) files.add('file:read', text);
+}
+
+function isPath(text: Text, files: Files): boolean {
+  const { value } = text;
+  if (value === '' || value.length > GUESSED_LENGTH_MAX || /\n|:\/\//.test(value)) return false;
+  if (/^(?:~|\.{0,2}\/)/.test(value)) return true;
+  return (/[./]/.test(value) && !/\s/.test(value)) || files.exists(text);
+}
