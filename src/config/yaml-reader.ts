@@ -26,6 +26,13 @@ export interface YamlLocation {
   readonly column: number;
 }
 
+export interface YamlFile {
+  readonly name: string;
+  readonly text: string;
+  /** Whether to withhold the parser's messages, which can quote the text. */
+  readonly hasSecrets?: boolean;
+}
+
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
 const NAME_CHARACTERS_MAX = 256;
@@ -49,7 +56,12 @@ const EXPECTED: Readonly<Record<string, string>> = {
 };
 
 /** Describes a validation failure in YAML terms. */
-function describeFailure({ key, type, value, message }: Failure): string {
+function describeFailure(failure: Failure): string {
+  const where = failure.path.length === 0 ? '' : `${failure.path.join('.')}: `;
+  return `${where}${causeOf(failure)}`;
+}
+
+function causeOf({ key, type, value, message }: Failure): string {
   if (type === 'never') {
     const isGlued = String(key).includes(':');
     return isGlued ? 'unknown key: a space is missing after the colon' : 'unknown key';
@@ -64,12 +76,15 @@ export class YamlReader {
   private document: Document | undefined;
 
   constructor(
-    private readonly file: { readonly name: string; readonly text: string },
+    private readonly file: YamlFile,
     private readonly issues: ConfigIssue[],
     private readonly code: 'settings_invalid' | 'halos_invalid' = 'settings_invalid',
   ) {}
 
-  read<Settings>(struct: Struct<Settings, unknown>): Settings | undefined {
+  read<Settings>(
+    struct: Struct<Settings, unknown>,
+    describe = describeFailure,
+  ): Settings | undefined {
     const root = this.root();
     if (root === undefined) return undefined;
     if (isEmptyNode(root)) {
@@ -80,8 +95,7 @@ export class YamlReader {
     const [wrong, settings] = validate(value, struct, { coerce: true });
     for (const failure of wrong?.failures() ?? []) {
       const { path } = failure;
-      const where = path.length === 0 ? '' : `${path.join('.')}: `;
-      this.atPath(path, `${where}${describeFailure(failure)}`);
+      this.atPath(path, describe(failure));
       // If the root is not a map, all other failures follow from that.
       if (path.length === 0) break;
     }
@@ -132,7 +146,8 @@ export class YamlReader {
         ? ' (this line contains a no-break space, which YAML does not treat as a space)'
         : '';
       // Some of the library's messages make sense only to programmers.
-      const reason = REWORDED[code] ?? message.split('\n')[0];
+      const original = this.file.hasSecrets ? 'it is not valid YAML' : message.split('\n')[0];
+      const reason = REWORDED[code] ?? original;
       this.issue(pos[0], `${reason}${hint}`);
     }
     if (faults.length > 0) return undefined;

@@ -2,11 +2,11 @@
  * The price file that `halo-gateway` and `halo-shadow` share. Token prices are in US dollars per
  * million.
  */
+
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
-import { readText, whyUnreadable } from '../command-line/private-file.js';
-import { YamlReader } from '../config/yaml-reader.js';
+import { loadConfigFile } from '../command-line/config-file.js';
+import { readText } from '../command-line/private-file.js';
 import { name, wholeNumber } from '../config/yaml-values.js';
-import type { PolicyIssue } from '../policy/validation/issue.js';
 
 const DOLLARS_MAX = 1_000;
 /** No model is this cheap, so a smaller figure is a price per token or per thousand tokens. */
@@ -64,12 +64,15 @@ export async function readPriceFile(path: string): Promise<ReadonlyMap<string, P
 
 /** Throws an `Error` that names the file, line and cause. */
 export async function readPrices(path: string, readFile = readText): Promise<Prices> {
-  const text = await readFile(path).catch((error: unknown) => {
-    throw new Error(`${path} cannot be read (${whyUnreadable(error)})`);
+  const read = await loadConfigFile(path, {
+    parse: (yaml) => yaml.read(priceFile),
+    errors: {
+      unreadable: (_, why) => new Error(`${path} cannot be read (${why})`),
+      invalid: ({ line, message }) => new Error(`${path}, line ${line}: ${message}`),
+    },
+    // The only warning is about `1.000`, which is a plausible price.
+    warn: () => undefined,
+    read: readFile,
   });
-  const issues: PolicyIssue[] = [];
-  const read = new YamlReader({ name: path, text }, issues).read(priceFile);
-  const issue = issues.find(({ severity }) => severity === 'error');
-  if (issue !== undefined) throw new Error(`${path}, line ${issue.line}: ${issue.message}`);
-  return { byModel: new Map(Object.entries(read?.prices ?? {})), fallback: read?.fallback };
+  return { byModel: new Map(Object.entries(read.prices ?? {})), fallback: read.fallback };
 }

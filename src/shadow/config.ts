@@ -2,6 +2,7 @@
  * The `--config-file`: candidates, their prices and the spending limit. YAML, and therefore also
  * JSON. Numeric amounts are in microusd; inline prices are per million tokens.
  */
+
 import { dirname, resolve } from 'node:path';
 import {
   array,
@@ -15,11 +16,11 @@ import {
   string,
 } from 'superstruct';
 import { parseDollars } from '../actors/spending/budgets/dollars.js';
+import { loadConfigFile, startupErrors } from '../command-line/config-file.js';
 import { parseDurationMs } from '../command-line/option-values.js';
 import { othersCanRead, readText, whyUnreadable } from '../command-line/private-file.js';
-import { YamlReader } from '../config/yaml-reader.js';
+import type { YamlReader } from '../config/yaml-reader.js';
 import { fraction, name, wholeNumber, word } from '../config/yaml-values.js';
-import type { PolicyIssue } from '../policy/validation/issue.js';
 import { type PriceEntry, readPriceFile } from '../pricing/price-file.js';
 import { CodedError } from '../runtime/failure.js';
 import { onlySecret } from '../runtime/text/secret-lines.js';
@@ -133,25 +134,26 @@ export type Warn = (file: string, message: string) => void;
 
 /** Also reads the referenced key files. */
 export async function readShadowConfig(path: string, warn: Warn): Promise<ShadowConfig> {
-  const text = await readText(path).catch((error: unknown) => {
-    throw invalid(path, `it cannot be read (${whyUnreadable(error)})`);
+  const read = await loadConfigFile(path, {
+    parse: parseConfig,
+    errors: startupErrors(invalid),
+    warn: (message) => warn(path, message),
   });
-  const issues: PolicyIssue[] = [];
-  const reader = new YamlReader({ name: path, text }, issues);
-  const read = reader.read(configFile);
-  for (const [index, { name: candidateName }] of (read?.candidates ?? []).entries()) {
-    const isDuplicate = read?.candidates.findIndex((one) => one.name === candidateName) !== index;
-    if (isDuplicate) reader.atPath(['candidates', index, 'name'], 'duplicate candidate name');
-  }
-  const issue = issues.find(({ severity }) => severity === 'error');
-  if (issue !== undefined) throw invalid(path, `line ${issue.line}: ${issue.message}`);
-  for (const { line, message } of issues) warn(path, `Line ${line}: ${message}.`);
-  if (read === undefined || read.candidates.length === 0)
-    throw invalid(path, 'it defines no candidates');
+  if (read.candidates.length === 0) throw invalid(path, 'it defines no candidates');
   if (read.candidates.length > CANDIDATES_MAX) {
     throw invalid(path, `it has more than ${CANDIDATES_MAX} candidates`);
   }
   return configOf(read, path, warn);
+}
+
+function parseConfig(yaml: YamlReader): Infer<typeof configFile> | undefined {
+  const read = yaml.read(configFile);
+  const names = read?.candidates.map((one) => one.name) ?? [];
+  for (const [index, one] of names.entries()) {
+    if (names.indexOf(one) !== index)
+      yaml.atPath(['candidates', index, 'name'], 'duplicate candidate name');
+  }
+  return read;
 }
 
 async function configOf(

@@ -1,13 +1,13 @@
 /** `halo policy test`: decides example requests as a server that enforces the policy would. */
+
 import { array, define, type Infer, object, optional, refine } from 'superstruct';
 import { DecisionsState } from '../../actors/control/decisions/state.js';
 import { teamsOf } from '../../actors/identity/directory/teams.js';
 import type { JsonObject } from '../../audit-format/canonical-json.js';
 import type { CommandOutput } from '../../command-line/command.js';
+import { loadConfigFile, USAGE_ERRORS } from '../../command-line/config-file.js';
 import { printable } from '../../command-line/console.js';
-import { UsageError } from '../../command-line/exit-codes.js';
-import { readText, whyUnreadable } from '../../command-line/private-file.js';
-import { YamlReader } from '../../config/yaml-reader.js';
+import type { YamlReader } from '../../config/yaml-reader.js';
 import { name, text, word } from '../../config/yaml-values.js';
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../../hooks/actions.js';
 import {
@@ -25,7 +25,6 @@ import { canonicalHost, isEgress } from '../../policy/request/egress.js';
 import { entityNamed } from '../../policy/request/entity-name.js';
 import { canonicalRequest, type PolicyRequest } from '../../policy/request/request.js';
 import { canonicalUser, isUserType } from '../../policy/request/user-name.js';
-import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { CodedError } from '../../runtime/failure.js';
 import { isRecord } from '../../runtime/json.js';
 import { instantMs, isInstant } from '../../runtime/time/instant.js';
@@ -102,14 +101,15 @@ export async function testPolicy(policy: Policy, path: string): Promise<CommandO
   };
 }
 
-async function readExamples(path: string): Promise<Example[]> {
-  const content = await readText(path).catch((error: unknown) => {
-    throw new UsageError(`cannot read ${path} (${whyUnreadable(error)})`);
-  });
-  const issues: PolicyIssue[] = [];
-  const yaml = new YamlReader({ name: path, text: content }, issues);
-  const { tests = [], ...shared } = yaml.read(testsFile) ?? {};
-  if (tests.length === 0 && issues.length === 0) yaml.atPath(['tests'], 'must not be empty');
+function readExamples(path: string): Promise<Example[]> {
+  return loadConfigFile(path, { parse: parseExamples, errors: USAGE_ERRORS });
+}
+
+function parseExamples(yaml: YamlReader): Example[] | undefined {
+  const file = yaml.read(testsFile);
+  if (file === undefined) return undefined;
+  const { tests = [], ...shared } = file;
+  if (tests.length === 0) yaml.atPath(['tests'], 'must not be empty');
   for (const [index, one] of tests.entries()) {
     if (KINDS.filter((kind) => one[kind] !== undefined).length !== 1) {
       yaml.atPath(['tests', index], `needs exactly one of ${KINDS.join(', ')}`);
@@ -119,8 +119,6 @@ async function readExamples(path: string): Promise<Example[]> {
       yaml.atPath(['tests', index], 'principal, attrs and context need action');
     }
   }
-  const [issue] = issues;
-  if (issue) throw new UsageError(`${path}:${issue.line}:${issue.column}: ${issue.message}`);
   const given = (one: Example) => Object.entries(one).filter(([, value]) => value !== undefined);
   return tests.map((one) => ({ ...shared, ...Object.fromEntries(given(one)) }) as Example);
 }

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
+import { loadConfigFile, startupErrors } from '../../command-line/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
-import { YamlReader } from '../../config/yaml-reader.js';
-import type { PolicyIssue } from '../../policy/validation/issue.js';
+import type { YamlReader } from '../../config/yaml-reader.js';
 import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
@@ -133,19 +133,17 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   };
 }
 
-async function parse(path: string, read: typeof readText, warnings: string[]): Promise<ConfigFile> {
-  const text = await read(path).catch((error: unknown) => {
-    throw invalid(path, `it cannot be read (${whyUnreadable(error)})`);
+function parse(path: string, read: typeof readText, warnings: string[]): Promise<ConfigFile> {
+  return loadConfigFile(path, {
+    parse: (yaml) => {
+      const file = yaml.read(configFile);
+      if (file !== undefined) checkReferences(file, yaml);
+      return file;
+    },
+    errors: startupErrors(invalid),
+    warn: (message) => warnings.push(message),
+    read,
   });
-  const issues: PolicyIssue[] = [];
-  const reader = new YamlReader({ name: path, text }, issues);
-  const file = reader.read(configFile);
-  if (file !== undefined) checkReferences(file, reader);
-  const issue = issues.find(({ severity }) => severity === 'error');
-  if (issue !== undefined) throw invalid(path, `line ${issue.line}: ${issue.message}`);
-  if (file === undefined) throw invalid(path, 'it is empty');
-  warnings.push(...issues.map(({ line, message }) => `Line ${line}: ${message}.`));
-  return file;
 }
 
 function checkReferences(file: ConfigFile, reader: YamlReader): void {

@@ -1,4 +1,4 @@
-/** The wire format of admissions. `src/client/admissions/admission-types.ts` mirrors it as types. */
+/** The wire format of admissions. The SDK's `admission-types.ts` mirrors it as types. */
 import { array, optional, string } from 'superstruct';
 import { mandateId } from '../../actors/control/decisions/mandates/schemas.js';
 import { caller, madeDecision, round } from '../../actors/control/decisions/schemas.js';

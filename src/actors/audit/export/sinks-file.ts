@@ -2,12 +2,13 @@
  * The `--audit-sinks-file`: where the audit log is exported to. YAML, and therefore also JSON. It
  * is read at startup; syntax and schema errors give the line and do not repeat the value.
  */
+
 import { dirname, resolve } from 'node:path';
-import { array, define, dynamic, type Failure, optional, type Struct, validate } from 'superstruct';
-import { type Document, isNode, LineCounter, parseDocument, visit } from 'yaml';
-import { othersCanRead, readText, whyUnreadable } from '../../../command-line/private-file.js';
+import { array, define, dynamic, type Failure, optional, type Struct } from 'superstruct';
+import { loadConfigFile, startupErrors } from '../../../command-line/config-file.js';
+import { othersCanRead } from '../../../command-line/private-file.js';
 import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
-import { withEmptyKeys } from '../../../config/yaml-empty-keys.js';
+import type { YamlReader } from '../../../config/yaml-reader.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import {
   fields,
@@ -85,57 +86,33 @@ export async function readAuditSinks(
   log: Log,
   publicUrl = '',
 ): Promise<readonly SinkSettings[]> {
-  const content = await readText(path).catch((error: unknown) => {
-    throw invalid(path, whyUnreadable(error));
+  const written = await loadConfigFile(path, {
+    parse: parseAuditSinks,
+    errors: startupErrors(invalid),
+    warn: (message) => log.warn({ file: path }, message),
+    hasSecrets: true,
   });
-  const written = parseAuditSinks(content, path);
   return Promise.all(
     written.map((sink, index) => settingsOf(sink, `sink ${index + 1}`, { path, log, publicUrl })),
   );
 }
 
-/** Throws like `readAuditSinks`. `path` is used only in messages. */
-function parseAuditSinks(content: string, path: string): readonly WrittenSink[] {
-  const lines = new LineCounter();
-  const document = parseDocument(content, { lineCounter: lines, prettyErrors: false });
-  const lineAt = (offset: number): string => `line ${Math.max(1, lines.linePos(offset).line)}`;
-  const [error] = document.errors;
-  if (error !== undefined) throw invalid(path, `${lineAt(error.pos[0])} is not valid YAML`);
-  visit(document, {
-    Alias: (_key, { range }) => {
-      throw invalid(path, `${lineAt(range?.[0] ?? 0)}: YAML aliases are not supported`);
-    },
-  });
-  const written = withEmptyKeys(document.toJS(), sinksFile);
-  const [wrong] = validate(written, sinksFile);
-  const failure = wrong?.failures().find(({ message }) => message !== undefined);
-  if (failure !== undefined) {
-    const where = lineAt(offsetOf(document, failure.path as readonly (string | number)[]));
-    throw invalid(path, `${where}: ${failureMessage(failure)}`);
+function parseAuditSinks(yaml: YamlReader): readonly WrittenSink[] | undefined {
+  const sinks = yaml.read(sinksFile, failureMessage)?.sinks as readonly WrittenSink[] | undefined;
+  if (sinks === undefined) return undefined;
+  if (sinks.length > SINKS_MAX) yaml.atPath(['sinks'], `it has more than ${SINKS_MAX} sinks`);
+  if (sinks.filter(({ type }) => type === 'file').length > FILE_SINKS_MAX) {
+    yaml.atPath(['sinks'], `it has more than ${FILE_SINKS_MAX} file sinks`);
   }
-  const { sinks } = written as { sinks: readonly WrittenSink[] };
-  if (sinks.length > SINKS_MAX) throw invalid(path, `it has more than ${SINKS_MAX} sinks`);
-  const files = sinks.filter(({ type }) => type === 'file').length;
-  if (files > FILE_SINKS_MAX) throw invalid(path, `it has more than ${FILE_SINKS_MAX} file sinks`);
   const names = new Set<string>();
   for (const [index, { name, type, url, allowPrivate = false }] of sinks.entries()) {
-    const at = (field: string): string => lineAt(offsetOf(document, ['sinks', index, field]));
-    if (names.has(name)) throw invalid(path, `${at('name')}: duplicate sink name`);
+    if (names.has(name)) yaml.atPath(['sinks', index, 'name'], 'duplicate sink name');
     names.add(name);
     if (type === 'webhook' && !isWebhookAddress(url, allowPrivate)) {
-      throw invalid(path, `${at('url')}: url must be ${webhookAddressExpected(allowPrivate)}`);
+      yaml.atPath(['sinks', index, 'url'], `url must be ${webhookAddressExpected(allowPrivate)}`);
     }
   }
   return sinks;
-}
-
-/** The offset of the value at `path`, or of its nearest existing ancestor. */
-function offsetOf(document: Document, path: readonly (string | number)[]): number {
-  for (let length = path.length; length >= 0; length -= 1) {
-    const node: unknown = document.getIn(path.slice(0, length), true);
-    if (isNode(node) && node.range) return node.range[0];
-  }
-  return 0;
 }
 
 function failureMessage({ path, type, value, message }: Failure): string {

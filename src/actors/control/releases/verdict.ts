@@ -96,7 +96,8 @@ export function verdictOf(
 
 /** By what factor traffic must grow until one metric is worse, or all are acceptable. */
 function growthToVerdict(estimates: readonly Estimate[]): number {
-  const [worse, acceptable] = [[], [1]] as [number[], number[]];
+  const worse: number[] = [];
+  const acceptable = [1];
   for (const { interval, variance } of estimates) {
     const excess = interval.candidate - interval.current - interval.tolerance;
     const widthAt = (growth: number): number =>

@@ -1,13 +1,14 @@
 /** `--forge-file`: the repository that holds the policy directory. It is read at startup. */
+
 import { dirname, resolve } from 'node:path';
 import { defaulted, object, optional } from 'superstruct';
+import { loadConfigFile, startupErrors } from '../../../command-line/config-file.js';
 import { isLoopback } from '../../../command-line/option-values.js';
 import { readText, whyUnreadable } from '../../../command-line/private-file.js';
-import { YamlReader } from '../../../config/yaml-reader.js';
+import type { YamlReader } from '../../../config/yaml-reader.js';
 import { flag, name, text, word } from '../../../config/yaml-values.js';
 import type { ForgeSettings } from '../../../effects/forge/forge.js';
 import { isWebhookAddress } from '../../../effects/webhook-address.js';
-import type { PolicyIssue } from '../../../policy/validation/issue.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { onlySecret } from '../../../runtime/text/secret-lines.js';
 
@@ -28,14 +29,10 @@ const file = object({
 export async function readForgeFile(path: string): Promise<ForgeSettings> {
   const invalid = (why: string): CodedError =>
     new CodedError('forge_invalid', `The forge file ${path} is invalid: ${why}.`);
-  const content = await readText(path).catch((error: unknown) => {
-    throw invalid(whyUnreadable(error));
+  const settings = await loadConfigFile(path, {
+    parse: (yaml) => parse(yaml, dirname(path)),
+    errors: startupErrors((_, why) => invalid(why)),
   });
-  const issues: PolicyIssue[] = [];
-  const settings = parse(new YamlReader({ name: path, text: content }, issues), dirname(path));
-  const [issue] = issues;
-  if (issue !== undefined || settings === undefined)
-    throw invalid(`line ${issue?.line}: ${issue?.message}`);
   await readForgeToken(settings.tokenFile).catch((error: Error) => {
     throw invalid(error.message);
   });

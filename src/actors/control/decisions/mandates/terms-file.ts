@@ -1,11 +1,8 @@
 import { array, define, object, optional, refine } from 'superstruct';
-import { UsageError } from '../../../../command-line/exit-codes.js';
+import { loadConfigFile, USAGE_ERRORS } from '../../../../command-line/config-file.js';
 import { parseDurationMs } from '../../../../command-line/option-values.js';
-import { readText, whyUnreadable } from '../../../../command-line/private-file.js';
-import { YamlReader } from '../../../../config/yaml-reader.js';
 import { name, text, wholeNumber } from '../../../../config/yaml-values.js';
 import { entityNamed } from '../../../../policy/request/entity-name.js';
-import type { PolicyIssue } from '../../../../policy/validation/issue.js';
 import type { MandateClaims } from './jws.js';
 import { LIFETIME_MAX_MS, USES_MAX } from './schemas.js';
 
@@ -40,13 +37,11 @@ const file = object({
 
 /** Throws a `UsageError` for the first mistake. */
 export async function readTerms(path: string): Promise<WrittenTerms> {
-  const issues: PolicyIssue[] = [];
-  const terms = new YamlReader({ name: path, text: await textOf(path) }, issues).read(file);
   // Warnings count too: `limit: 1.000` must not be signed as 1.
-  const [issue] = issues;
-  if (issue !== undefined || terms === undefined) {
-    throw new UsageError(`${path}:${issue?.line}:${issue?.column}: ${issue?.message}`);
-  }
+  const terms = await loadConfigFile(path, {
+    parse: (yaml) => yaml.read(file),
+    errors: USAGE_ERRORS,
+  });
   const { agent, user, actions, resources, uses, budget } = terms;
   const ms = parseDurationMs(`${path}: for`, terms.for, { minMs: 1_000, maxMs: LIFETIME_MAX_MS });
   const claims = {
@@ -58,10 +53,4 @@ export async function readTerms(path: string): Promise<WrittenTerms> {
     ...(budget && { budget }),
   };
   return { claims, seconds: Math.floor(ms / 1000) };
-}
-
-function textOf(path: string): Promise<string> {
-  return readText(path).catch((error: unknown) => {
-    throw new UsageError(`cannot read ${path} (${whyUnreadable(error)})`);
-  });
 }
